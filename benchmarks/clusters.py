@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from benchmarks.measure import Figure, now, resident_megabytes, whole_process
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
-from kubesim.history.recording import Change
 from kubesim.sim import run
+
+if TYPE_CHECKING:  # Older checkouts have it elsewhere.
+    from kubesim.history.recording import Change
 
 
 def lesson() -> list[Figure]:
@@ -29,7 +33,7 @@ def idle(nodes: int = 1000, virtual_seconds: float = 120) -> list[Figure]:
             return virtual_seconds / (now() - started)
 
     rate = run(main)
-    return [Figure(f"{nodes} idle nodes with heartbeats", rate, "virtual s per s", "≥", 100)]
+    return [Figure(f"{nodes} idle nodes with heartbeats", rate, "virtual s per s", "≥", 150)]
 
 
 def large(nodes: int = 500, pods: int = 5000) -> list[Figure]:
@@ -51,9 +55,20 @@ def large(nodes: int = 500, pods: int = 5000) -> list[Figure]:
     placed, running, kilobytes = run(main)
     size = f"{nodes} nodes, a Deployment of {pods}"
     return [
-        Figure(f"{size}: placed", placed, "Pods per s", "≥", 1000),
-        Figure(f"{size}: Running", running, "Pods per s", "≥", 500),
+        Figure(f"{size}: placed", placed, "Pods per s", "≥", 1350),
+        Figure(f"{size}: Running", running, "Pods per s", "≥", 900),
         Figure(f"{size}: memory of a Pod with its history", kilobytes, "kB"),
+    ]
+
+
+def huge() -> list[Figure]:
+    """Ten times the nodes and ten times the Pods: a Pod must not cost much more."""
+    _, small, _ = large()
+    _, running, memory = large(5000, 50_000)
+    return [
+        running._replace(better="", budget=None),
+        Figure("the time of a Pod, to that with 500 nodes", small.measured / running.measured, "times", "≤", 1.5),
+        memory,
     ]
 
 

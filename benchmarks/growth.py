@@ -1,13 +1,9 @@
-"""Ten times the size: how many times the processor time does a command take? And does a long list hold others up?
-
-`python -m benchmarks.growth [CHECKOUT…]` prints the seconds, of this checkout and of others beside it.
-"""
+"""Ten times the size: how many times the processor time does a command take? And does a long list hold others up?"""
 
 from __future__ import annotations
 
 import asyncio
 import json
-import sys
 import time
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
@@ -19,7 +15,7 @@ import yaml
 
 from benchmarks.https import credentials
 from benchmarks.measure import Figure
-from benchmarks.user import CONFIG_MAPS, DEPLOYMENTS, PODS, ROOT, User, deployment, new_user
+from benchmarks.user import CONFIG_MAPS, DEPLOYMENTS, PODS, User, deployment, new_user
 
 GROWTH_MAX = 12
 OBJECTS, CLIENTS = 20_000, 100
@@ -37,15 +33,15 @@ def growth() -> list[Figure]:
     """A row for each command."""
     return [
         Figure(f"tenfold: {what}", large / small, f"times ({small:.2f} s, {large:.2f} s)", "≤", GROWTH_MAX)
-        for what, (small, large) in measured(ROOT).items()
+        for what, (small, large) in measured().items()
     ]
 
 
-def measured(checkout: Path) -> dict[str, list[float]]:
+def measured() -> dict[str, list[float]]:
     """Seconds at the usual size, which a row names, and at ten times that."""
     found: dict[str, list[float]] = {}
     for times in (1, 10):
-        with new_user(checkout) as user:
+        with new_user() as user:
             for what, seconds in (*of_files(user, times), *of_a_cluster(user, times)):
                 found.setdefault(what, []).append(seconds)
     return found
@@ -85,10 +81,10 @@ def of_a_cluster(user: User, times: int) -> Rows:
     yield "start with these Pods", user.seconds("start")
 
 
-def long_lists(checkout: Path = ROOT) -> list[Figure]:
+def long_lists() -> list[Figure]:
     """The longest wait of a small request while a hundred clients list 28 MB, in each form."""
     figures = []
-    with new_user(checkout) as user, ProcessPoolExecutor(1) as others:
+    with new_user() as user, ProcessPoolExecutor(1) as others:
         user.run("start", "--nodes", 0)
         with closing(user.connect()) as connection:
             for number in range(OBJECTS):
@@ -125,10 +121,3 @@ def list_at_once(home: Path, form: str) -> None:
                 await asyncio.gather(*(read(client, path) for _ in range(CLIENTS)))
 
     asyncio.run(crowd())
-
-
-if __name__ == "__main__":
-    tables = [measured(Path(checkout).absolute()) for checkout in (ROOT, *sys.argv[1:])]
-    for row in tables[0]:
-        cells = (f"{small:.2f} s, {large:.2f} s: {large / small:.1f}" for small, large in (t[row] for t in tables))
-        print(f"| {row} | {' | '.join(cells)} |")

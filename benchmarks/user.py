@@ -14,9 +14,10 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
+import kubesim
 from benchmarks.https import credentials
 
-ROOT = Path(__file__).parent.parent
+ROOT = Path(kubesim.__file__).parent.parent  # The checkout that is measured.
 CONFIG_MAPS, PODS = (f"/api/v1/namespaces/default/{plural}" for plural in ("configmaps", "pods"))
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 

@@ -32,8 +32,8 @@ def writes() -> list[Figure]:
             pod = await pod_writes(cluster)
             watching.cancel()
             return [
-                Figure("one Lease write, client to watchers", lease, "µs", "≤", 80),
-                Figure("one Pod status write, client to watchers", pod, "µs", "≤", 150),
+                Figure("one Lease write, client to watchers", lease, "µs", "≤", 50),
+                Figure("one Pod status write, client to watchers", pod, "µs", "≤", 100),
                 Figure("memory of a Lease revision", lease_bytes * 2**20 / WRITES, "bytes"),
             ]
 

@@ -1,0 +1,158 @@
+"""The same client and the same work over HTTPS: on kubesim, and on a real control plane if its programs are on PATH.
+
+The client plays the kubelets as far as placing needs them: it writes 500 Nodes and renews their Leases. Then it creates
+a Deployment of 5,000 and watches until each Pod has a node. The real scheduler and controller manager run without their
+limits on requests per second, since ours have none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import shutil
+import socket
+import ssl
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+
+from benchmarks.https import PODS as REPLICAS
+from benchmarks.https import credentials, lists, megabytes, session
+from benchmarks.measure import Figure, now
+from benchmarks.user import DEPLOYMENTS, PODS, deployment, new_user
+from kubesim.service import certificates
+
+NODES = 500
+PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
+RENEW_SECONDS = 10
+PATIENCE_SECONDS = 600
+
+
+def control_plane() -> list[Figure]:
+    """Pods placed, a LIST of them, and the memory of all processes."""
+    with new_user() as user:
+        user.run("start", "--nodes", 0, "--behavior", "hollow")
+        placed, *others = asyncio.run(work("kubesim", *credentials(user.home), [user.pid]))
+    figures = [placed._replace(better="≥", budget=1200), *others]
+    if all(map(shutil.which, PROGRAMS)):
+        version = subprocess.check_output(["kube-apiserver", "--version"], text=True).split()[-1]
+        with real_control_plane() as real:
+            figures += asyncio.run(work(f"real {version}", *real))
+    return figures
+
+
+async def work(name: str, url: str, context: ssl.SSLContext, pids: Sequence[int]) -> list[Figure]:
+    async with session(url, context) as client, asyncio.timeout(PATIENCE_SECONDS):
+        while not await is_up(client):  # noqa: ASYNC110 (nothing announces it)
+            await asyncio.sleep(0.2)
+        for number in range(NODES):
+            await send(client, "POST", "/api/v1/nodes", node(f"node-{number}"))
+        heartbeats = asyncio.create_task(renew_leases(client))
+        while any(each["spec"].get("taints") for each in (await send(client, "GET", "/api/v1/nodes"))["items"]):  # noqa: ASYNC110
+            await asyncio.sleep(1)
+        seconds = await place(client)
+        list_seconds, _ = await lists(client, pids[0])
+        heartbeats.cancel()
+        with suppress(asyncio.CancelledError):
+            await heartbeats
+    return [
+        Figure(f"{name}, {NODES} nodes, a Deployment of {REPLICAS}: placed", REPLICAS / seconds, "Pods per s"),
+        Figure(f"{name}: LIST of them", list_seconds * 1000, "ms"),
+        Figure(f"{name}: resident", sum(map(megabytes, pids)), "MB"),
+    ]
+
+
+async def is_up(client: aiohttp.ClientSession) -> bool:
+    """Whether the apiserver answers, and a controller has made the account that Pods need."""
+    with suppress(aiohttp.ClientError):
+        async with client.get("/api/v1/namespaces/default/serviceaccounts/default") as answer:
+            return answer.status == 200
+    return False
+
+
+async def place(client: aiohttp.ClientSession) -> float:
+    """Seconds from the creation of the Deployment until a watch has shown every Pod on a node."""
+    async with client.get(f"{PODS}?watch=1&fieldSelector=spec.nodeName!%3D") as watch:
+        began, placed = now(), 0
+        await send(client, "POST", DEPLOYMENTS, deployment("web", REPLICAS))
+        async for line in watch.content:
+            placed += line.startswith(b'{"type":"ADDED"')
+            if placed == REPLICAS:
+                return now() - began
+    raise SystemExit(f"the watch ended after {placed} Pods")
+
+
+async def renew_leases(client: aiohttp.ClientSession) -> None:
+    """Each node's Lease every ten seconds, until cancelled."""
+    while True:
+        began = now()
+        for number in range(NODES):
+            name, date = f"node-{number}", datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+            lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": name}}
+            await send(client, "PATCH", f"{LEASES}/{name}?fieldManager=kubelet", {**lease, "spec": {"renewTime": date}})
+            await asyncio.sleep(began + RENEW_SECONDS * (number + 1) / NODES - now())
+
+
+async def send(client: aiohttp.ClientSession, method: str, path: str, body: object = None) -> Any:
+    headers = {"Content-Type": "application/apply-patch+yaml" if method == "PATCH" else "application/json"}
+    async with client.request(method, path, data=body and json.dumps(body), headers=headers) as answer:
+        assert answer.status < 300, await answer.text()
+        return await answer.json()
+
+
+def node(name: str) -> dict[str, Any]:
+    room = {"cpu": "4", "memory": "16Gi", "pods": "110"}
+    status = {"capacity": room, "allocatable": room, "conditions": [{"type": "Ready", "status": "True"}]}
+    return {"metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}}, "status": status}
+
+
+@contextmanager
+def real_control_plane() -> Iterator[tuple[str, ssl.SSLContext, list[int]]]:
+    """The four programs on this machine's loopback address: the apiserver's URL, our credentials, their processes."""
+    with tempfile.TemporaryDirectory() as folder, ExitStack() as running:
+        files, port = certificates.ensure(Path(folder)), free_port()
+        url, (etcd, peers) = f"https://127.0.0.1:{port}", (f"http://127.0.0.1:{free_port()}" for _ in range(2))
+        Path(folder, "config").write_text(json.dumps(kubeconfig(url)))
+        component = "--kubeconfig=config --secure-port=0 --leader-elect=false --kube-api-qps=5000 --kube-api-burst=5000"
+        commands = (
+            f"etcd --listen-client-urls={etcd} --advertise-client-urls={etcd} --listen-peer-urls={peers}",
+            f"kube-apiserver --etcd-servers={etcd} --bind-address=127.0.0.1 --secure-port={port}"
+            " --tls-cert-file=apiserver.crt --tls-private-key-file=apiserver.key --authorization-mode=Node,RBAC"
+            " --service-account-issuer=https://kubernetes.default.svc --service-account-key-file=ca.key"
+            " --service-account-signing-key-file=ca.key --service-cluster-ip-range=10.96.0.0/16"
+            " --client-ca-file=ca.crt --advertise-address=127.0.0.1 --endpoint-reconciler-type=none",
+            f"kube-controller-manager {component}",
+            f"kube-scheduler {component}",
+        )
+        pids = []
+        for command in commands:
+            process = subprocess.Popen(command.split(), cwd=folder, stderr=subprocess.DEVNULL)
+            running.enter_context(process)
+            running.callback(process.kill)
+            pids.append(process.pid)
+            time.sleep(2)  # Each needs the one before it.
+        context = ssl.create_default_context(cafile=f"{folder}/ca.crt")
+        context.load_cert_chain(files.admin, files.admin_key)
+        yield url, context, pids
+
+
+def kubeconfig(url: str) -> dict[str, Any]:
+    return {
+        "clusters": [{"name": "real", "cluster": {"server": url, "certificate-authority": "ca.crt"}}],
+        "users": [{"name": "admin", "user": {"client-certificate": "admin.crt", "client-key": "admin.key"}}],
+        "contexts": [{"name": "real", "context": {"cluster": "real", "user": "admin"}}],
+        "current-context": "real",
+    }
+
+
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as listening:
+        return int(listening.getsockname()[1])
