@@ -6,11 +6,11 @@ interrupted.
 
 from __future__ import annotations
 
+import atexit
 import gc
 import importlib
 import os
 import sys
-import traceback
 from collections.abc import Sequence
 from io import TextIOWrapper
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -22,74 +22,73 @@ from kubesim.cli.visible import visible
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
-COMMANDS = {
-    "course": "kubesim.cli.course:course",
-    "run": "kubesim.cli.run:run",
-    "scenarios": "kubesim.cli.scenarios:scenarios",
-    "exercise": "kubesim.cli.exercise:exercise",
-    "grade": "kubesim.cli.grade:grade",
-    "mcp": "kubesim.cli.mcp:mcp",
-    "new": "kubesim.cli.new:new",
-    "site": "kubesim.cli.site:site",
-    "share": "kubesim.cli.site:share",
-    "schema": "kubesim.cli.schema:schema",
-    "why": "kubesim.cli.why:why",
-    "watch": "kubesim.cli.watch:watch",
-    "narrate": "kubesim.cli.narrate:narrate",
-    "explain-schedule": "kubesim.cli.explain_schedule:explain_schedule",
-    "scheduler": "kubesim.cli.scheduler:scheduler",
-    "start": "kubesim.cli.start:start",
-    "status": "kubesim.cli.status:status",
-    "stop": "kubesim.cli.stop:stop",
-    "delete": "kubesim.cli.delete:delete",
-    "dashboard": "kubesim.cli.dashboard:dashboard",
-    "top": "kubesim.cli.top:top",
-    "list": "kubesim.cli.profile:list_profiles",
-    "profile": "kubesim.cli.profile:profile",
-    "logs": "kubesim.cli.logs:logs",
-    "kubectl": "kubesim.cli.kubectl:kubectl",
-    "shell": "kubesim.cli.shell:shell",
-    "service": "kubesim.cli.service:service",
-    "ip": "kubesim.cli.profile:ip",
-    "node": "kubesim.cli.node:node",
-    "ssh": "kubesim.cli.ssh:ssh",
-    "image": "kubesim.cli.registry:image",
-    "registry": "kubesim.cli.registry:registry",
-    "addons": "kubesim.cli.addons:addons",
-    "compose": "kubesim.cli.compose:compose",
-    "pause": "kubesim.cli.clock:pause",
-    "resume": "kubesim.cli.clock:resume",
-    "unpause": "kubesim.cli.clock:resume",
-    "step": "kubesim.cli.clock:step",
-    "speed": "kubesim.cli.clock:speed",
-    "clock": "kubesim.cli.clock:clock",
-    "proxy": "kubesim.cli.proxy:proxy",
-    "trace-packet": "kubesim.cli.trace_packet:trace_packet",
-    "compare": "kubesim.cli.compare:compare",
-    "import": "kubesim.cli.import_cluster:import_cluster",
-    "what-if": "kubesim.cli.what_if:what_if",
-    "component": "kubesim.cli.component:component",
-    "etcd": "kubesim.cli.etcd:etcd",
-    "replay": "kubesim.cli.replay:replay",
-    "record": "kubesim.cli.record:record",
-    "report": "kubesim.cli.report:report",
-    "sweep": "kubesim.cli.sweep:sweep",
-    "replay-test": "kubesim.cli.replay_test:replay_test",
-    "envtest": "kubesim.cli.envtest:envtest",
-    "fidelity": "kubesim_fidelity.command:fidelity",
-    "classroom": "kubesim.cli.classroom:classroom",
-    "version": "kubesim.cli.version:version",
-    "completion": "kubesim.cli.completion:completion",
+# Name → where the command is, and its summary. That stands here too, so that --help and the Tab key import no command.
+TABLE = {
+    "course": ("kubesim.cli.course:course", "Learn step by step: a first class, CKAD, CKA."),
+    "run": ("kubesim.cli.run:run", "Run a scenario and narrate it."),
+    "scenarios": ("kubesim.cli.scenarios:scenarios", "The library of scenarios."),
+    "exercise": ("kubesim.cli.exercise:exercise", "Repair a broken cluster."),
+    "grade": ("kubesim.cli.grade:grade", "Grade what students or agents make of exercises."),
+    "mcp": ("kubesim.cli.mcp:mcp", "Offer a cluster to an AI agent, over MCP."),
+    "new": ("kubesim.cli.new:new", "Begin a scenario or an exercise."),
+    "site": ("kubesim.cli.site:site", "Write the site of a cluster in a browser tab."),
+    "share": ("kubesim.cli.site:share", "Print a link to your own scenario or exercise."),
+    "schema": ("kubesim.cli.schema:schema", "Print the JSON schema of a file, for editors."),
+    "why": ("kubesim.cli.why:why", "Say why an object is as it is, or what it waits for."),
+    "watch": ("kubesim.cli.watch:watch", "Narrate what happens in the cluster, as it happens."),
+    "narrate": ("kubesim.cli.narrate:narrate", "Narrate a recording."),
+    "explain-schedule": (
+        "kubesim.cli.explain_schedule:explain_schedule",
+        "Say why a Pod went where it went, or nowhere.",
+    ),
+    "scheduler": ("kubesim.cli.scheduler:scheduler", "Compare configurations of the scheduler."),
+    "start": ("kubesim.cli.start:start", "Start a cluster in the background and point kubectl at it."),
+    "status": ("kubesim.cli.status:status", "Show how a cluster is."),
+    "stop": ("kubesim.cli.stop:stop", "Stop a cluster; its state is kept."),
+    "delete": ("kubesim.cli.delete:delete", "Delete a cluster and its state."),
+    "dashboard": ("kubesim.cli.dashboard:dashboard", "Show the cluster in the browser."),
+    "top": ("kubesim.cli.top:top", "Show the cluster in the terminal."),
+    "list": ("kubesim.cli.profile:list_profiles", "List the clusters."),
+    "profile": ("kubesim.cli.profile:profile", "List the clusters."),
+    "logs": ("kubesim.cli.logs:logs", "Show the log of a cluster's service."),
+    "kubectl": ("kubesim.cli.kubectl:kubectl", "Run kubectl on a cluster."),
+    "shell": ("kubesim.cli.shell:shell", "Open a shell with a kubectl of its own."),
+    "service": ("kubesim.cli.service:service", "Open a Service, or list all."),
+    "ip": ("kubesim.cli.profile:ip", "Print a node's address."),
+    "node": ("kubesim.cli.node:node", "List, add, stop, start and delete nodes."),
+    "ssh": ("kubesim.cli.ssh:ssh", "Open a shell on a node."),
+    "image": ("kubesim.cli.registry:image", "List and load images."),
+    "registry": ("kubesim.cli.registry:registry", "Publish images, break registries."),
+    "addons": ("kubesim.cli.addons:addons", "List, enable and disable addons."),
+    "compose": ("kubesim.cli.compose:compose", "Run a Compose file on Kubernetes."),
+    "pause": ("kubesim.cli.clock:pause", "Pause a cluster's time."),
+    "resume": ("kubesim.cli.clock:resume", "Let a paused cluster's time go on."),
+    "unpause": ("kubesim.cli.clock:resume", "Let a paused cluster's time go on."),
+    "step": ("kubesim.cli.clock:step", "Let a paused cluster go on for a moment."),
+    "speed": ("kubesim.cli.clock:speed", "Set how fast a cluster's time goes."),
+    "clock": ("kubesim.cli.clock:clock", "Show a cluster's time."),
+    "proxy": ("kubesim.cli.proxy:proxy", "Show kube-proxy's rules on a node."),
+    "trace-packet": ("kubesim.cli.trace_packet:trace_packet", "Show how a packet finds a Pod, hop by hop."),
+    "compare": ("kubesim.cli.compare:compare", "Compare two recordings."),
+    "import": ("kubesim.cli.import_cluster:import_cluster", "Make a simulated cluster from a real one."),
+    "what-if": ("kubesim.cli.what_if:what_if", "Ask what would happen."),
+    "component": ("kubesim.cli.component:component", "Stop a part of a cluster, or run one on any apiserver."),
+    "etcd": ("kubesim.cli.etcd:etcd", "Serve an etcd, or look into a cluster's."),
+    "replay": ("kubesim.cli.replay:replay", "Run a scenario on a real cluster."),
+    "record": ("kubesim.cli.record:record", "Record what happens on a real cluster."),
+    "report": ("kubesim.cli.report:report", "Make a page, a drawing or Markdown of a run."),
+    "sweep": ("kubesim.cli.sweep:sweep", "Play a scenario or a test with many seeds."),
+    "replay-test": ("kubesim.cli.replay_test:replay_test", "Play the failure of a test again."),
+    "envtest": ("kubesim.cli.envtest:envtest", "Run Go operators' envtest suites on kubesim."),
+    "fidelity": ("kubesim_fidelity.command:fidelity", "Play recordings of a real cluster, count what agrees."),
+    "classroom": ("kubesim.cli.classroom:classroom", "Watch all clusters of a classroom."),
+    "version": ("kubesim.cli.version:version", "Print the version."),
+    "completion": ("kubesim.cli.completion:completion", "Print a shell's completion script."),
 }
-# Summaries of commands whose modules import the whole simulator, so that --help and the Tab key need not.
-HEAVY = {
-    "run": "Run a scenario and narrate it.",
-    "scenarios": "The library of scenarios.",
-    "what-if": "Ask what would happen.",
-    "replay": "Run a scenario on a real cluster.",
-    "record": "Record what happens on a real cluster.",
-    "fidelity": "Play recordings of a real cluster, count what agrees.",
-}
+COMMANDS = {name: target for name, (target, _) in TABLE.items()}
+SUMMARIES = {name: summary for name, (_, summary) in TABLE.items()}
+# On Windows a list imports the commands, to say which do not work there; but not these, which import the simulator.
+HEAVY = {name: SUMMARIES[name] for name in ("run", "scenarios", "what-if", "replay", "record", "fidelity")}
 LISTS = "kubesim.lists"  # In a context's meta: only names and summaries of commands are wanted.
 FAILED, BAD_INPUT, OUR_BUG, INTERRUPTED = 1, 2, 3, 130
 
@@ -113,8 +112,8 @@ class Commands(click.Group):
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         """Imports the command."""
-        if ctx.meta.get(LISTS) and cmd_name in HEAVY:
-            return click.Command(cmd_name, short_help=HEAVY[cmd_name])
+        if ctx.meta.get(LISTS) and cmd_name in (HEAVY if os.name == "nt" else SUMMARIES):
+            return click.Command(cmd_name, short_help=SUMMARIES[cmd_name])
         target = COMMANDS.get(cmd_name)
         if target is None:
             return None
@@ -188,6 +187,7 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
     # Hardly anything that is made while modules are imported dies: to look for cycles in it costs a tenth of the
     # start. A simulation turns it on again (sim.run); what does not simulate is over before it would matter.
     gc.disable()
+    atexit.register(gc.freeze)  # Else Python takes all modules and the cluster apart, which is a tenth of a lesson.
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="replace")  # A terminal that has no arrows gets question marks.
@@ -208,6 +208,8 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
     except Exception as error:
         click.echo(f"Error: this is a bug in kubesim: {type(error).__name__}: {error}", err=True)
         if os.environ.get("KUBESIM_DEBUG"):
+            import traceback
+
             traceback.print_exc()
         else:
             click.echo("Run again with KUBESIM_DEBUG=1 for the whole story, and please report it.", err=True)

@@ -14,7 +14,7 @@ import click
 import pytest
 
 from kubesim.cli import run as run_module
-from kubesim.cli.main import COMMANDS, HEAVY, kubesim
+from kubesim.cli.main import COMMANDS, SUMMARIES, kubesim
 
 PROGRAM = [sys.executable, "-m", "kubesim.cli.main"]
 
@@ -45,7 +45,7 @@ def test_the_list_of_commands_imports_no_simulator() -> None:
     )
     printed = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout
     assert printed == "False\n"
-    for name, summary in HEAVY.items():
+    for name, summary in SUMMARIES.items():
         command = kubesim.get_command(click.Context(kubesim), name)
         assert command is not None
         assert command.get_short_help_str(limit=100) == summary
