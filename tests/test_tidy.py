@@ -138,6 +138,7 @@ def test_every_module_is_used() -> None:
         "kubesim.cli.main",
         "kubesim.cli.reference",
         "kubesim.notebook",
+        "kubesim.service.__main__",
         "kubesim.kubelet.runtime.pages",
         "kubesim.testing.plugin",
         "kubesim.testing.strategies",

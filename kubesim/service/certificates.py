@@ -10,7 +10,6 @@ Upstream: cmd/kubeadm/app/phases/certs.
 
 from __future__ import annotations
 
-import ssl
 from datetime import datetime, timedelta
 from ipaddress import ip_address
 from pathlib import Path
@@ -22,6 +21,10 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from kubesim.service.profile import write_atomically
+from kubesim.service.tls import Alerting as Alerting
+from kubesim.service.tls import Files as Files
+from kubesim.service.tls import files_of as files_of
+from kubesim.service.tls import server_context as server_context
 from kubesim.sim.clock import wall_now
 
 AUTHORITY_DAYS, LEAF_DAYS = 3650, 1095
@@ -41,22 +44,6 @@ class Pair(NamedTuple):
     key: ec.EllipticCurvePrivateKey
 
 
-class Files(NamedTuple):
-    """Where a profile keeps its certificates."""
-
-    authority: Path
-    authority_key: Path
-    server: Path
-    server_key: Path
-    admin: Path
-    admin_key: Path
-
-
-def files_of(folder: Path) -> Files:
-    """The files in a profile's folder."""
-    return Files(*(folder / f"{name}.{end}" for name in ("ca", "apiserver", "admin") for end in ("crt", "key")))
-
-
 def ensure(folder: Path) -> Files:
     """Makes the certificates that are missing or about to end."""
     files, now = files_of(folder), wall_now()
@@ -71,36 +58,6 @@ def ensure(folder: Path) -> Files:
         if renewed or present is None or needs_renewal(present, now):
             store(make(authority, now), certificate, key)
     return files
-
-
-def server_context(folder: Path) -> ssl.SSLContext:
-    """TLS as a kube-apiserver speaks it: a client may bring a certificate of our authority, or none."""
-    files = files_of(folder)
-    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=str(files.authority))
-    context.load_cert_chain(files.server, files.server_key)
-    context.verify_mode = ssl.CERT_OPTIONAL
-    context.set_ecdh_curve("prime256v1")  # Every client knows it. OpenSSL 3.0 takes three times as long to choose one.
-    context.sslobject_class = Alerting
-    return context
-
-
-class Alerting(ssl.SSLObject):
-    """Tells a client why its certificate is refused. asyncio would hang up before it has sent OpenSSL's alert.
-
-    A kube-apiserver ends the handshake and answers 401; Python's TLS cannot take a certificate without trusting it.
-    """
-
-    _refusal: ssl.SSLError | None = None
-
-    def do_handshake(self) -> None:
-        """Fails one step later than OpenSSL's."""
-        if self._refusal is not None:
-            raise self._refusal
-        try:
-            super().do_handshake()
-        except ssl.SSLCertVerificationError as error:
-            self._refusal = error
-            raise ssl.SSLWantReadError from error  # Upon this asyncio sends what is waiting.
 
 
 def make_authority(now: datetime) -> Pair:

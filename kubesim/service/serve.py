@@ -6,7 +6,7 @@ kubectl works out ages on its own clock. SIGTERM, and Ctrl-C in the foreground, 
 the cluster of an exercise (`kubesim.service.daemon.begin_anew`). Whatever end it has, the next start goes on with all
 that was acknowledged (`kubesim.service.state`).
 
-The command line runs this as `python -m kubesim.service.serve HOME PROFILE REPORT` (an inherited file
+The command line runs this as `python -m kubesim.service HOME PROFILE REPORT` (an inherited file
 descriptor; see kubesim.service.daemon) or, in the foreground, calls `run_service`.
 """
 
@@ -34,7 +34,6 @@ from kubesim.api.session import Session
 from kubesim.api.wire import KubeletCall
 from kubesim.apiserver import ApiServer
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.service import certificates
 from kubesim.service.control.control import Control
 from kubesim.service.description import TAKE_OVER_SECONDS, Description
 from kubesim.service.errors import ServiceError
@@ -47,6 +46,7 @@ from kubesim.service.saved_nodes import keep_machines
 from kubesim.service.signing import served_trust
 from kubesim.service.state import State
 from kubesim.service.supervisor import Supervisor
+from kubesim.service.tls import server_context
 from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop, Tasks, run
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
 
@@ -234,7 +234,7 @@ class Service:
         return bus
 
     async def _serve(self, cluster: SimCluster, control: Control, found: list[str]) -> HttpsServer:
-        server = HttpsServer(cluster, control, certificates.server_context(self._profile.folder), self._audit())
+        server = HttpsServer(cluster, control, server_context(self._profile.folder), self._audit())
         try:
             port = await server.start(self._settings.port)
         except OSError as error:

@@ -1,7 +1,8 @@
 """What a served cluster signs with: the service account key for tokens, the authority for certificates.
 
 The key lies in the profile's folder as sa.key, so that tokens outlive a restart. It is made when the first token is
-asked for, since an RSA key takes a tenth of a second that no start should wait for.
+asked for, since an RSA key takes a tenth of a second that no start should wait for. For the same reason
+`cryptography` is imported by the methods that use it.
 Upstream: --service-account-signing-key-file, --cluster-signing-{cert,key}-file; pkg/controller/certificates/authority.
 """
 
@@ -10,29 +11,27 @@ from __future__ import annotations
 import hashlib
 from datetime import timedelta
 from pathlib import Path
-
-from cryptography import x509
-from cryptography.exceptions import InvalidSignature
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import padding, rsa
-from cryptography.x509.oid import ExtendedKeyUsageOID
+from typing import TYPE_CHECKING
 
 from kubesim.api.stored import Object
 from kubesim.api.tokens import Trust, encoded
-from kubesim.service import certificates
 from kubesim.service.errors import ServiceError
 from kubesim.service.profile import write_atomically
+from kubesim.service.tls import files_of
 from kubesim.sim.clock import wall_now
+
+if TYPE_CHECKING:
+    from cryptography.hazmat.primitives.asymmetric import rsa
 
 KEY_BITS, EXPONENT = 2048, 65537
 BACKDATED = timedelta(minutes=5)
-PURPOSES = {
-    "server auth": ExtendedKeyUsageOID.SERVER_AUTH,
-    "client auth": ExtendedKeyUsageOID.CLIENT_AUTH,
-    "code signing": ExtendedKeyUsageOID.CODE_SIGNING,
-    "email protection": ExtendedKeyUsageOID.EMAIL_PROTECTION,
-    "timestamping": ExtendedKeyUsageOID.TIME_STAMPING,
-    "ocsp signing": ExtendedKeyUsageOID.OCSP_SIGNING,
+PURPOSES = {  # By their names in `ExtendedKeyUsageOID`.
+    "server auth": "SERVER_AUTH",
+    "client auth": "CLIENT_AUTH",
+    "code signing": "CODE_SIGNING",
+    "email protection": "EMAIL_PROTECTION",
+    "timestamping": "TIME_STAMPING",
+    "ocsp signing": "OCSP_SIGNING",
 }
 
 
@@ -47,15 +46,24 @@ class RsaSigner:
 
     def key_id(self) -> str:
         """The hash of the public key."""
+        from cryptography.hazmat.primitives import serialization
+
         encoding = serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
         return encoded(hashlib.sha256(self._key().public_key().public_bytes(*encoding)).digest())
 
     def sign(self, message: bytes) -> bytes:
         """The signature."""
+        from cryptography.hazmat.primitives import hashes
+        from cryptography.hazmat.primitives.asymmetric import padding
+
         return self._key().sign(message, padding.PKCS1v15(), hashes.SHA256())
 
     def verify(self, message: bytes, signature: bytes) -> bool:
         """Whether it is ours."""
+        from cryptography.exceptions import InvalidSignature
+        from cryptography.hazmat.primitives import hashes
+        from cryptography.hazmat.primitives.asymmetric import padding
+
         try:
             self._key().public_key().verify(signature, message, padding.PKCS1v15(), hashes.SHA256())
         except InvalidSignature:
@@ -76,6 +84,9 @@ class RsaSigner:
 
     def load(self) -> rsa.RSAPrivateKey | None:
         """The key in the file; None if there is none."""
+        from cryptography.hazmat.primitives import serialization
+        from cryptography.hazmat.primitives.asymmetric import rsa
+
         try:
             key = serialization.load_pem_private_key(self._file.read_bytes(), None)
         except (OSError, ValueError):
@@ -83,6 +94,9 @@ class RsaSigner:
         return key if isinstance(key, rsa.RSAPrivateKey) else None
 
     def _make(self) -> rsa.RSAPrivateKey:
+        from cryptography.hazmat.primitives import serialization
+        from cryptography.hazmat.primitives.asymmetric import rsa
+
         key = rsa.generate_private_key(EXPONENT, KEY_BITS)
         form = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
         write_atomically(self._file, key.private_bytes(*form))
@@ -93,10 +107,16 @@ class Authority:
     """Signs certificate requests with the cluster's own authority."""
 
     def __init__(self, folder: Path) -> None:
-        self._files = certificates.files_of(folder)
+        self._files = files_of(folder)
 
     def sign(self, request_pem: str, seconds: int, usages: tuple[str, ...]) -> str:
         """The certificate, as PEM; ValueError if the request is none or its signature is not its key's."""
+        from cryptography import x509
+        from cryptography.hazmat.primitives import hashes, serialization
+        from cryptography.x509.oid import ExtendedKeyUsageOID
+
+        from kubesim.service import certificates
+
         pair = certificates.load(self._files.authority, self._files.authority_key)
         request = x509.load_pem_x509_csr(request_pem.encode())
         if pair is None:
@@ -118,7 +138,7 @@ class Authority:
             .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
             .add_extension(x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(identifier), critical=False)
         )
-        if purposes := [PURPOSES[usage] for usage in usages if usage in PURPOSES]:
+        if purposes := [getattr(ExtendedKeyUsageOID, PURPOSES[usage]) for usage in usages if usage in PURPOSES]:
             builder = builder.add_extension(x509.ExtendedKeyUsage(purposes), critical=False)
         try:
             names = request.extensions.get_extension_for_class(x509.SubjectAlternativeName)
@@ -131,7 +151,7 @@ class Authority:
 def served_trust(folder: Path) -> Trust:
     """What the cluster of a profile signs with."""
     try:
-        authority = certificates.files_of(folder).authority.read_text()
+        authority = files_of(folder).authority.read_text()
     except OSError:
         authority = ""
     return Trust(RsaSigner(folder / "sa.key"), authority, Authority(folder).sign)

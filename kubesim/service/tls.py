@@ -1,0 +1,72 @@
+"""TLS of a served cluster, with the files that `certificates` has made. To use them takes no `cryptography`."""
+
+from __future__ import annotations
+
+import os
+import ssl
+from importlib import import_module
+from pathlib import Path
+from typing import NamedTuple
+
+
+class Files(NamedTuple):
+    """Where a profile keeps its certificates."""
+
+    authority: Path
+    authority_key: Path
+    server: Path
+    server_key: Path
+    admin: Path
+    admin_key: Path
+
+
+def files_of(folder: Path) -> Files:
+    """The files in a profile's folder."""
+    return Files(*(folder / f"{name}.{end}" for name in ("ca", "apiserver", "admin") for end in ("crt", "key")))
+
+
+def server_context(folder: Path) -> ssl.SSLContext:
+    """TLS as a kube-apiserver speaks it: a client may bring a certificate of our authority, or none."""
+    files = files_of(folder)
+    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=str(files.authority))
+    context.load_cert_chain(files.server, files.server_key)
+    context.verify_mode = ssl.CERT_OPTIONAL
+    context.set_ecdh_curve("prime256v1")  # Every client knows it. OpenSSL 3.0 takes three times as long to choose one.
+    context.sslobject_class = Alerting
+    return context
+
+
+class Alerting(ssl.SSLObject):
+    """Tells a client why its certificate is refused. asyncio would hang up before it has sent OpenSSL's alert.
+
+    A kube-apiserver ends the handshake and answers 401; Python's TLS cannot take a certificate without trusting it.
+    """
+
+    _refusal: ssl.SSLError | None = None
+
+    def do_handshake(self) -> None:
+        """Fails one step later than OpenSSL's."""
+        if self._refusal is not None:
+            raise self._refusal
+        try:
+            super().do_handshake()
+        except ssl.SSLCertVerificationError as error:
+            self._refusal = error
+            raise ssl.SSLWantReadError from error  # Upon this asyncio sends what is waiting.
+
+
+def import_aiohttp_without_authorities() -> None:
+    """For a process that gives each of its TLS connections a context: aiohttp's default one may then trust no server.
+
+    On import aiohttp reads the machine's file of certificate authorities twice, which takes as long as the import
+    itself. Contexts that are made later read it as always.
+    """
+    before = os.environ.get("SSL_CERT_FILE")
+    os.environ["SSL_CERT_FILE"] = os.devnull
+    try:
+        import_module("aiohttp")
+    finally:
+        if before is None:
+            del os.environ["SSL_CERT_FILE"]
+        else:
+            os.environ["SSL_CERT_FILE"] = before
