@@ -30,8 +30,8 @@ def line_printer(output: str, *, of_day: bool) -> Callable[[Fields], None]:
 
         return lambda told: click.echo(orjson.dumps(told))
     from kubesim.cli.timeline import Timeline
+    from kubesim.history.narration.events import Line
     from kubesim.history.narration.words import clock
-    from kubesim.scenario import Line
 
     dates: dict[float, str] = {}
     timeline = Timeline(sys.stdout, time_of=dates.__getitem__ if of_day else clock)

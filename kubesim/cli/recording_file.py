@@ -41,9 +41,11 @@ def played(scenario: str, seed: int | None = None, overrides: tuple[str, ...] = 
 
 def seconds_of(_: click.Context, __: click.Parameter, text: str | None) -> float | None:
     """The callback of --at: `120`, `80s` or `1m20s`."""
+    if text is None:
+        return None
     from kubesim.scenario.values import parse_duration
 
     try:
-        return None if text is None else parse_duration(text)
+        return parse_duration(text)
     except ValueError as error:
         raise click.BadParameter(str(error)) from None

@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import signal
 from collections.abc import Callable, Sequence
-from typing import TextIO
+from typing import TYPE_CHECKING, TextIO
 
 import click
 from rich.text import Text
 
 from kubesim.cli.terminal import Terminal, prose_width, wrapped
 from kubesim.cli.visible import visible
+from kubesim.history.narration.events import Line
 from kubesim.history.narration.words import clock
-from kubesim.scenario import Counted, Judged, Line, RunResult, Scenario, Verdict
-from kubesim.scenario.questions import Question
 from kubesim.sim import Clock
 from kubesim.sim.clock import wall_seconds
+
+if TYPE_CHECKING:  # `why` and `watch` print lines without a simulator.
+    from kubesim.scenario import Counted, Judged, RunResult, Scenario
+    from kubesim.scenario.questions import Question
 
 STYLES = {
     "say": "italic cyan", "step": "bold", "fault": "bold red", "warning": "yellow", "met": "green",
@@ -81,6 +84,8 @@ class Timeline:
 
     def verdicts(self, result: RunResult, wall: float) -> None:
         """The end of the story."""
+        from kubesim.scenario import Verdict
+
         self.end_progress()
         met = sum(entry.verdict is Verdict.MET for entry in result.judged)
         total = len(result.judged)

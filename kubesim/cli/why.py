@@ -97,7 +97,7 @@ def show(answer: dict[str, Any]) -> None:
 
     from kubesim.cli.terminal import Terminal, prose_width, wrapped
     from kubesim.cli.timeline import Timeline
-    from kubesim.scenario import Line
+    from kubesim.history.narration.events import Line
 
     width = prose_width(Terminal(file=sys.stdout))
     click.echo(click.style("\n".join(wrapped(answer["now"], width)), bold=True))

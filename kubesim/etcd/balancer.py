@@ -15,12 +15,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 import msgspec
 
 from kubesim.etcd.client import EtcdClient, Watch
-from kubesim.etcd.cluster import Cluster
 from kubesim.etcd.errors import RequestTimedOutError
 from kubesim.etcd.member import Member
 from kubesim.etcd.messages import (
@@ -36,10 +35,13 @@ from kubesim.etcd.messages import (
     WatchRequest,
     WatchResponse,
 )
-from kubesim.etcd.replica import Replica
-from kubesim.etcd.storage import Storage
 from kubesim.etcd.store import MvccStore
 from kubesim.sim import Simulation
+
+if TYPE_CHECKING:
+    from kubesim.etcd.cluster import Cluster
+    from kubesim.etcd.replica import Replica
+    from kubesim.etcd.storage import Storage
 
 DIAL_RETRY_SECONDS = 0.5
 DIAL_SECONDS_MAX = 20.0
@@ -166,7 +168,11 @@ Etcd = Member | Balancer  # As an apiserver reaches it: one member beside it, or
 
 def make_etcd(sim: Simulation, members: int, source: str) -> Etcd:
     """An etcd of so many members. `source` is the endpoint of its clients (see `Member`)."""
-    return Member(sim, source=source) if members == 1 else Balancer(sim, Cluster(sim, members))
+    if members == 1:
+        return Member(sim, source=source)
+    from kubesim.etcd.cluster import Cluster  # Most clusters need no Raft.
+
+    return Balancer(sim, Cluster(sim, members))
 
 
 class BalancedWatch(Watch):

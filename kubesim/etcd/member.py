@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from kubesim.etcd.auth import AuthRequest, AuthState
 from kubesim.etcd.client import EtcdClient, Watch
@@ -40,11 +40,13 @@ from kubesim.etcd.messages import (
     WriteRequest,
 )
 from kubesim.etcd.state_machine import StateMachine
-from kubesim.etcd.storage import Storage
 from kubesim.etcd.watch import Watcher, WatchHub
 from kubesim.sim import Clock, Handover, Simulation, Tasks
 from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.network import lost
+
+if TYPE_CHECKING:  # Only a served cluster has files.
+    from kubesim.etcd.storage import Storage
 
 REQUEST_TIMEOUT_SECONDS = 30.0
 RESEND_SECONDS = 1.0

@@ -9,4 +9,7 @@ from pydantic.alias_generators import to_camel
 class Model(BaseModel):
     """Field names are camelCase in the file; an unknown one is an error."""
 
-    model_config = ConfigDict(extra="forbid", frozen=True, alias_generator=to_camel, populate_by_name=True)
+    # `defer_build`: only the model of a whole file gets a validator, and only when a file is read.
+    model_config = ConfigDict(
+        extra="forbid", frozen=True, alias_generator=to_camel, populate_by_name=True, defer_build=True
+    )

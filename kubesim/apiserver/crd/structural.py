@@ -320,15 +320,14 @@ def best(results: Sequence[list[FieldError]]) -> list[FieldError]:
 # Upstream: k8s.io/kube-openapi/pkg/validation/strfmt. Left out: the check digits of ISBN and credit cards.
 
 HOST_LABEL = re.compile(r"[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?")
-DURATION = re.compile(
+DURATION = (
     r"\s*[-+]?(\d+(\.\d*)?|\.\d+)\s*(ns|nanos?|us|µs|micros?|ms|millis?|s|secs?|seconds?|m|mins?|minutes?|"
     r"h|hrs?|hours?|d|days?|w|wks?|weeks?)(\s*(\d+(\.\d*)?|\.\d+)\s*(ns|us|µs|ms|s|m|h|d|w))*\s*"
 )
 
 
 def _whole(pattern: str) -> Callable[[str], bool]:
-    compiled = re.compile(pattern, re.ASCII)
-    return lambda text: compiled.fullmatch(text) is not None
+    return lambda text: re.fullmatch(pattern, text, re.ASCII) is not None  # `re` compiles it at its first use.
 
 
 def _reads(read: Callable[[str], object]) -> Callable[[str], bool]:
@@ -378,7 +377,7 @@ FORMATS: dict[str, Callable[[str], bool]] = {
     "creditcard": _whole(r"(?:\d[ -]?){13,19}"),
     "date": _whole(r"\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])"),
     "datetime": _reads(parse_timestamp),
-    "duration": lambda text: DURATION.fullmatch(text) is not None,
+    "duration": lambda text: re.fullmatch(DURATION, text) is not None,
     "email": _whole(r"[^@\s<>]+@[^@\s<>]+"),
     "hexcolor": _whole("#?([0-9a-fA-F]{3}|[0-9a-fA-F]{6})"),
     "hostname": is_hostname,

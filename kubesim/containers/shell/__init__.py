@@ -1,5 +1,12 @@
 """A small shell and the tools of a busybox: what `kubectl exec` runs inside a simulated container."""
 
-from kubesim.containers.shell.programs import Interpreter, apps_of, find_program, is_shell
+from typing import TYPE_CHECKING
+
+from kubesim.by_need import by_need
+
+if TYPE_CHECKING:
+    from kubesim.containers.shell.programs import Interpreter, apps_of, find_program, is_shell
+else:
+    __getattr__ = by_need(__name__, programs="Interpreter apps_of find_program is_shell")
 
 __all__ = ["Interpreter", "apps_of", "find_program", "is_shell"]

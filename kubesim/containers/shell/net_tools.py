@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Generator
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from kubesim.api.traffic import TCP, Addresses, HttpCall, Reply
 from kubesim.containers.program import Dial, Effect, Lookup
-from kubesim.containers.shell.shell import Shell
+
+if TYPE_CHECKING:  # Web servers read URLs too, and need no shell.
+    from kubesim.containers.shell.shell import Shell
 
 REASONS = {
     200: "OK", 201: "Created", 202: "Accepted", 204: "No Content", 206: "Partial Content", 301: "Moved Permanently",

@@ -13,7 +13,6 @@ from __future__ import annotations
 import importlib
 import importlib.util
 from collections.abc import Callable, Mapping, Sequence
-from importlib.metadata import entry_points
 from pathlib import Path
 from typing import Any
 
@@ -122,6 +121,8 @@ def _from_place(folder: Path, place: str) -> Any:
 
 
 def _from_entry_point(name: str) -> Any:
+    from importlib.metadata import entry_points  # Slow to import, and few configurations name such a plugin.
+
     for entry in entry_points(group=ENTRY_POINTS):
         if entry.name == name:
             return entry.load()
