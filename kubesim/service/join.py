@@ -7,10 +7,12 @@ cluster's authority, and asks the apiserver whom it may answer. Upstream: cmd/ku
 from __future__ import annotations
 
 import shlex
+from contextlib import suppress
 from pathlib import Path
 
 import msgspec
 from cryptography import x509
+from cryptography.exceptions import InvalidSignature
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from kubesim.api.stored import Object
@@ -30,7 +32,7 @@ def folder_of(profile: Profile, node: str) -> Path:
 
 
 def write_files(profile: Profile, node: str, port: int | None = None) -> str:
-    """Writes new credentials, and a configuration unless there is one; returns how to use them."""
+    """Writes the credentials and the configuration that the node lacks; returns how to use them."""
     settings, files = profile.settings(), certificates.files_of(profile.folder)
     if not NAME.fullmatch(node):
         raise ServiceError(f'"{node}" cannot name a node: use at most 63 lower case letters, digits and "-"')
@@ -47,12 +49,10 @@ def write_files(profile: Profile, node: str, port: int | None = None) -> str:
             x509.NameAttribute(NameOID.COMMON_NAME, f"system:node:{node}"),
         ]
     )
-    serving = certificates.leaf(authority, kubelet, wall_now(), ExtendedKeyUsageOID.SERVER_AUTH, [x509.DNSName(node)])
-    certificates.store(serving, folder / "serving.crt", folder / "serving.key")
+    _certify(folder / "serving", authority, kubelet, ExtendedKeyUsageOID.SERVER_AUTH, [x509.DNSName(node)])
     proxy = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "system:kube-proxy")])
     for program, user in (("kubelet", kubelet), ("kube-proxy", proxy)):
-        pair = certificates.leaf(authority, user, wall_now(), ExtendedKeyUsageOID.CLIENT_AUTH, [])
-        certificates.store(pair, folder / f"{program}.crt", folder / f"{program}.key")
+        _certify(folder / program, authority, user, ExtendedKeyUsageOID.CLIENT_AUTH, [])
         content = _kubeconfig(f"https://{HOST}:{settings.port}", trusted, folder / program)
         write_atomically(folder / f"{program}.conf", msgspec.yaml.encode(content))
     if port is not None or not (folder / CONFIGURATION).exists():  # Its user may have changed it.
@@ -66,6 +66,20 @@ def write_files(profile: Profile, node: str, port: int | None = None) -> str:
         f"  sudo kube-proxy --kubeconfig kube-proxy.conf --hostname-override {node}\n"
         "It lives in real time: at another speed than 1 its heartbeats and tokens do not fit the cluster's clock."
     )
+
+
+def _certify(
+    stem: Path, authority: certificates.Pair, user: x509.Name, purpose: x509.ObjectIdentifier,
+    names: list[x509.GeneralName],
+) -> None:  # fmt: skip
+    """Keeps a certificate that is still good: a running kubelet would read the new key beside the old certificate."""
+    files, now = (stem.with_suffix(".crt"), stem.with_suffix(".key")), wall_now()
+    present = certificates.load(*files)
+    if present is not None and not certificates.needs_renewal(present, now):
+        with suppress(ValueError, TypeError, InvalidSignature):  # The authority is a new one.
+            present.certificate.verify_directly_issued_by(authority.certificate)
+            return
+    certificates.store(certificates.leaf(authority, user, now, purpose, names), *files)
 
 
 def _kubeconfig(server: str, trusted: str, stem: Path) -> Object:

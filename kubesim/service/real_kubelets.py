@@ -12,6 +12,7 @@ import ssl
 
 import aiohttp
 import msgspec
+from yarl import URL
 
 from kubesim.api.http_requests import session_query
 from kubesim.api.session import Session, session_pair
@@ -21,10 +22,11 @@ from kubesim.apiserver.subresources.connect import PASSED_ON, QUERY_NAMES
 from kubesim.client.http.sessions import MESSAGE_BYTES_MAX, PROTOCOLS, carry_log, hear, hear_port, say
 from kubesim.service import certificates
 from kubesim.service.join import CONFIGURATION, HOST, KUBELET_PORT, folder_of
+from kubesim.service.kubelet_spdy import REFUSAL_BYTES_MAX, SpdyStreams
 from kubesim.service.profile import Profile
 from kubesim.sim import Tasks
 
-REFUSAL_BYTES_MAX = 4096
+Opened = asyncio.Future[Exception | None]  # Hears that a connection stands, or why not.
 
 
 class _Configuration(msgspec.Struct, frozen=True):
@@ -57,11 +59,13 @@ async def call_kubelet(profile: Profile, tasks: Tasks, node: str, call: KubeletC
         raise DialError(f"the port of the kubelet cannot be read from {path}") from None
     if call.path == POD_HTTP:
         raise DialError("kubesim has no route to Pods on real nodes; use `kubectl port-forward`")
+    ours, theirs = session_pair()
+    if call.path == PORT_FORWARD and not call.options["port"]:
+        return ours  # The apiserver only tests its way to the Pod; a kubelet would log an error for port 0.
     files = certificates.files_of(profile.folder)
     context = ssl.create_default_context(cafile=files.authority)
     context.load_cert_chain(files.admin, files.admin_key)
-    ours, theirs = session_pair()
-    opened: asyncio.Future[Exception | None] = asyncio.get_running_loop().create_future()
+    opened: Opened = asyncio.get_running_loop().create_future()
     task = tasks.spawn(_carry(context, node, address, call, theirs, opened), f"kubelet/{node}")
     try:
         async with asyncio.timeout(DIAL_SECONDS):
@@ -78,43 +82,62 @@ async def call_kubelet(profile: Profile, tasks: Tasks, node: str, call: KubeletC
 
 
 async def _carry(
-    context: ssl.SSLContext, node: str, address: str, call: KubeletCall, session: Session,
-    opened: asyncio.Future[Exception | None],
-) -> None:  # fmt: skip
-    """One connection from its beginning to its end. `opened` hears that it stands, or why not."""
+    context: ssl.SSLContext, node: str, address: str, call: KubeletCall, session: Session, opened: Opened
+) -> None:
+    """One connection from its beginning to its end."""
     path, query = request_of(call)
-    url, connector = f"https://{address}/{path}", aiohttp.TCPConnector(ssl=context)
+    url, connector = URL(f"https://{address}/{path}").with_query(query), aiohttp.TCPConnector(ssl=context)
     try:
         async with aiohttp.ClientSession(connector=connector, timeout=aiohttp.ClientTimeout()) as pool:
-            if call.pod and call.path in (ATTACH, EXEC, PORT_FORWARD):
-                forwards = call.path == PORT_FORWARD
+            if not call.pod or call.path not in (ATTACH, EXEC, PORT_FORWARD):
+                await _carry_answer(await pool.get(url, server_hostname=node, allow_redirects=False), session, opened)
+                return
+            forwards = call.path == PORT_FORWARD
+            protocols = PROTOCOLS[:1] if call.options.get("stdin") else PROTOCOLS[forwards:]  # Only v5 can end input.
+            try:
                 socket = await pool.ws_connect(
-                    url,
-                    params=query,
-                    protocols=PROTOCOLS[forwards:],
-                    server_hostname=node,
-                    max_msg_size=MESSAGE_BYTES_MAX,
+                    url, protocols=protocols, server_hostname=node, max_msg_size=MESSAGE_BYTES_MAX
                 )
-                opened.set_result(None)
-                await asyncio.gather((hear_port if forwards else hear)(socket, session), say(socket, session))
+            except aiohttp.WSServerHandshakeError:  # Nothing has run yet.
+                if forwards:
+                    raise
+                await _carry_spdy(context, node, url, call, session, opened)
                 return
-            response = await pool.get(url, params=query, server_hostname=node, allow_redirects=False)
-            if response.status != 200:
-                words = (await response.content.read(REFUSAL_BYTES_MAX)).decode(errors="replace")
-                opened.set_result(KubeletError(response.status, words.strip()))
-                return
-            session.head = {"code": 200, "headers": {"Content-Type": response.content_type}}
-            session.incoming.listen(lambda frame: response.close() if frame is None else None)  # `logs -f` was ended.
             opened.set_result(None)
-            await carry_log(response, session)
-    except (aiohttp.ClientError, OSError) as error:
+            await asyncio.gather((hear_port if forwards else hear)(socket, session), say(socket, session))
+    except (aiohttp.ClientError, OSError, KubeletError) as error:
         if not opened.done():
             opened.set_result(_failure(address, error))
     finally:
         session.finish()
 
 
+async def _carry_answer(response: aiohttp.ClientResponse, session: Session, opened: Opened) -> None:
+    if response.status != 200:
+        words = (await response.content.read(REFUSAL_BYTES_MAX)).decode(errors="replace")
+        raise KubeletError(response.status, words.strip())
+    session.head = {"code": 200, "headers": {"Content-Type": response.content_type}}
+    session.incoming.listen(lambda frame: response.close() if frame is None else None)  # `logs -f` was ended.
+    opened.set_result(None)
+    await carry_log(response, session)
+
+
+async def _carry_spdy(
+    context: ssl.SSLContext, node: str, url: URL, call: KubeletCall, session: Session, opened: Opened
+) -> None:
+    reader, writer = await asyncio.open_connection(url.host, url.port, ssl=context, server_hostname=node)
+    try:
+        streams = SpdyStreams(reader, writer, session)
+        await streams.open(url.authority, url.raw_path_qs, call.options)
+        opened.set_result(None)
+        await asyncio.gather(streams.hear(), streams.say())
+    finally:
+        writer.close()
+
+
 def _failure(address: str, error: Exception) -> Exception:
+    if isinstance(error, KubeletError):
+        return error
     if isinstance(error, aiohttp.WSServerHandshakeError):
         return KubeletError(error.status, f"the kubelet has answered with status {error.status}")
     if isinstance(error, aiohttp.ClientConnectorCertificateError):

@@ -37,8 +37,10 @@ def test_a_node_joins_serves_is_lost_and_returns(unstarted: Served, unused_ports
     """Teaches: the life of a real node on a simulated control plane."""
     served, nodes = unstarted, unstarted.home / "profiles" / "kubesim" / "nodes"
     assert "sudo kubelet --kubeconfig kubelet.conf" in served.kubesim("start", "--without", "kubelet,proxy")
+    key = (nodes / "laptop" / "serving.key").read_bytes()
     for name in ("laptop", "other"):
         served.kubesim("node", "join", name, "--port", str(unused_ports))
+    assert (nodes / "laptop" / "serving.key").read_bytes() == key, "a kubelet that runs keeps its key"
     kubelet = (sys.executable, "-m", "kubesim.cli.main", "component", "kubelet", "--node-name=laptop")
     kubelet_command = (*kubelet, f"--kubeconfig={nodes}/laptop/kubelet.conf")
     served.kubectl("run", "web", "--image=nginx")
@@ -53,6 +55,7 @@ def test_a_node_joins_serves_is_lost_and_returns(unstarted: Served, unused_ports
         assert "previous terminated container not found" in served.try_("kubectl", "logs", "-p", "web").output
         said = served.kubectl("exec", "-i", "web", "--", "sh", "a b", stdin="typed\n")
         assert said == "/exec/default/web/web ['sh', 'a b']\nTYPED\n"
+        assert "container not found" in served.try_("kubectl", "exec", "-i", "web", "--", "refused").output
         assert "/attach/default/web/web []" in served.kubectl("attach", "web")
         with (
             running(served, "kubectl", "port-forward", "web", ":80") as line,

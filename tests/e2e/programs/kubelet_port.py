@@ -8,6 +8,11 @@ from pathlib import Path
 import yaml
 from aiohttp import web
 
+from kubesim.apiserver.http.carriers import upgrade_to_spdy
+from kubesim.apiserver.http.spdy import SYN_STREAM, Framer
+
+SUCCESS = json.dumps({"metadata": {}, "status": "Success"}).encode()
+
 
 async def logs(request: web.Request) -> web.Response:
     if request.query.get("previous") == "true":
@@ -15,15 +20,41 @@ async def logs(request: web.Request) -> web.Response:
     return web.Response(text=f"{request.path} tail {request.query.get('tailLines')}\n")
 
 
-async def stream(request: web.Request) -> web.WebSocketResponse:
-    socket = web.WebSocketResponse(protocols=["v5.channel.k8s.io"])
+async def stream(request: web.Request) -> web.StreamResponse:
+    """As containerd: its WebSocket is v4, which has no end of input."""
+    if "v4.channel.k8s.io" not in request.headers.get("Sec-WebSocket-Protocol", ""):
+        return web.Response(status=403)
+    socket = web.WebSocketResponse(protocols=["v4.channel.k8s.io"])
     await socket.prepare(request)
-    await socket.send_bytes(f"\1{request.path} {request.query.getall('command', [])}\n".encode())
-    while request.query.get("input") == "1" and (data := await socket.receive_bytes()) != b"\xff\0":
-        await socket.send_bytes(b"\1" + data[1:].upper())
-    await socket.send_bytes(b"\3" + json.dumps({"metadata": {}, "status": "Success"}).encode())
+    await socket.send_bytes(b"\1" + asked(request))
+    while request.query.get("input") == "1":
+        await socket.send_bytes(b"\1" + (await socket.receive_bytes())[1:].upper())
+    await socket.send_bytes(b"\3" + SUCCESS)
     await socket.close()
     return socket
+
+
+async def spdy_stream(request: web.Request) -> web.StreamResponse:
+    if request.query.get("command") == "refused":
+        return web.Response(status=404, text="container not found")
+    response, carrier = await upgrade_to_spdy(request, "v4.channel.k8s.io")
+    framer, streams, typed = Framer(), dict[str, int](), b""
+    while data := await carrier.receive():
+        for frame in framer.feed(data):
+            typed += frame.data
+            if frame.kind == SYN_STREAM:
+                streams[frame.headers["streamtype"]] = frame.stream
+                await carrier.send(framer.reply(frame.stream))
+            elif frame.is_last and frame.stream == streams["stdin"]:
+                await carrier.send(framer.data(streams["stdout"], asked(request) + typed.upper()))
+                await carrier.send(framer.data(streams["error"], SUCCESS))
+                await carrier.close()
+                return response
+    return response
+
+
+def asked(request: web.Request) -> bytes:
+    return f"{request.path} {request.query.getall('command', [])}\n".encode()
 
 
 async def port(request: web.Request) -> web.WebSocketResponse:
@@ -43,4 +74,5 @@ context.verify_mode = ssl.CERT_REQUIRED
 app = web.Application()
 for path, handler in (("containerLogs", logs), ("exec", stream), ("attach", stream), ("portForward", port)):
     app.router.add_get(f"/{path}/{{rest:.*}}", handler)
+app.router.add_post("/exec/{rest:.*}", spdy_stream)
 web.run_app(app, host=settings["address"], port=settings["port"], ssl_context=context)

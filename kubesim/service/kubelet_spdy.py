@@ -1,0 +1,96 @@
+"""Exec and attach over SPDY, for a kubelet whose WebSocket cannot say that standard input has ended.
+
+Only v5 of the WebSocket protocol can, and container runtimes speak v4. Without that, `kubectl exec -i -- cat` and
+`kubectl cp` never end. In SPDY each channel is a stream that is closed on its own.
+Upstream: k8s.io/apiserver/pkg/util/proxy/streamtranslator.go, k8s.io/client-go/tools/remotecommand/v4.go.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+
+from kubesim.api.session import CLOSE, ERROR, RESIZE, STDERR, STDIN, STDOUT, Session
+from kubesim.api.wire import KubeletError
+from kubesim.apiserver.http.carriers import PROTOCOL_HEADER, READ_BYTES
+from kubesim.apiserver.http.spdy import DATA, PING, SYN_REPLY, Framer, SpdyError
+
+REFUSAL_BYTES_MAX = 4096
+STREAM_TYPES = {ERROR: "error", STDIN: "stdin", STDOUT: "stdout", STDERR: "stderr", RESIZE: "resize"}
+
+
+class SpdyStreams:
+    """One connection to a kubelet, with a stream for each channel of a session."""
+
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, session: Session) -> None:
+        self._reader, self._writer, self._session = reader, writer, session
+        self._framer = Framer()
+        self._streams: dict[int, int] = {}  # By channel.
+        self._unanswered: set[int] = set()
+
+    async def open(self, host: str, target: str, options: Mapping[str, object]) -> None:
+        """Leaves HTTP and opens the streams that `options` ask for; KubeletError if the kubelet refuses."""
+        self._writer.write(
+            f"POST {target} HTTP/1.1\r\nHost: {host}\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\n"
+            f"{PROTOCOL_HEADER}: v4.channel.k8s.io\r\nContent-Length: 0\r\n\r\n".encode()
+        )
+        await self._expect_upgrade()
+        wanted = {**options, "error": True, "resize": options.get("tty")}
+        if options.get("tty"):
+            wanted["stderr"] = False  # A terminal has one output.
+        for channel, name in STREAM_TYPES.items():
+            if wanted.get(name):
+                self._streams[channel] = stream = 2 * len(self._streams) + 1  # A client's streams are odd.
+                self._unanswered.add(stream)
+                self._writer.write(self._framer.open(stream, {"streamtype": name}))
+        while self._unanswered:  # The server drops what comes on a stream before it has accepted that.
+            if not await self._hear_some():
+                raise ConnectionResetError("the kubelet has hung up")
+
+    async def _expect_upgrade(self) -> None:
+        try:
+            head = await self._reader.readuntil(b"\r\n\r\n")
+            status = re.match(rb"HTTP/1\.\d (\d{3})", head)
+            if status is not None and status[1] == b"101":
+                return
+            length = re.search(rb"(?i)\ncontent-length: *(\d{1,9})", head)
+            words = await self._reader.readexactly(min(int(length[1]), REFUSAL_BYTES_MAX) if length else 0)
+        except (asyncio.IncompleteReadError, asyncio.LimitOverrunError):
+            raise ConnectionResetError("the kubelet has hung up") from None
+        code = int(status[1]) if status is not None else 500
+        raise KubeletError(code, words.decode(errors="replace").strip() or f"the kubelet has answered with {code}")
+
+    async def hear(self) -> None:
+        """Receives the output of the process, until it has ended."""
+        with suppress(OSError):
+            while await self._hear_some():
+                await self._session.outgoing.drain()
+        self._session.close()
+
+    async def _hear_some(self) -> bool:
+        """Handles the next bytes; False if there are no more, or they are no SPDY."""
+        data, channels = await self._reader.read(READ_BYTES), {stream: at for at, stream in self._streams.items()}
+        try:
+            for frame in self._framer.feed(data):
+                if frame.kind == SYN_REPLY:
+                    self._unanswered.discard(frame.stream)
+                elif frame.kind == PING:
+                    self._writer.write(self._framer.ping(frame.stream))
+                elif frame.kind == DATA and frame.data and frame.stream in channels:
+                    self._session.send(channels[frame.stream], frame.data)
+        except SpdyError:
+            return False
+        return bool(data)
+
+    async def say(self) -> None:
+        """Sends input to the process, until the session is closed."""
+        with suppress(OSError):
+            while (frame := await self._session.receive()) is not None:
+                is_last = frame.channel == CLOSE
+                stream = self._streams.get(frame.data[0] if is_last else frame.channel)
+                if stream is not None:
+                    self._writer.write(self._framer.data(stream, b"" if is_last else frame.data, is_last=is_last))
+                    await self._writer.drain()
+        self._writer.close()
