@@ -11,7 +11,7 @@ COMPILE := $(BIN)/uv --quiet pip compile --upgrade --no-annotate --custom-compil
 EVERYWHERE := --universal --generate-hashes --python-version 3.11
 QUICK := tests/api tests/apiserver/http tests/cli tests/client tests/service
 
-.PHONY: demo site test lint types layers unit e2e nightly pythons newest bench reference screenshot fmt lock clean
+.PHONY: demo site test lint types layers unit e2e kubelet nightly pythons newest bench reference screenshot fmt lock clean
 .DEFAULT_GOAL := help
 
 help:  ## Show this list
@@ -54,6 +54,9 @@ unit: $(VENV)/.dev
 
 e2e: $(VENV)/.dev  ## Tests that need other programs
 	$(BIN)/pytest -q -m e2e
+
+kubelet: $(VENV)/.dev  ## A real kubelet with containerd joins a served cluster (needs root)
+	tools/own_node.sh $(BIN)/pytest -q tests/e2e/real_node.py
 
 SCHEDULES ?= 10000
 KILLS ?= 200
