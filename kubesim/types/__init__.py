@@ -85,6 +85,7 @@ def is_struct(name: str) -> bool:
     return short in read_package(package).structs
 
 
+@cache
 def underlying(type_: str) -> str:
     """What a renamed type is: `string` for `core.v1.Protocol`; others stay."""
     package, _, short = type_.rpartition(".")
@@ -125,6 +126,7 @@ def _field(line: str, package: str) -> Field:
     return Field(name, qualified(type_.rstrip("?"), package), json, omitempty, number, options)
 
 
+@cache
 def qualified(type_: str, package: str) -> str:
     """A type with its package: `*Probe` in core.v1 is `*core.v1.Probe`."""
     if type_ in BUILT_IN:

@@ -255,6 +255,7 @@ def describe(node: Node, struct: str, field: Field) -> None:
         node.item.go_type = printed(underlying(field.type).partition("]")[2])
 
 
+@cache
 def printed(type_: str) -> str:
     """A type as Go's messages have it, with the last word of its package: `[]v1.Container`."""
     return re.sub(r"\w+\.(v\w+\.)", r"\1", type_).replace("[]byte", "[]uint8")

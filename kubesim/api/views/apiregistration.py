@@ -3,8 +3,6 @@
 Upstream: k8s.io/kube-aggregator/pkg/apis/apiregistration/v1/types.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.views.base import View

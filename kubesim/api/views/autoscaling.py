@@ -3,8 +3,6 @@
 Upstream: k8s.io/api/autoscaling/{v1,v2}/types.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.views.base import Quantity, View
 from kubesim.api.views.meta import ApiObject, LabelSelector
 

@@ -3,8 +3,6 @@
 Security contexts and resize policies stay dicts. Upstream: k8s.io/api/core/v1/types.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec import field
@@ -63,42 +61,6 @@ class VolumeMount(View, frozen=True):
     recursive_read_only: str = ""
     sub_path: str = ""
     sub_path_expr: str = ""
-
-
-class Container(View, frozen=True):
-    """One container to run; as an init container with restartPolicy Always it is a sidecar."""
-
-    name: str = ""
-    args: tuple[str, ...] = ()
-    command: tuple[str, ...] = ()
-    env: tuple[EnvVar, ...] = ()
-    env_from: tuple[EnvFromSource, ...] = ()
-    image: str = ""
-    image_pull_policy: str = ""
-    lifecycle: Lifecycle | None = None
-    liveness_probe: Probe | None = None
-    ports: tuple[ContainerPort, ...] = ()
-    readiness_probe: Probe | None = None
-    resize_policy: tuple[dict[str, Any], ...] = ()
-    resources: ResourceRequirements | None = None
-    restart_policy: str = ""
-    restart_policy_rules: tuple[dict[str, Any], ...] = ()
-    security_context: dict[str, Any] | None = None
-    startup_probe: Probe | None = None
-    stdin: bool = False
-    stdin_once: bool = False
-    termination_message_path: str = ""
-    termination_message_policy: str = ""
-    tty: bool = False
-    volume_devices: tuple[dict[str, Any], ...] = ()
-    volume_mounts: tuple[VolumeMount, ...] = ()
-    working_dir: str = ""
-
-
-class EphemeralContainer(Container, frozen=True):
-    """A container added to a running Pod to look around in it."""
-
-    target_container_name: str = ""
 
 
 class ContainerStateWaiting(View, frozen=True):
@@ -232,3 +194,39 @@ class Lifecycle(View, frozen=True):
     post_start: LifecycleHandler | None = None
     pre_stop: LifecycleHandler | None = None
     stop_signal: str = ""
+
+
+class Container(View, frozen=True):
+    """One container to run; as an init container with restartPolicy Always it is a sidecar."""
+
+    name: str = ""
+    args: tuple[str, ...] = ()
+    command: tuple[str, ...] = ()
+    env: tuple[EnvVar, ...] = ()
+    env_from: tuple[EnvFromSource, ...] = ()
+    image: str = ""
+    image_pull_policy: str = ""
+    lifecycle: Lifecycle | None = None
+    liveness_probe: Probe | None = None
+    ports: tuple[ContainerPort, ...] = ()
+    readiness_probe: Probe | None = None
+    resize_policy: tuple[dict[str, Any], ...] = ()
+    resources: ResourceRequirements | None = None
+    restart_policy: str = ""
+    restart_policy_rules: tuple[dict[str, Any], ...] = ()
+    security_context: dict[str, Any] | None = None
+    startup_probe: Probe | None = None
+    stdin: bool = False
+    stdin_once: bool = False
+    termination_message_path: str = ""
+    termination_message_policy: str = ""
+    tty: bool = False
+    volume_devices: tuple[dict[str, Any], ...] = ()
+    volume_mounts: tuple[VolumeMount, ...] = ()
+    working_dir: str = ""
+
+
+class EphemeralContainer(Container, frozen=True):
+    """A container added to a running Pod to look around in it."""
+
+    target_container_name: str = ""

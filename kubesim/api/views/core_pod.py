@@ -3,8 +3,6 @@
 Upstream: k8s.io/api/core/v1/types.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec import field

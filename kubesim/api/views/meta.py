@@ -4,8 +4,6 @@
 reads it. Upstream: k8s.io/apimachinery/pkg/apis/meta/v1/types.go.
 """
 
-from __future__ import annotations
-
 from msgspec import field
 
 from kubesim.api.views.base import View

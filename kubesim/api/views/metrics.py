@@ -3,8 +3,6 @@
 Upstream: k8s.io/metrics/pkg/apis/metrics/v1beta1/types.go.
 """
 
-from __future__ import annotations
-
 from msgspec import field
 
 from kubesim.api.views.base import Quantity, View

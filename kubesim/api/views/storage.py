@@ -3,8 +3,6 @@
 Upstream: k8s.io/api/storage/v1/types.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.views.base import View
 from kubesim.api.views.meta import ApiObject
 
