@@ -21,9 +21,12 @@ export async function startPython({ loadPyodide, createModule, bundle, memory, .
 
 function install(module, bundle) {
   let at = bundle.indexOf(10) + 1;
+  const folders = new Set(); // To make one that is there costs an exception for each part of its path.
   for (const [path, length] of JSON.parse(new TextDecoder().decode(bundle.subarray(0, at)))) {
     const content = bundle.subarray(at, (at += length));
-    module.FS.mkdirTree(path.slice(0, path.lastIndexOf("/")));
+    const folder = path.slice(0, path.lastIndexOf("/"));
+    if (!folders.has(folder)) module.FS.mkdirTree(folder);
+    folders.add(folder);
     // Compiled modules are linked before Python starts, so that they lie at the same addresses at every start: a
     // snapshot of the memory points into them. Python then needs only to find a file of that name.
     const isCompiled = path.endsWith(".so");

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import py_compile
 import sys
+from importlib import import_module
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -38,4 +39,5 @@ def compile_imported(out: Path) -> None:
 
 if __name__ == "__main__":
     try_tabs()
+    import_module("kubesim.etcd.cluster")  # For the lessons about Raft.
     compile_imported(Path("/out"))
