@@ -19,7 +19,8 @@ HERE = Path(__file__).absolute().parent.parent
 CHECKOUT = "KUBESIM_BENCHMARK_CHECKOUT"  # Set for the process that measures.
 # Module → its functions; a benchmark is called as its function, with "-" for "_".
 MODULES = {
-    "clusters": ("lesson", "idle", "large", "huge"),
+    "starting": ("lesson", "commands"),
+    "clusters": ("idle", "large", "huge"),
     "testing": ("testing",),
     "writes": ("writes", "creates"),
     "etcd": ("etcd",),

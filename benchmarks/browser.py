@@ -61,7 +61,7 @@ def visits(site: Path, profile: Path, slower: int) -> Iterator[Figure]:
             used = processor_seconds(chromium.pid)
             clicked = chromium.run("take.click(), performance.now()")
             yield Figure("tab: click to a ready cluster", (chromium.run(ready) - clicked) / 1e3, "s", "≤", 4)
-            yield Figure("tab: of processor time", processor_seconds(chromium.pid) - used, "processor s")
+            yield Figure("tab: of processor time", processor_seconds(chromium.pid) - used, "processor s", "≤", 3)
             time.sleep(SETTLE_SECONDS)
             yield Figure("tab: first download", (first := sum(sent)) / 1e6, "MB", "≤", 9)
             times = []

@@ -1,25 +1,16 @@
-"""Whole clusters: a lesson, many idle nodes, one large Deployment."""
+"""Whole clusters: many idle nodes, one large Deployment."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from benchmarks.measure import Figure, now, resident_megabytes, whole_process
+from benchmarks.measure import Figure, now, resident_megabytes
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
 from kubesim.sim import run
 
 if TYPE_CHECKING:  # Older checkouts have it elsewhere.
     from kubesim.history.recording import Change
-
-
-def lesson() -> list[Figure]:
-    """`kubesim run node-failure` as a whole process."""
-    seconds, megabytes = whole_process(["kubesim.cli.main", "run", "node-failure"])
-    return [
-        Figure("kubesim run node-failure, whole process", seconds, "s", "≤", 1.5),
-        Figure("kubesim run node-failure, resident", megabytes, "MB", "≤", 150),
-    ]
 
 
 def idle(nodes: int = 1000, virtual_seconds: float = 120) -> list[Figure]:
