@@ -1,15 +1,15 @@
 """Names that a package hands on without importing their modules until one is asked for.
 
 Python runs a package's `__init__` before any module in it. If that imports everything, who wants one small module pays
-for all: `kubesim why` would read the whole simulator to print a line. Such a package says instead
+for all: a web server would read every program of the shell to find a file. Such a package says instead
 
     if TYPE_CHECKING:
-        from kubesim.scenario.runner import RunResult, run_scenario
+        from kubesim.containers.shell.programs import Interpreter, is_shell
     else:
-        __getattr__ = by_need(__name__, runner="RunResult run_scenario")
+        __getattr__ = by_need(__name__, programs="Interpreter is_shell")
 
-Elsewhere, what few runs need is imported in the function that needs it. tests/test_imports.py lists what a command must
-not import; `python -X importtime` shows who imports it.
+Elsewhere, what few runs need is imported in the function that needs it. tests/cli/test_imports.py lists what a command
+must not import; `python -X importtime` shows who imports it.
 """
 
 from __future__ import annotations

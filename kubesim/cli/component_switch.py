@@ -10,7 +10,6 @@ from typing import Any
 import click
 
 from kubesim.cli.service_options import profile_options
-from kubesim.cli.start import is_free
 from kubesim.service.control.client import ask
 from kubesim.service.profile import Profile, existing
 
@@ -75,6 +74,8 @@ def wait_for_port(profile: Profile, *, is_open: bool) -> None:
     """Waits until the apiserver's port is opened or closed, so that the next command of a script finds it so."""
     if not profile.settings().port:
         return  # The cluster of a browser tab has none.
+    from kubesim.cli.start import is_free
+
     for _ in range(round(PORT_SECONDS_MAX / POLL_SECONDS)):
         if is_free(profile.settings().port) != is_open:
             return

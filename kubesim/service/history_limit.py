@@ -21,19 +21,21 @@ import re
 from bisect import bisect_left
 from collections import deque
 from contextlib import suppress
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 from weakref import WeakSet
 
 from kubesim.cluster import SimCluster
 from kubesim.etcd import EtcdError, Member
 from kubesim.etcd.balancer import Balancer
 from kubesim.etcd.messages import Event, KeyValue
-from kubesim.etcd.replica import ENTRIES_KEPT, Replica
 from kubesim.etcd.store import MvccStore
 from kubesim.history.recording import ATTEMPT
 from kubesim.history.recording.writer import LEASE_GAP_SECONDS
 from kubesim.history.stored_past import NODE_LEASES
 from kubesim.sim import NANOSECONDS_PER_SECOND
+
+if TYPE_CHECKING:  # Most clusters need no Raft.
+    from kubesim.etcd.replica import Replica
 
 LOOK_SECONDS = 60
 LOOKS_BETWEEN_COLLECTIONS = 24 * 60
@@ -125,6 +127,8 @@ class History:
             await self._cluster.etcd.compact(last.revision)
             self._forget_trace(last)
             for replica in replicas_of(self._cluster):  # Raft's log holds the same values.
+                from kubesim.etcd.replica import ENTRIES_KEPT
+
                 replica.snapshot(min(ENTRIES_KEPT, max(0, self._seen - last.revision)))
 
     def _forget_trace(self, last: Step) -> None:

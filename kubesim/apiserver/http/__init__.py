@@ -6,16 +6,11 @@ An adapter in front of `ApiServer`, as the in-process transport is: it parses pa
 
 from typing import TYPE_CHECKING
 
+from kubesim.by_need import by_need
+
 if TYPE_CHECKING:
     from kubesim.apiserver.http.front import HttpFront
+else:  # So that `local` can be imported without aiohttp.
+    __getattr__ = by_need(__name__, front="HttpFront")
 
 __all__ = ["HttpFront"]
-
-
-def __getattr__(name: str) -> object:
-    """Imports the front when it is asked for, so that `local` can be imported without aiohttp."""
-    if name not in __all__:
-        raise AttributeError(name)
-    from kubesim.apiserver.http.front import HttpFront
-
-    return HttpFront
