@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+from msgspec import structs
+
 from kubesim.api.stored import Object
 from kubesim.cli.recording_file import played
 from kubesim.history.compare.pair import Rules
@@ -25,9 +28,36 @@ def test_nothing_is_blamed_on_hollow_nodes_where_there_are_none() -> None:
     report = beside_ours("node-failure-1.34.3", Rules())
     why = {" ".join(item.finding.what.split()[:2]): item.known and item.known.why for item in report.differences}
     assert not any("hollow" in known.why for known in report.known)
-    assert why["event Starting"] is None
+    assert why["event Starting"] == "a real kubelet started again, which no step asked for"
     assert why["event Created"].startswith("another release")
     assert why["phase Pending"].startswith("real containers")
+
+
+IMAGES, PACE, PROBES, RELEASE = "whether a node has", "real containers start", "readiness probes", "another release"
+
+
+@pytest.mark.parametrize(
+    ("file", "reasons"),
+    [
+        ("scale-up-and-down-1.36.2", [IMAGES, PACE, PROBES]),
+        ("rolling-update-1.36.2", [IMAGES, PACE, PROBES]),
+        ("minikube-scale-up-and-down", [IMAGES, RELEASE, "one cluster has more nodes", PROBES]),
+        ("node-failure-1.34.3", [IMAGES, RELEASE, "a real kubelet", "the real machine", PACE, "a real scheduler"]),
+    ],
+)
+def test_every_difference_to_a_real_run_has_its_reason(file: str, reasons: list[str]) -> None:
+    """Teaches: what differs is the machine, its past and its release; the same holds with the sides swapped."""
+    report = beside_ours(file, Rules())
+    for each in (report, compare_runs(report.b, report.a, Rules())):
+        assert [item.finding for item in each.differences if item.known is None] == []
+    assert all(known.why.startswith(reason) for known, reason in zip(report.known, reasons, strict=True))
+
+
+def test_the_pace_of_a_machine_explains_nothing_between_two_simulations() -> None:
+    """Teaches: there a failed probe or another placement is a difference of the scenario."""
+    report = beside_ours("rolling-update-1.36.2", Rules())
+    seeded = structs.replace(report.a[0], meta={**report.a[0].meta, "seed": 1})
+    assert [known.why[:18] for known in compare_runs([seeded], report.b, Rules()).known] == [IMAGES]
 
 
 def test_the_tolerance_follows_a_slow_apiserver_unless_it_is_given() -> None:

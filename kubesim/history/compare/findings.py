@@ -79,6 +79,10 @@ OF_CONTAINERS = (
     r"^(event .* from kubelet|phase |podready |restarts |ended\.|waiting\.|deleted "
     r"|condition (Containers)?Ready |condition (Initialized|Available|Progressing) )"
 )
+REFUSED_PROBE = r'^event Unhealthy \(Warning\) "Readiness probe failed: .*(connection refused|i/o timeout)" '
+UNREADY_BEFORE_END = r"^condition (Containers)?Ready (True/|False/ContainersNotReady) → .*False/Pod(Completed|Failed)"
+OF_KUBELET_START = r"^event (Starting|NodeAllocatableEnforced|NodeHas(Sufficient\w+|NoDiskPressure)) .* from kubelet"
+SIDES = (("A", "missing"), ("B", "extra"))
 KNOWN: tuple[Known, ...] = (
     Known(
         "another release of Kubernetes has other words for it, or lacks the field", REAL, only_if="releases",
@@ -93,6 +97,28 @@ KNOWN: tuple[Known, ...] = (
         for side, verdict in (("A", "earlier"), ("B", "later"))
     ),
     Known("one cluster has more nodes", REAL, object="^Pod/", aspects=("placement",), only_if="sizes"),
+    *(
+        Known(
+            "readiness probes fail while a real container starts or ends, the more often the slower its machine", REAL,
+            only_if=f"containers in {side}", object="^Pod/", words=f"{REFUSED_PROBE}|{UNREADY_BEFORE_END}",
+            aspects=("event", "change"), verdicts=(verdict, "different"),
+        )
+        for side, verdict in SIDES
+    ),
+    *(
+        Known(
+            "a real kubelet started again, which no step asked for", REAL, only_if=f"restart in {side}",
+            object="^Node/", words=OF_KUBELET_START, verdicts=(verdict,),
+        )
+        for side, verdict in SIDES
+    ),
+    *(
+        Known(
+            "a real scheduler also counts the Pods of other namespaces, which are not recorded", REAL,
+            only_if=f"containers in {side}", object="^Pod/", aspects=("placement",),
+        )
+        for side, _ in SIDES
+    ),
     Known("the real machine has cgroup v1", REAL, words="^event CgroupV1 "),
     Known(
         "whether a node has an image already depends on what ran there before",

@@ -154,7 +154,7 @@ def likeness(entry: Entry, other: Entry) -> int:
             alike = SAME_SLOT
     elif "condition" in ours:
         if ours["condition"] == theirs.get("condition"):
-            alike = SAME_REASON + (ours["to"] == theirs["to"])
+            alike = SAME_REASON + (ours["to"] == theirs["to"] or ours["from"] == theirs["from"])
     elif ours.keys() == theirs.keys() and ours.get("life") in (None, "deleting"):
         alike = SAME_SLOT
     if change_in_words(entry) == change_in_words(other):

@@ -65,6 +65,12 @@ class RecordedRun(msgspec.Struct, frozen=True):
         """Whether the run was no simulation, and its nodes were not hollow."""
         return self.meta.get("seed", NO_SEED) == NO_SEED and not self.has_hollow_nodes
 
+    @property
+    def kubelet_starts(self) -> int:
+        """How often a kubelet reported its start during the run."""
+        events = (entry for entry in self.outcome.entries if entry.kind == "Event")
+        return sum(entry.count for entry in events if entry.change["message"] == "Starting kubelet.")
+
 
 def recordings_in(place: str) -> list[Path]:
     """The recordings that a file, a folder or a pattern names, by name; RecordingError if there are none."""

@@ -99,6 +99,8 @@ def circumstances(a: RecordedRun, b: RecordedRun) -> list[str]:
         "hollow": a.has_hollow_nodes or b.has_hollow_nodes,
         "containers in A": a.has_real_containers,
         "containers in B": b.has_real_containers,
+        "restart in A": a.has_real_containers and not b.has_hollow_nodes and a.kubelet_starts > b.kubelet_starts,
+        "restart in B": b.has_real_containers and not a.has_hollow_nodes and b.kubelet_starts > a.kubelet_starts,
         "releases": len(releases) > 1,
         "sizes": len(a.nodes) != len(b.nodes),
     }
