@@ -44,7 +44,7 @@ def answering_sigterm(words: Words, behaviour: Behaviour, *, is_base: bool) -> B
     if name in ("agnhost", "agnhost-2"):
         seconds, code = _agnhost_stopped(words[1:])
         return msgspec.structs.replace(behaviour, stop_seconds=STOP_SECONDS + seconds, stop_exit_code=code)
-    if name in HANDLERS:
+    if name in HANDLERS and not (is_base and name == "httpd"):  # That of busybox is not Apache's, and has none.
         return _ending(behaviour, HANDLERS[name])
     return _ignoring(behaviour) if is_base or WITHOUT_HANDLER.fullmatch(name) else behaviour
 

@@ -46,7 +46,8 @@ def start_error(spec: ContainerSpec, main: Main, mounted: Mapping[str, File], po
             inside = f"volume-subpaths/{mount.name}/{spec.name}/{number}"
             inside = inside if mount.sub_path else f"volumes/kubernetes.io~configmap/{mount.name}"
             source = f"/var/lib/kubelet/pods/{pod_uid}/{inside}"
-            call = f"mount src={source}, dst={path}, dstFd=/proc/thread-self/fd/11, flags=MS_BIND|MS_REC"
+            flags = "MS_RDONLY|" * bool(mount.read_only) + "MS_BIND|MS_REC"
+            call = f"mount src={source}, dst={path}, dstFd=/proc/thread-self/fd/11, flags={flags}"
             return f'error mounting "{source}" to rootfs at "{path}": {call}: not a directory'
     if spec.working_dir in files or spec.working_dir in mounted:
         return f"mkdir {spec.working_dir}: not a directory"

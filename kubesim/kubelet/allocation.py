@@ -49,6 +49,7 @@ SAFE_SYSCTLS = (
     "net.ipv4.ip_unprivileged_port_start", "net.ipv4.ping_group_range", "net.ipv4.tcp_fin_timeout",
     "net.ipv4.tcp_keepalive_*", "net.ipv4.tcp_[rw]mem", "net.ipv4.tcp_syncookies",
 )  # fmt: skip
+OS_LABEL, LINUX = "kubernetes.io/os", "linux"
 REJECTED = "Pod was rejected: "
 
 
@@ -205,6 +206,8 @@ class Admission:
         """Reserves the Pod's requests and returns None if it fits; else reason and message of its failure."""
         if why := forbidden_sysctl(pod.stored.object["spec"], self._sysctls):
             return "SysctlForbidden", f"{REJECTED}forbidden sysctl: {why}"
+        if (foreign := other_system(pod)) is not None:
+            return foreign[0], f"{REJECTED}Failed to admit pod as the {foreign[1]}"
         present, pods_max = len(self._reserved), self._allocatable.get("pods")
         if pods_max is not None and present >= pods_max:
             reason, message = lack_of("pods", 1, present, pods_max)
@@ -270,6 +273,15 @@ def forbidden_sysctl(spec: Object, allowed: Sequence[str]) -> str:
         if not any(fnmatchcase(name, pattern) for pattern in allowed):
             return f'"{name}" not allowlisted'
     return ""
+
+
+def other_system(pod: PodState) -> tuple[str, str] | None:
+    """The reason and the cause if a Pod is meant for another system than Linux. The scheduler heeds neither."""
+    if (pod.stored.object["metadata"].get("labels") or {}).get(OS_LABEL, LINUX) != LINUX:
+        return "PodOSSelectorNodeLabelDoesNotMatch", f"`{OS_LABEL}` label doesn't match node label"
+    if pod.spec.os is not None and pod.spec.os.name != LINUX:
+        return "PodOSNotSupported", "OS field doesn't match node OS"
+    return None
 
 
 def wants(spec: PodSpec, node: Node) -> bool:

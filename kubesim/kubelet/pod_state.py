@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any
 
-from kubesim.api.quantity import milli
+from kubesim.api.quantity import milli, value
 from kubesim.api.quota.amounts import pod_limits, pod_requests, texts
 from kubesim.api.stored import Stored
 from kubesim.api.views import Container, Pod, PodSpec
@@ -153,6 +153,18 @@ def _plain(holder: Container | PodSpec) -> dict[str, Any]:
 def pod_level_limits(spec: PodSpec) -> Quantities:
     """The limits of the Pod as a whole."""
     return spec.resources.limits if spec.resources is not None else {}
+
+
+def cgroup_memory_bytes(spec: PodSpec) -> int:
+    """The memory limit of a Pod's cgroup: the Pod's own, else that of its containers if each has one; 0: none."""
+    if limit := pod_level_limits(spec).get("memory"):
+        return value(limit)
+    total = 0
+    for each in (*spec.containers, *spec.init_containers):
+        if each.resources is None or not (limit_bytes := value(each.resources.limits.get("memory", 0))):
+            return 0
+        total += limit_bytes  # Upstream counts only the largest of the init containers that end.
+    return total
 
 
 def limits_of(spec: PodSpec, container: Container) -> Quantities:

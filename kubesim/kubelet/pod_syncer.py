@@ -16,7 +16,7 @@ from kubesim.kubelet.container_killer import MINIMUM_GRACE_SECONDS, ContainerKil
 from kubesim.kubelet.container_starter import ContainerStarter
 from kubesim.kubelet.images import StartError
 from kubesim.kubelet.pod_actions import PodActions, compute_pod_actions, is_sidecar
-from kubesim.kubelet.pod_state import PodEvents, PodState, Stage, pod_level_limits
+from kubesim.kubelet.pod_state import PodEvents, PodState, Stage, cgroup_memory_bytes, pod_level_limits
 from kubesim.kubelet.pod_status import (
     TERMINAL,
     ContainerFacts,
@@ -214,6 +214,7 @@ class PodSyncer:
                 limits,
                 bool(pod.spec.share_process_namespace),
                 pod.spec.service_account_name not in ("", "default"),
+                cgroup_memory_bytes(pod.spec),
             )
             sandbox = await self._runtime.run_pod_sandbox(config)
             self.publish(pod)

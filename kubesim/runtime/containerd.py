@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from kubesim.api.image_names import DEFAULT_REGISTRY, normalised, repository_of, split_image
 from kubesim.containers.running_container import ExecError
-from kubesim.containers.start_errors import runc_words
+from kubesim.containers.start_errors import INIT_KILLED, runc_words
 from kubesim.runtime.cri import Container, ContainerState, CriError, Image
 from kubesim.runtime.layers import Manifest, library_manifest
 from kubesim.runtime.registry import Refusal, address_of, host_of
@@ -48,13 +48,14 @@ class Containerd(SimulatedRuntime):
         step = words if refusal.kind == "limit" else f'failed to resolve reference "{name}": {words}'
         return CriError(code, f'failed to pull and unpack image "{name}": {step}')
 
+    def check_small_sandbox(self, sandbox_id: str) -> None:
+        """`pause` is the first process in the Pod's cgroup, so the Pod stays ContainerCreating."""
+        if not self.is_hollow:
+            raise CriError("Unknown", f'failed to start sandbox "{sandbox_id}": {task_words(INIT_KILLED)}')
+
     def not_started(self, container: Container, why: str) -> CriError:
         """The task cannot be made; the container has ended before it began."""
-        words = (
-            "failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create "
-            f"failed: {runc_words(why)}"
-        )
-        clock = self._sim.clock
+        words, clock = task_words(why), self._sim.clock
         container.state, container.exit_code = ContainerState.EXITED, START_ERROR
         container.reason, container.message = "StartError", words
         container.started_at, container.started_ns = NEVER, clock.now_ns()
@@ -67,6 +68,14 @@ class Containerd(SimulatedRuntime):
             f'failed to exec in container: failed to start exec "{number}": OCI runtime exec failed: exec failed: '
             f'unable to start container process: exec: "{word}": {why}'
         )
+
+
+def task_words(why: str) -> str:
+    """A reason of runc as containerd frames it."""
+    return (
+        "failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create "
+        f"failed: {runc_words(why)}"
+    )
 
 
 def names_of(ref: str, name: str) -> tuple[str, ...]:

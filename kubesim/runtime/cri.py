@@ -54,6 +54,7 @@ class SandboxConfig(msgspec.Struct, frozen=True):
     limits: Mapping[str, str | float] = MappingProxyType({})  # Of the Pod as a whole.
     shares_processes: bool = False
     has_own_account: bool = False  # Whether its ServiceAccount is another one than `default`.
+    memory_bytes: int = 0  # The limit of the Pod's cgroup; 0: it has none.
 
 
 class Image(msgspec.Struct, frozen=True):

@@ -33,7 +33,7 @@ from kubesim.containers.profile import (
 )
 from kubesim.containers.program import Control, Exit, Signal, Use
 from kubesim.containers.running_container import ExecError, RunningContainer
-from kubesim.containers.start_errors import missing_profile
+from kubesim.containers.start_errors import RUNC_BYTES, missing_profile
 from kubesim.runtime.cri import (
     NOTHING,
     Container,
@@ -68,6 +68,7 @@ HealthListener = Callable[[bool], None]
 NONE: Mapping[str, str] = MappingProxyType({})
 NO_FILES: Mapping[str, File] = MappingProxyType({})
 HANG_UP, KILL, ENDED_BY_SIGTERM = 1, 9, 143
+TEARDOWN_SECONDS = 1.0  # Of a sandbox and its network: half of that on an idle machine, up to ten on a busy one.
 FIRST_SHARED_PID, SHARED_PIDS = 20, 40  # Of the containers of a Pod that shares its processes.
 
 
@@ -127,6 +128,8 @@ class RuntimeService(ImageService):
         sandbox_id = self._new_id()
         await asyncio.sleep(self._random.uniform(*self._profile.sandbox_seconds))
         self._check()
+        if 0 < config.memory_bytes < RUNC_BYTES:
+            self.check_small_sandbox(sandbox_id)
         ip = "" if config.host_network else self._network.allocate()
         sandbox = Sandbox(
             sandbox_id, config.pod_uid, config.attempt, ip, namespace=config.namespace, name=config.name,
@@ -139,6 +142,10 @@ class RuntimeService(ImageService):
     async def stop_pod_sandbox(self, sandbox: Sandbox) -> None:
         """Stops it; its address is free again."""
         self._check()
+        # Only a readiness probe at a port can tell how long that takes, so other Pods do not wait.
+        if sandbox.ready and not self.is_hollow and any(map(is_probed_at_port, self._pods[sandbox.pod_uid].containers)):
+            await asyncio.sleep(TEARDOWN_SECONDS)
+            self._check()
         if sandbox.ready:
             sandbox.ready = False
             self._network.release(sandbox.ip)
@@ -383,6 +390,9 @@ class RuntimeService(ImageService):
         """A container is to be made of an image that is not there."""
         return CriError("NotFound", f'failed to get image "{image}": not found')
 
+    def check_small_sandbox(self, sandbox_id: str) -> None:
+        """Some cannot start `pause` with less memory than runc needs."""
+
     def check_created(self, start_error: str) -> None:
         """Some find out already while creating that a program cannot be started."""
 
@@ -486,3 +496,9 @@ class RuntimeService(ImageService):
 
     def _new_id(self) -> str:
         return f"{self._random.getrandbits(256):064x}"
+
+
+def is_probed_at_port(container: Container) -> bool:
+    """Whether the kubelet asks for its readiness over the network."""
+    probe = container.spec.readiness_probe if container.spec is not None else None
+    return probe is not None and probe.exec is None

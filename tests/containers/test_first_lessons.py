@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubesim.api.resources import SECRETS
+from kubesim.api.resources import EVENTS, SECRETS
 from kubesim.api.stored import Object
 from kubesim.scenario.containers import ContainerBehavior, behaviour
 from tests.containers.conftest import Pods
@@ -107,6 +107,7 @@ async def test_requests_cost_what_the_row_says(pods: Pods) -> None:
     [
         "tail /dev/zero",
         "head -c 50m /dev/zero | tail",
+        "a=$(head -c 30m /dev/zero | tr '\\0' x)",
         "a=x; while true; do a=$a$a; done",
         "dd if=/dev/zero of=/dev/shm/x bs=1M count=40",
     ],
@@ -133,7 +134,9 @@ async def test_who_writes_too_much_is_evicted(pods: Pods) -> None:
     in_memory = {"emptyDir": {"sizeLimit": "50Mi", "medium": "Memory"}}
     await pods.run("tmpfs", BUSYBOX, "sh", "-c", fill, **mounted("/cache", source=in_memory))
     assert pods.status("layer")["reason"] == "Evicted"
-    assert await pods.log("tmpfs") == "dd: error writing '/cache/x': No space left on device\n"
+    assert await pods.log("tmpfs") == (
+        "dd: error writing '/cache/x': No space left on device\n51+0 records in\n50+0 records out\n"
+    )
 
 
 @pytest.mark.parametrize(
@@ -162,9 +165,8 @@ SCRIPT = {"configMap": {"name": "script"}}
         ({"command": ["/bin/bash", "-c", "echo hello"]}, "stat /bin/bash: no such file or directory"),
         ({"command": ["/etc"]}, 'exec: "/etc": is a directory'),
         ({"command": ["/s/run.sh"], **mounted("/s", source=SCRIPT)}, 'exec: "/s/run.sh": permission denied'),
-        (mounted("/etc", source=SCRIPT, subPath="run.sh"), "not a directory"),
+        (mounted("/etc", source=SCRIPT, subPath="run.sh"), "MS_RDONLY|MS_BIND|MS_REC: not a directory"),
         ({"workingDir": "/etc/passwd"}, "mkdir /etc/passwd: not a directory"),
-        ({"resources": {"limits": {"memory": "100m"}}}, "container init was OOM-killed (memory limit too low?)"),
     ],
 )
 async def test_what_never_started_has_no_log(pods: Pods, container: Object, words: str) -> None:
@@ -173,6 +175,17 @@ async def test_what_never_started_has_no_log(pods: Pods, container: Object, word
     await pods.run("x", BUSYBOX, **container)
     assert (pods.state("x")["reason"], await pods.log("x")) == ("StartError", "")
     assert pods.state("x")["message"].endswith(words)
+
+
+async def test_too_little_memory_for_runc(pods: Pods) -> None:
+    """Teaches: `100m` is a tenth of a byte. If that is the limit of the whole Pod, not even its sandbox starts."""
+    killed, tiny = "container init was OOM-killed (memory limit too low?)", {"limits": {"memory": "100m"}}
+    await pods.run("one", NGINX, resources=tiny)
+    assert pods.state("one")["reason"] == "ContainerCreating"
+    events = [each.object for each in (await pods.cluster.client.list(EVENTS, "default")).items]
+    assert {each["reason"] for each in events if each["message"].endswith(killed)} == {"FailedCreatePodSandBox"}
+    await pods.run("two", NGINX, resources=tiny, pod={"containers": [{"name": "free", "image": UNKNOWN}]})
+    assert (pods.state("two")["reason"], pods.state("two")["message"].endswith(killed)) == ("StartError", True)
 
 
 async def test_a_limit_of_zero_is_none(pods: Pods) -> None:

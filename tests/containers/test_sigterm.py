@@ -17,6 +17,8 @@ LOOP = "while true; do sleep 2; done"
         ("python:3.13", ("python", "-c", "import time; time.sleep(3600)"), DEAF),
         ("example.com/app", ("python3.13", "app.py"), DEAF),
         ("node:24", ("node", "server.js"), DEAF),
+        ("busybox", ("httpd", "-f"), DEAF),
+        ("httpd", ("httpd", "-DFOREGROUND"), (0.1, 0)),
         ("debian", ("/opt/server",), DEAF),
         ("nginx", ("tail", "-f", "/dev/null"), DEAF),
         ("nginx", ("nginx", "-g", "daemon off;"), (0.1, 0)),

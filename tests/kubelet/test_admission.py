@@ -23,9 +23,12 @@ REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 IS_HDD = {"matchExpressions": [{"key": "disk", "operator": "In", "values": ["hdd"]}]}
 
 
-def pod_of(spec: Any) -> PodState:
+def pod_of(spec: Any, **metadata: Any) -> PodState:
     """A Pod that was bound to the node."""
-    pod = {"metadata": {"name": "p", "namespace": "default", "uid": "u"}, "spec": {"containers": [], **spec}}
+    pod = {
+        "metadata": {"name": "p", "namespace": "default", "uid": "u", **metadata},
+        "spec": {"containers": [], **spec},
+    }
     return new_pod_state(Stored(1, pod), 0, "2024-01-13T09:00:00Z")
 
 
@@ -131,6 +134,16 @@ def test_the_kubelet_asks_labels_and_taints_again(labels: Any, taint: Any, spec:
     assert (refused[0] if refused else "") == reason
     if refused:
         assert refused[1].startswith(f"Pod was rejected: Predicate {reason} failed: node(s) ")
+
+
+def test_a_pod_for_another_system_is_rejected() -> None:
+    """Teaches: the scheduler does not read spec.os, the kubelet does."""
+    words = "Pod was rejected: Failed to admit pod as the OS field doesn't match node OS"
+    assert Admission(NODE).admit(pod_of({"os": {"name": "windows"}})) == ("PodOSNotSupported", words)
+    assert Admission(NODE).admit(pod_of({"os": {"name": "linux"}})) is None
+    labelled = Admission(NODE).admit(pod_of({}, labels={"kubernetes.io/os": "windows"}))
+    assert labelled is not None
+    assert labelled[0] == "PodOSSelectorNodeLabelDoesNotMatch"
 
 
 def test_two_pods_cannot_have_one_port_of_the_machine() -> None:

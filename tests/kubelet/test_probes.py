@@ -171,6 +171,24 @@ async def test_a_terminating_pod_is_not_restarted_by_its_probes(sim: Simulation,
     assert [message for *_, reason, message in world.events("web") if reason == "Killing"] == ["Stopping container c"]
 
 
+@pytest.mark.parametrize(("threshold", "reasons"), [(1, ["ContainersNotReady", "PodCompleted"]), (3, ["PodCompleted"])])
+async def test_readiness_fails_while_the_sandbox_is_torn_down(
+    sim: Simulation, new_world: NewWorld, threshold: int, reasons: list[str]
+) -> None:
+    """Teaches: a ready Pod that ends is first Unhealthy, and ContainersNotReady if its threshold is reached in time."""
+    world = new_world(sim)
+    probe = {"tcpSocket": {"port": 80}, "periodSeconds": 1, "failureThreshold": threshold}
+    world.bind(containers=containers(readinessProbe=probe))
+    await world.run_until(10)
+    await world.delete()
+    await world.run_until(20)
+    assert world.reasons()[-2:] == ["Killing", "Unhealthy"]
+    assert world.events("web")[-1][-1].endswith(":80: connect: connection refused")
+    statuses = [pod["status"] for second, _, pod in world.history() if second > 10]
+    ready = [each for status in statuses for each in status["conditions"] if each["type"] == "Ready"]
+    assert list(dict.fromkeys(each["reason"] for each in ready if "reason" in each)) == reasons
+
+
 @pytest.mark.parametrize(
     ("handler", "is_up", "timed_out", "words"),
     [

@@ -85,8 +85,12 @@ def dd(shell: Shell, words: Sequence[str]) -> Program:
             else len(data)
         )
     if target and (problem := shell.files.write(shell.path(target), data, size=total)):
-        verb = "error writing" if problem == NO_SPACE else "can't open"
-        raise ToolError(f"{verb} '{target}': {problem}")
+        if problem != NO_SPACE:
+            raise ToolError(f"can't open '{target}': {problem}")
+        written = size_of(shell.files.status(shell.path(target)) or File()) // size
+        yield Write(ERR, f"dd: error writing '{target}': {problem}\n".encode())
+        yield Write(ERR, f"{written + 1}+0 records in\n{written}+0 records out\n".encode())
+        return 1
     if not target:
         yield Write(OUT, data)
     whole, part = divmod(total, size)

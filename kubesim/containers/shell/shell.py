@@ -17,6 +17,7 @@ from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.foresight import ENDS, SERVES, SUCCEEDS
 from kubesim.containers.program import (
     ERR,
+    KEPT_BYTES,
     OUT,
     Editing,
     Effect,
@@ -25,6 +26,7 @@ from kubesim.containers.program import (
     Read,
     Sleep,
     Until,
+    Use,
     Write,
 )
 from kubesim.containers.shell.conditions import double_bracket
@@ -545,7 +547,10 @@ class Shell(Variables):
             self.code = yield from self._child().subshell(parse(re.sub(r"^\s*<(?![<(])", "cat <", script)))
         finally:
             self.streams[OUT] = before
-        return kept.take(whole=True).decode(errors="replace").rstrip("\n")
+        printed = kept.take(whole=True)
+        if len(printed) > KEPT_BYTES:
+            yield Use(0.0, len(printed))
+        return printed.decode(errors="replace").rstrip("\n")
 
     def redirected(self, program: Program, redirects: Sequence[Redirect]) -> Program:
         """Runs a program with its streams as `redirects` say."""

@@ -23,7 +23,17 @@ from typing_extensions import override
 from kubesim.api.wire import DELETED, MODIFIED
 from kubesim.client.informer import MISSED
 from kubesim.history.narration.events import Because, Event, Fact, Like, Reason, What, Why, quoted, reason
-from kubesim.history.narration.meaning import NO_KILLS, Killed, Kills, anything, has_ends, killed, meaning, subject_of
+from kubesim.history.narration.meaning import (
+    NO_KILLS,
+    Killed,
+    Kills,
+    anything,
+    has_ends,
+    is_refused_probe,
+    killed,
+    meaning,
+    subject_of,
+)
 from kubesim.history.recording import Change, condition
 from kubesim.sim import Cause, Origin
 
@@ -133,6 +143,10 @@ class Interpreter(ABC):
         """The containers of a Pod that probes have ended, up to a revision."""
 
     @abstractmethod
+    def is_terminating(self, pod: str, revision: int) -> bool:
+        """Whether a Pod was deleted before a revision."""
+
+    @abstractmethod
     def is_repeated(self, fact: Fact, revision: int) -> bool:
         """Whether a fact with the same `once` was about its object before."""
 
@@ -154,6 +168,8 @@ class Interpreter(ABC):
             replace(fact, quiet=True) if fact.once and self.is_repeated(fact, revision) else fact
             for fact in meaning(change, is_asked=is_asked, kills=kills)
         )
+        if is_refused_probe(change) and self.is_terminating(subject_of(change), revision):
+            facts = tuple(replace(fact, quiet=True) for fact in facts)  # Its server has ended, as it was asked to.
         # What was there before is no reason for anything.
         news = () if change.initial else tuple(fact for fact in facts if not fact.quiet) or facts
         silence: tuple[Reason, ...] = ()
@@ -317,6 +333,12 @@ class Memory(Interpreter):
     @override
     def kills(self, pod: str, revision: int) -> Kills:
         return self._notes[pod].kills if pod in self._notes else NO_KILLS
+
+    @override
+    def is_terminating(self, pod: str, revision: int) -> bool:
+        history = self._walk(self._notes[pod].latest, self._previous) if pod in self._notes else ()
+        facts = (fact for meant in history for fact in meant.facts if fact.what in (What.CREATED, What.DELETED))
+        return next((fact.what is What.DELETED for fact in facts), False)
 
     @override
     def is_repeated(self, fact: Fact, revision: int) -> bool:

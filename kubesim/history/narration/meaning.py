@@ -233,6 +233,12 @@ def _reported(event: Object, *, quiet: bool) -> Fact:
     return replace(fact, kind=kind, name=name, namespace=namespace, quiet=quiet or not is_news, warning=warning)
 
 
+def is_refused_probe(change: Change) -> bool:
+    """Whether it is the event of a readiness probe that found nothing listening."""
+    message = str(change.object.get("message")) if change.kind == "Event" else ""
+    return message.startswith("Readiness probe failed: ") and message.endswith("connection refused")
+
+
 def killed(change: Change, causes: Iterable[Cause]) -> Kills:
     """The containers of a Pod that were ended because of a probe: the causes say it, and on real nodes the event."""
     obj = change.object

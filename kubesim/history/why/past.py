@@ -212,6 +212,10 @@ class Past(Interpreter):
         return found
 
     @override
+    def is_terminating(self, pod: str, revision: int) -> bool:
+        return any("deletionTimestamp" in each.change.object["metadata"] for each in self._context(pod, revision))
+
+    @override
     def is_repeated(self, fact: Fact, revision: int) -> bool:
         before = () if fact.quiet else self._context(fact.object, revision - 1)
         return any(other.once == fact.once for each in before for other in meaning(each.change))
