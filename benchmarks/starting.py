@@ -6,7 +6,7 @@ from benchmarks.measure import Figure, now, whole_process
 from benchmarks.user import User, new_user
 
 RUNS = 5  # The least time counts: a busy machine only adds to it.
-SERVED = ("status", "why node/node-1", "kubectl --builtin get nodes")
+SERVED = ("status", "why node/node-1")
 
 
 def lesson() -> list[Figure]:
