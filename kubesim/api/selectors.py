@@ -212,7 +212,7 @@ class Selector:
         for key, wanted in self._equal:
             if labels.get(key) != wanted:
                 return False
-        return all(requirement.matches(labels) for requirement in self._others)
+        return not self._others or all(requirement.matches(labels) for requirement in self._others)
 
     def exact_value(self, key: str) -> str | None:
         """The only value that the label `key` can have in an object that matches, if there is one."""
@@ -290,7 +290,7 @@ def _requirement(expression: Expression) -> Requirement:
 
 def parse_label_selector(text: str) -> Selector:
     """From the text of a query or of `kubectl -l`. ValueError if it does not parse."""
-    return Selector(parse_requirements(text))
+    return Selector(parse_requirements(text)) if text else EVERYTHING
 
 
 def text_in_go(selector: LabelSelector | None) -> str:

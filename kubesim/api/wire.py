@@ -8,7 +8,7 @@ HTTP adapters translate.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any, Protocol, runtime_checkable
+from typing import Any, Protocol, cast
 
 import msgspec
 
@@ -139,7 +139,6 @@ class WatchStream(Protocol):
 Receive = Callable[[Sequence[WatchEvent]], None]
 
 
-@runtime_checkable
 class PushingStream(WatchStream, Protocol):
     """A stream that can also hand its events over by itself, without waking a task for each batch."""
 
@@ -149,6 +148,11 @@ class PushingStream(WatchStream, Protocol):
         When it returns, `next` goes on where it stopped, and tells what the matter is.
         """
         ...
+
+
+def as_pushing(stream: WatchStream) -> PushingStream | None:
+    """The stream if it can push, else None. `isinstance` of a protocol would cost a third of a new watch."""
+    return cast("PushingStream", stream) if hasattr(stream, "push_to") else None
 
 
 class Transport(Protocol):

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from functools import lru_cache
 from typing import Any
 
 from kubesim.api.errors import BadRequestError
@@ -138,6 +139,7 @@ class FieldSelector:
         return ",".join(f"{path}{op}{_escape(value)}" for path, op, value in self.requirements)
 
 
+@lru_cache(256)  # A watch asks for what its list did, and again whenever it ends.
 def parse_field_selector(text: str) -> FieldSelector:
     """From the text of a query. ValueError if it does not parse."""
     return FieldSelector(tuple(_requirement(term, text) for term in _split(text) if term))

@@ -90,8 +90,8 @@ class Watcher:
         def take() -> bool:
             if self._closed or not may_push():
                 return False
-            while events := self._taken():
-                receive(events)
+            while self._buffer or self._first:
+                receive(self._taken())
             return True
 
         loop = asyncio.get_running_loop()
@@ -135,7 +135,7 @@ class Watcher:
 
     def offer(self, change: Change) -> None:
         """Delivers the event that `change` is for this watcher, if any."""
-        event = change.seen_through(self.matches)
+        event = change.event if self.matches is None else change.seen_through(self.matches)
         if event is not None:
             self.push(event)
 
@@ -147,6 +147,8 @@ class Watcher:
         self.revision = event.stored.revision
         if len(self._buffer) > BUFFER_EVENTS_MAX:
             self.end()
+        elif self._handover is not None:
+            self._handover.wake()
         else:
             self._wake()
 

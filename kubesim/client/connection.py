@@ -15,7 +15,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 
 from kubesim.api.errors import ApiError, TransportError
-from kubesim.api.wire import PushingStream, Receive, WatchEvent, WatchStream
+from kubesim.api.wire import Receive, WatchEvent, WatchStream, as_pushing
 from kubesim.sim import Network, SimLoop
 
 SILENCE_SECONDS_MAX = 30.0 + 15.0  # Read idle timeout, then ping timeout.
@@ -95,7 +95,7 @@ class CarriedStream:
     def __init__(self, connection: Connection, stream: WatchStream) -> None:
         self._connection = connection
         self._stream = stream
-        self._pushing = stream if isinstance(stream, PushingStream) else None  # To ask a protocol is slow.
+        self._pushing = as_pushing(stream)
         self._lost = ""  # Why the connection broke.
         self._patience: asyncio.Timeout | None = None
 

@@ -16,6 +16,8 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator
+from functools import cached_property
+from random import Random
 from typing import Any, Generic, Literal, NamedTuple, TypeVar
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
@@ -66,14 +68,17 @@ class EventRecorder:
         self._host = host
         self._style = style
         self._log = log
-        # Real clocks never show two machines the same nanosecond; virtual ones do, so names get some of their own.
-        self._random = sim.chance.stream(f"events/{component}/{host}")
         self._correlator = EventCorrelator(sim.clock, self._name)
         self._series = EventSeriesCorrelator(sim.clock)
         self._queue: deque[Queued] = deque()
         self._arrived = asyncio.Event()
         self._idle = asyncio.Event()
         self._idle.set()
+
+    @cached_property
+    def _random(self) -> Random:
+        """Real clocks never show two machines the same nanosecond; virtual ones do, so names get some of their own."""
+        return self._sim.chance.stream(f"events/{self._component}/{self._host}")
 
     def event(
         self,

@@ -308,7 +308,8 @@ class Informers:
     async def wait_synced(self) -> None:
         """Returns once every informer that was asked for so far has its first list."""
         for informer in list(self._informers.values()):
-            await informer.wait_synced()
+            if not informer.synced:
+                await informer.wait_synced()
 
     def _start(self, selection: Selection, informer: Informer, tasks: Tasks) -> None:
         reflector = Reflector(

@@ -16,7 +16,7 @@ from typing import Protocol
 from kubesim.api.errors import ApiError, ExpiredError, TransportError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
-from kubesim.api.wire import Options, PushingStream, WatchEvent
+from kubesim.api.wire import Options, WatchEvent, as_pushing
 from kubesim.client.client import Client, ListResult
 from kubesim.sim import Simulation
 
@@ -153,7 +153,7 @@ class Reflector:
             label_selector=self._label_selector,
         )
         stream = await self._client.watch(self._resource, self._namespace, options)
-        pushing = stream if isinstance(stream, PushingStream) else None  # To ask a protocol is slow.
+        pushing = as_pushing(stream)
         try:
             while True:
                 if pushing is not None:

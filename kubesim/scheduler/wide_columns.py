@@ -38,6 +38,7 @@ T = TypeVar("T")
 Scalar = TypeVar("Scalar", bound=np.generic)
 Integers = npt.NDArray[np.int64]
 Mask = npt.NDArray[np.bool_]
+Places = npt.NDArray[np.intp]
 
 
 class Domains:
@@ -49,6 +50,7 @@ class Domains:
         self.of_node: npt.NDArray[np.intp] = np.array(numbers, np.intp)
         self.count = len(known)
         self.is_in = self.of_node >= 0
+        self.has_all = -1 not in numbers  # Every node has the label.
         self._slots = np.where(self.is_in, self.of_node, self.count)  # Nodes without the label share the last slot.
 
     def add_up(self, amounts: npt.NDArray[np.int32] | Integers, nodes: Mask | None = None) -> Integers:
@@ -57,13 +59,13 @@ class Domains:
         weights = amounts if nodes is None else amounts[nodes]
         return np.bincount(slots, weights, self.count + 1).astype(np.int64)
 
-    def have_nodes(self, nodes: Mask) -> Mask:
+    def have_nodes(self, nodes: Mask | Places) -> Mask:
         """Which domains some of the nodes are in; then whether some are in none."""
         return np.bincount(self._slots[nodes], minlength=self.count + 1) > 0
 
-    def spread(self, sums: npt.NDArray[Scalar]) -> npt.NDArray[Scalar]:
-        """What each node's domain has."""
-        return sums[self._slots]
+    def spread(self, sums: npt.NDArray[Scalar], nodes: Places | None = None) -> npt.NDArray[Scalar]:
+        """What the domain of each node has, or of some nodes."""
+        return sums[self._slots if nodes is None else self._slots[nodes]]
 
 
 class NodeTable:
@@ -89,8 +91,8 @@ class NodeTable:
     def sync(self) -> None:
         """Takes in what changed since the last time."""
         snapshot = self.snapshot
-        if self._nodes_version != snapshot.nodes_version or self._layout != snapshot.layout:
-            self._nodes_version = snapshot.nodes_version
+        self._nodes_version = snapshot.nodes_version
+        if self._layout != snapshot.layout:  # It also grows when labels change, but not with a node's images.
             self._domains = {}
         changed = snapshot.group_changes.since(self._position)
         self._position = snapshot.group_changes.position
@@ -171,7 +173,6 @@ class NodeTable:
 # -- wide columns --------------------------------------------------------------------------------------
 
 Layer = tuple[Mask, Status]  # Nodes that are rejected, and with what words.
-Places = npt.NDArray[np.intp]
 
 
 class WideColumns(Protocol):
@@ -233,7 +234,7 @@ class AffinityColumns:
         for key, given in points.items():
             domains = table.domains(key)
             given[-1] = 0  # Nodes without the label are in no domain.
-            raw += domains.spread(given)[feasible]
+            raw += domains.spread(given, feasible)
         lowest, highest = int(raw.min()), int(raw.max())
         if lowest == highest:
             return np.zeros(len(feasible), np.int64)
@@ -331,8 +332,8 @@ class SpreadColumns:
         constraints = self._plugin.soft_constraints(pod)
         if not constraints:
             return None
-        everywhere: Mask = np.ones(len(table), np.bool_)
-        has_keys = self._with_all_keys(table, constraints) if self._plugin.needs_all_keys(pod) else everywhere
+        # Only the feasible nodes are looked at, a tenth of a large cluster, unless domains have to be added up.
+        has_keys = self._with_all_keys(table, constraints if self._plugin.needs_all_keys(pod) else ())
         is_scored = has_keys[feasible]
         scored = feasible[is_scored]
         total = np.zeros(len(scored), np.float64)
@@ -342,20 +343,19 @@ class SpreadColumns:
                 continue  # No node has the label: nothing to spread over.
             counts = self._counts(pod, table, constraint)
             if constraint.topology_key == HOSTNAME:
-                size, of_node = len(scored), counts.astype(np.int64)
+                size, of_scored = len(scored), counts[scored].astype(np.int64)
             else:
-                of_scored: Mask = np.zeros(len(table), np.bool_)
-                of_scored[scored] = True
-                size = int(domains.have_nodes(of_scored).sum())
+                size = np.count_nonzero(domains.have_nodes(scored))
                 nodes = self._counting(pod, table, constraint, has_keys)
-                of_node = domains.spread(domains.add_up(counts, nodes))
-            points = of_node[scored] * math.log(size + 2) + (constraint.max_skew - 1)
-            total += np.where(domains.is_in[scored], points, 0.0)
+                of_scored = domains.spread(domains.add_up(counts, nodes), scored)
+            points = of_scored * math.log(size + 2) + (constraint.max_skew - 1)
+            total += points if domains.has_all else np.where(domains.is_in[scored], points, 0.0)
         whole = np.floor(total)
         raw = (whole + (total - whole >= 0.5)).astype(np.int64)
         scores = np.zeros(len(feasible), np.int64)
-        highest, lowest = int(raw.max(initial=0)), int(raw.min()) if len(raw) else 0
-        scores[is_scored] = NODE_SCORE_MAX * (highest + lowest - raw) // highest if highest else NODE_SCORE_MAX
+        if len(raw):
+            highest, lowest = int(raw[raw.argmax()]), int(raw[raw.argmin()])  # Quicker than max and min.
+            scores[is_scored] = NODE_SCORE_MAX * (highest + lowest - raw) // highest if highest else NODE_SCORE_MAX
         return scores
 
     def _counts(self, pod: PodInfo, table: NodeTable, constraint: Constraint) -> npt.NDArray[np.int32]:

@@ -41,7 +41,7 @@ def merge_map(original: Object, patch: Object, node: Node | None) -> Object:
     if DIRECTIVE in patch:
         return _directive(patch)
     result = dict(original)
-    directives = [name for name in patch if name.startswith("$")]
+    directives = [name for name in patch if name[:1] == "$"]
     if directives:
         patch = _retain_keys(result, patch)
         for name in directives:
@@ -52,6 +52,8 @@ def merge_map(original: Object, patch: Object, node: Node | None) -> Object:
             _delete_scalars(result, name, value)
         elif value is None:
             result.pop(name, None)
+        elif type(value) is str:  # Most are, and need no call.
+            result[name] = value
         else:
             result[name] = _merge_value(result.get(name), name, value, node)
     return result
@@ -157,6 +159,7 @@ def _child(node: Node | None, name: str) -> Node | None:
 # k8s.io/apimachinery/pkg/util/strategicpatch/patch.go.
 
 DIRECTIVE = "$patch"
+CONTAINERS = (dict, list)
 NO_LISTS_OF_LISTS = "the server rejected our request due to an error in our request"
 ListOfMaps = list[Any]
 Merge = Callable[[Object, Object], Object]
@@ -241,26 +244,24 @@ def check_set_order(patch: list[Any], order: list[Any], key: str) -> None:
 
 
 def without_directives(value: Any) -> Any:
-    """A value that is new in the object: the patch's, without its directives and nulls."""
-    if isinstance(value, dict):
-        if _is_plain(value):
-            return value
-        return {
-            name: without_directives(part) if isinstance(part, (dict, list)) else part
-            for name, part in value.items()
-            if part is not None and not name.startswith("$")
-        }
+    """A value that is new in the object: the patch's, without its directives and nulls. Most have none."""
+    if _is_plain(value):
+        return value
     if isinstance(value, list):
         return [without_directives(item) for item in value if not _deletes(item)]
-    return value
+    return {
+        name: without_directives(part) for name, part in value.items() if part is not None and not name.startswith("$")
+    }
 
 
-def _is_plain(value: Object) -> bool:
-    """Whether an object has only scalars and nothing to leave out, as a condition has."""
-    for name, part in value.items():
-        if part is None or isinstance(part, (dict, list)) or name.startswith("$"):
-            return False
-    return True
+def _is_plain(value: Any) -> bool:
+    """Whether there is nothing to leave out, at any depth."""
+    if isinstance(value, dict):
+        for name, part in value.items():
+            if part is None or name[:1] == "$" or (type(part) is not str and not _is_plain(part)):
+                return False
+        return True
+    return not isinstance(value, list) or all(map(_is_plain, value))
 
 
 def _merged_in_place(original: ListOfMaps, patch: ListOfMaps, key: str, merge: Merge) -> ListOfMaps | None:
@@ -270,14 +271,14 @@ def _merged_in_place(original: ListOfMaps, patch: ListOfMaps, key: str, merge: M
     """
     places: dict[Any, int] = {}
     for place, item in enumerate(original):
-        if not isinstance(item, dict) or key not in item or isinstance(item[key], dict | list):
+        if not isinstance(item, dict) or key not in item or isinstance(item[key], CONTAINERS):
             return None
         places[item[key]] = place
     if len(places) != len(original):
         return None
     merged, last = list(original), -1
     for change in patch:
-        if not isinstance(change, dict) or DIRECTIVE in change or isinstance(value := change.get(key), dict | list):
+        if not isinstance(change, dict) or DIRECTIVE in change or isinstance(value := change.get(key), CONTAINERS):
             return None
         if (at := places.get(value, -1)) <= last:
             return None
@@ -333,5 +334,7 @@ def _key_of(item: Any, key: str) -> Any:
 
 def _identity(item: Any, key: str) -> Any:
     """What makes an item the same in two lists: its key, or for scalars itself; containers count as their text."""
+    if type(item) is dict and type(name := item.get(key)) is str and key:  # The usual case.
+        return name
     found = _key_of(item, key) if key else item
-    return go_text(found) if isinstance(found, dict | list) else found
+    return go_text(found) if isinstance(found, CONTAINERS) else found

@@ -48,14 +48,22 @@ class AdmissionChain:
         self._mutating: dict[tuple[bool, str], Steps[Mutate]] = {}
         self._validating: dict[tuple[bool, str], Steps[Validate]] = {}
         self._reserving: dict[tuple[bool, str], Steps[Reserve]] = {}
-        target = Target(DELETE, resource, "")
-        self._webhooks = next(
-            (plugin for plugin in plugins if isinstance(plugin, MutatingWebhooks) and plugin.handles(target)), None
-        )
-        self._validating_webhooks = [
-            plugin for plugin in plugins if isinstance(plugin, ValidatingWebhooks) and plugin.handles(target)
-        ]
-        self._deletion = [plugin.validate_deletion for plugin in plugins if plugin.handles(target)]
+
+    # Plugins are chosen at the first write: most resources of most clusters never see one.
+
+    @cached_property
+    def _deletion(self) -> list[AdmissionPlugin]:
+        """The plugins that handle a deletion."""
+        target = Target(DELETE, self._resource, "")
+        return [plugin for plugin in self._plugins if plugin.handles(target)]
+
+    @cached_property
+    def _webhooks(self) -> MutatingWebhooks | None:
+        return next((plugin for plugin in self._deletion if isinstance(plugin, MutatingWebhooks)), None)
+
+    @cached_property
+    def _validating_webhooks(self) -> list[ValidatingWebhooks]:
+        return [plugin for plugin in self._deletion if isinstance(plugin, ValidatingWebhooks)]
 
     @cached_property
     def _hooks(self) -> Collection[Stored]:
@@ -142,8 +150,8 @@ class AdmissionChain:
         """The same for a deletion."""
         if self._deletion:
             attributes = Attributes(context, stored.object, stored.object, is_deletion=True)
-            for step in self._deletion:
-                step(attributes)
+            for plugin in self._deletion:
+                plugin.validate_deletion(attributes)
 
     async def validate_deletion_remotely(self, context: RequestContext, stored: Stored) -> None:
         """Calls the webhooks for a deletion."""

@@ -81,9 +81,7 @@ def is_same_but_for_times(obj: Object, old: Object) -> bool:
         return False
     for name, value in obj.items():
         if name != "metadata" and value is not old.get(name) and value != old.get(name):
-            return False
-    if any(part is not old.get(name) and part != old.get(name) for name, part in obj.items() if name != "metadata"):
-        return False  # Nearly always: what follows costs more.
+            return False  # Nearly always: what follows costs more.
     if any({**one, "time": ""} != {**other, "time": ""} for one, other in zip(new_entries, entries, strict=True)):
         return False
     return {**obj, "metadata": {**obj["metadata"], "managedFields": entries}} == old

@@ -80,7 +80,7 @@ class FieldTracker:
         self.resource = resource
         self._api_version = resource.api_version
         self._find_node = find_node
-        self._versions = _versions(resource) | {also_known}
+        self._also_known = also_known
         self._reset_by_kind = reset
         self._reset: dict[str, FieldSet] = {}
         self._interned: dict[bytes, FieldSet] = {}
@@ -93,6 +93,13 @@ class FieldTracker:
     def node(self) -> TypeNode:
         """The type of the resource's kind."""
         return self._find_node()
+
+    @cached_property
+    def _versions(self) -> frozenset[str]:
+        """The versions in which the kind is served."""
+        own = self.resource.group, self.resource.kind
+        served = (row.api_version for row in SERVED if (row.group, row.kind) == own)
+        return frozenset((*served, self._api_version, self._also_known))
 
     def created(self, context: RequestContext, obj: Object) -> None:
         """Adds the entry of the creator to a new object."""
@@ -285,8 +292,3 @@ def _visible(obj: Object) -> Object:
     if not metadata:
         return obj
     return {**obj, "metadata": {name: part for name, part in metadata.items() if name not in _PASSED_OVER}}
-
-
-def _versions(resource: Resource) -> frozenset[str]:
-    rows = (row for row in SERVED if (row.group, row.kind) == (resource.group, resource.kind))
-    return frozenset(row.api_version for row in rows) | {resource.api_version}

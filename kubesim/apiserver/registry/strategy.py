@@ -20,6 +20,7 @@ pkg/registry/GROUP/KIND/strategy.go for each kind; DropDisabledPodFields and its
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from functools import cached_property
 from typing import Any, ClassVar, Self
 
 from kubesim.api.errors import FieldError
@@ -78,8 +79,14 @@ class Strategy:
     def __init__(self, resource: Resource) -> None:
         self.resource = resource
         self.has_status = "status" in resource.subresources
-        self._disabled = disabled_paths(self.pod_spec, self.disabled_fields)
-        self._disabled_tree = tree_of(self._disabled)
+
+    @cached_property
+    def _disabled(self) -> tuple[Path, ...]:
+        return disabled_paths(self.pod_spec, self.disabled_fields)
+
+    @cached_property
+    def _disabled_tree(self) -> Tree:
+        return tree_of(self._disabled)
 
     @classmethod
     def of_server(cls, resource: Resource, sim: Simulation) -> Self:  # noqa: ARG003

@@ -9,6 +9,7 @@ A custom kind is followed from the moment on in which its definition is establis
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import partial
 from operator import attrgetter
 
 import msgspec
@@ -125,9 +126,10 @@ class Observer:
         """Publishes what is pending now instead of at the end of the instant."""
         self._flush_is_due = False
         pending, self._pending = self._pending, []
-        pending.sort(key=attrgetter("revision"))
+        if len(pending) > 1:
+            pending.sort(key=attrgetter("new.revision"))
         for change in pending:
-            known = self.latest.setdefault(change.kind, {})
+            known = self.latest.setdefault(kind_name(change.resource), {})
             if change.verb == DELETED:
                 known.pop(change.new.key, None)
             else:
@@ -153,8 +155,8 @@ class Observer:
         self.resources += (resource,)
         self._followed.add((resource.group, resource.plural))
         self.informers.of(resource).add_handler(
-            on_add=lambda new: self._add(ADDED, resource, None, new),
-            on_update=lambda old, new: self._add(MODIFIED, resource, old, new),
+            on_add=partial(self._add, ADDED, resource, None),
+            on_update=partial(self._add, MODIFIED, resource),
             on_delete=lambda last: self._add(DELETED, resource, last, last),
         )
 

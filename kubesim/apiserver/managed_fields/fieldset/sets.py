@@ -15,9 +15,10 @@ Upstream: sigs.k8s.io/structured-merge-diff/v6/fieldpath/set.go.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import lru_cache
 from typing import Any
 
-from kubesim.apiserver.managed_fields.fieldset.elements import FIELD, ElementError, canonical, field_element, sort_key
+from kubesim.apiserver.managed_fields.fieldset.elements import ElementError, canonical, field_element, sort_key
 
 FieldSet = dict[str, Any]  # Of FieldSets; mypy has no recursive alias that is as plain.
 Path = tuple[str, ...]
@@ -97,10 +98,8 @@ def paths(fields: FieldSet) -> Iterator[Path]:
 
 def ordered(fields: FieldSet) -> FieldSet:
     """The same set with its elements in order."""
-    elements = list(fields)
-    in_order = sorted(elements)  # "." comes first, and fields are in order as plain texts.
-    if in_order and not in_order[-1].startswith(FIELD):
-        in_order.sort(key=lambda element: sort_key(element) if element != SELF else ())
+    elements = tuple(fields)
+    in_order = _in_order(elements)
     result: FieldSet = {}
     changed = in_order != elements
     for element in in_order:
@@ -108,6 +107,11 @@ def ordered(fields: FieldSet) -> FieldSet:
         made = result[element] = ordered(node) if node else LEAF
         changed = changed or made is not node
     return result if changed else fields
+
+
+@lru_cache(1024)  # The sets of two Pods differ in the one node that has their address.
+def _in_order(elements: tuple[str, ...]) -> tuple[str, ...]:
+    return tuple(sorted(elements, key=lambda element: sort_key(element) if element != SELF else ()))
 
 
 def decode(fields: Any) -> FieldSet:
