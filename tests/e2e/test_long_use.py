@@ -95,7 +95,8 @@ def test_a_class_that_lasts_needs_no_more_on_its_last_day_than_on_its_second(use
         if DAYS:  # A busy machine stretches even the processor's seconds, so only the night compares them.
             assert later.why_seconds < 2 * second.why_seconds + 0.1, days
             assert later.start_seconds < 3 * second.start_seconds, days
-    assert "Traceback" not in (user.folder / "service.log").read_text()
+    _, traceback, rest = (user.folder / "service.log").read_text().partition("Traceback")
+    assert not traceback, rest[:4000]
 
 
 @pytest.mark.timeout(300)

@@ -9,11 +9,14 @@ from contextlib import asynccontextmanager
 from typing import Any
 
 import aiohttp
+import pytest
+from aiohttp import web
 
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
 from kubesim.service.control.control import PREFIX, Control
-from kubesim.sim import SimLoop
+from kubesim.service.loopback_server import LoopbackServer
+from kubesim.sim import SimLoop, Simulation
 
 ADMIN = User("kubernetes-admin", (MASTERS,))
 
@@ -193,3 +196,29 @@ async def test_a_terminal_gets_the_same_over_the_control_endpoint(cluster: SimCl
         assert after["changes"][0]["name"] == "web"
         assert (await news(after["place"]))["changes"] == []
         assert (await news("nonsense")).keys() == begin.keys()
+
+
+@pytest.mark.parametrize(("has_left", "logged"), [(True, []), (False, [KeyError])])
+async def test_a_page_that_leaves_during_its_news_is_no_failure(
+    sim: Simulation, caplog: pytest.LogCaptureFixture, has_left: bool, logged: list[type]
+) -> None:
+    """Teaches: the log keeps tracebacks for faults of the server."""
+
+    async def stream(request: web.BaseRequest) -> web.StreamResponse:
+        response = web.StreamResponse()
+        await response.prepare(request)
+        if has_left:
+            request.transport.close()
+        await response.write(b"news")
+        raise KeyError("a bug")
+
+    sim.loop.pace(1.0)
+    server = LoopbackServer(sim.loop, stream)
+    reader, writer = await asyncio.open_connection("127.0.0.1", await server.start())
+    writer.write(b"GET /events HTTP/1.1\r\nHost: here\r\n\r\n")
+    await reader.read()
+    writer.close()
+    await server.stop()
+    await sim.loop.shutdown_default_executor()
+    sim.loop.virtual()
+    assert [record.exc_info[0] for record in caplog.records if record.exc_info] == logged

@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
-from aiohttp import web
+from aiohttp import ClientConnectionResetError, web
 from aiohttp.http_exceptions import HttpProcessingError
 from prometheus_client.registry import Collector
 
@@ -134,11 +134,11 @@ class ApiRequest(web.BaseRequest):
 
 
 class ConnectionLog(logging.LoggerAdapter[logging.Logger]):
-    """What aiohttp has to say. That somebody does not speak HTTP is his mistake, and no reason for a traceback."""
+    """What aiohttp has to say. A client that speaks no HTTP, or leaves during an answer, is worth no traceback."""
 
     def exception(self, msg: object, *args: object, exc_info: Any = True, **options: Any) -> None:
         """A request has failed."""
-        if isinstance(exc_info, HttpProcessingError):
+        if isinstance(exc_info, HttpProcessingError | ClientConnectionResetError):
             self.debug(msg, *args)
         else:
             super().exception(msg, *args, exc_info=exc_info, **options)
