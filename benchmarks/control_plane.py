@@ -126,19 +126,22 @@ def real_control_plane() -> Iterator[tuple[str, ssl.SSLContext, list[int]]]:
             f"etcd --listen-client-urls={etcd} --advertise-client-urls={etcd} --listen-peer-urls={peers}",
             f"kube-apiserver --etcd-servers={etcd} --bind-address=127.0.0.1 --secure-port={port}"
             " --tls-cert-file=apiserver.crt --tls-private-key-file=apiserver.key --authorization-mode=Node,RBAC"
-            " --service-account-issuer=https://kubernetes.default.svc --service-account-key-file=ca.key"
+            " --service-account-issuer=https://kubernetes.default.svc --service-account-key-file=ca.crt"
             " --service-account-signing-key-file=ca.key --service-cluster-ip-range=10.96.0.0/16"
             " --client-ca-file=ca.crt --advertise-address=127.0.0.1 --endpoint-reconciler-type=none",
             f"kube-controller-manager {component}",
             f"kube-scheduler {component}",
         )
-        pids = []
+        pids, log = [], Path(folder, "log")
+        errors = running.enter_context(log.open("w"))
         for command in commands:
-            process = subprocess.Popen(command.split(), cwd=folder, stderr=subprocess.DEVNULL)
+            process = subprocess.Popen(command.split(), cwd=folder, stderr=errors)
             running.enter_context(process)
             running.callback(process.kill)
             pids.append(process.pid)
-            time.sleep(2)  # Each needs the one before it.
+            time.sleep(3)  # Each needs the one before it.
+            if process.poll() is not None:
+                raise SystemExit(f"{command} has ended:\n{log.read_text()[-1000:]}")
         context = ssl.create_default_context(cafile=f"{folder}/ca.crt")
         context.load_cert_chain(files.admin, files.admin_key)
         yield url, context, pids
