@@ -80,7 +80,7 @@ async def is_up(client: aiohttp.ClientSession) -> bool:
 
 async def place(client: aiohttp.ClientSession) -> float:
     """Seconds from the creation of the Deployment until a watch has shown every Pod on a node."""
-    async with client.get(f"{PODS}?watch=1&fieldSelector=spec.nodeName!%3D") as watch:
+    async with client.get(f"{PODS}?watch=1&resourceVersion=0&fieldSelector=spec.nodeName!%3D") as watch:
         began, placed = now(), 0
         await send(client, "POST", DEPLOYMENTS, deployment("web", REPLICAS))
         async for line in watch.content:

@@ -19,7 +19,6 @@ from kubesim.cli.output import is_minikube
 from kubesim.cli.service_options import profile_options
 from kubesim.service.control.client import PREFIX, admin_context, ask
 from kubesim.service.profile import Profile, existing
-from kubesim.service.tls import import_aiohttp_without_authorities
 
 READ_BYTES = 64 << 10
 
@@ -64,7 +63,6 @@ def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Pat
     address = f"https://127.0.0.1:{port}{PREFIX}{path}?{urlencode(query)}"
     from kubesim.client.kubectl.process import raw_terminal
 
-    import_aiohttp_without_authorities()
     with asyncio.Runner() as runner, raw_terminal(is_terminal=is_terminal):
         return runner.run(talk(profile, address))
 

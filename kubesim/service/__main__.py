@@ -3,11 +3,8 @@
 import gc
 import sys
 
-from kubesim.service.tls import import_aiohttp_without_authorities
-
 if __name__ == "__main__":
     gc.disable()  # As in the command line: nothing that imports make is garbage. `sim.run` turns it on again.
-    import_aiohttp_without_authorities()
     from kubesim.service.serve import main
 
     code = main(sys.argv[1:])

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
 import ssl
-from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple
 
@@ -53,20 +51,3 @@ class Alerting(ssl.SSLObject):
         except ssl.SSLCertVerificationError as error:
             self._refusal = error
             raise ssl.SSLWantReadError from error  # Upon this asyncio sends what is waiting.
-
-
-def import_aiohttp_without_authorities() -> None:
-    """For a process that gives each of its TLS connections a context: aiohttp's default one may then trust no server.
-
-    On import aiohttp reads the machine's file of certificate authorities twice, which takes as long as the import
-    itself. Contexts that are made later read it as always.
-    """
-    before = os.environ.get("SSL_CERT_FILE")
-    os.environ["SSL_CERT_FILE"] = os.devnull
-    try:
-        import_module("aiohttp")
-    finally:
-        if before is None:
-            del os.environ["SSL_CERT_FILE"]
-        else:
-            os.environ["SSL_CERT_FILE"] = before

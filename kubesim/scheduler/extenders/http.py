@@ -11,7 +11,6 @@ import base64
 import json
 import ssl
 import tempfile
-from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -69,11 +68,11 @@ async def _post(config: ExtenderConfig, url: str, arguments: dict[str, Any]) -> 
         return response.status, await response.read()
 
 
-def _tls(config: ExtenderConfig) -> ssl.SSLContext:
+def _tls(config: ExtenderConfig) -> ssl.SSLContext | bool:
     """CA and client certificate. Without a CA the server's certificate is not verified, as upstream."""
     tls = config.tls
     if not config.enable_https and not tls:
-        return _usual_tls()
+        return True
     authority = tls.get("caFile") or tls.get("caData")
     context = ssl.create_default_context()
     if tls.get("insecure") or (config.enable_https and not authority):
@@ -91,9 +90,3 @@ def _tls(config: ExtenderConfig) -> ssl.SSLContext:
     elif tls.get("certFile"):
         context.load_cert_chain(tls["certFile"], tls.get("keyFile") or None)
     return context
-
-
-@cache
-def _usual_tls() -> ssl.SSLContext:
-    """Trusts the machine's authorities, which aiohttp's default context does not in a service (`service.tls`)."""
-    return ssl.create_default_context()
