@@ -80,14 +80,15 @@ async def is_up(client: aiohttp.ClientSession) -> bool:
 
 async def place(client: aiohttp.ClientSession) -> float:
     """Seconds from the creation of the Deployment until a watch has shown every Pod on a node."""
-    async with client.get(f"{PODS}?watch=1&resourceVersion=0&fieldSelector=spec.nodeName!%3D") as watch:
-        began, placed = now(), 0
-        await send(client, "POST", DEPLOYMENTS, deployment("web", REPLICAS))
-        async for line in watch.content:
-            placed += line.startswith(b'{"type":"ADDED"')
-            if placed == REPLICAS:
-                return now() - began
-    raise SystemExit(f"the watch ended after {placed} Pods")
+    began = now()
+    await send(client, "POST", DEPLOYMENTS, deployment("web", REPLICAS))
+    while True:  # A real apiserver ends a watch that falls behind. The next begins with all that is there.
+        async with client.get(f"{PODS}?watch=1&resourceVersion=0&fieldSelector=spec.nodeName!%3D") as watch:
+            placed = 0
+            async for line in watch.content:
+                placed += line.startswith(b'{"type":"ADDED"')
+                if placed == REPLICAS:
+                    return now() - began
 
 
 async def renew_leases(client: aiohttp.ClientSession) -> None:

@@ -79,12 +79,7 @@ class LoopbackServer:
 
     async def real_seconds(self, seconds: float) -> None:
         """Lets real time pass."""
-        future = self._loop.create_future()
-        timer = self._timers.call_later(seconds, settle, future)
-        try:
-            await future
-        finally:
-            timer.cancel()
+        await self._timers.sleep(seconds)
 
     def _transports(self) -> list[asyncio.Transport]:
         found = (connection.transport for connection in self._connections.connections)

@@ -111,6 +111,11 @@ class SimLoop(asyncio.SelectorEventLoop):
         """Whether a component may call a real server: not while time jumps."""
         return self.mode is not Mode.VIRTUAL
 
+    @property
+    def is_real_time(self) -> bool:
+        """Whether a virtual second is a second of the wall clock, however busy the loop is."""
+        return self.mode is Mode.PACED and self.speed == 1 and self._work_takes_time
+
     def call_soon(
         self,
         callback: Callable[[*Arguments], object],

@@ -18,6 +18,7 @@ from typing import Any, TypeVar
 from kubesim.sim.clock import wall_now
 from kubesim.sim.loop import SimLoop
 from kubesim.sim.simulation import Simulation, run
+from kubesim.sim.tasks import settle
 
 
 class WallTimer:
@@ -76,6 +77,15 @@ class WallTimers:
     def call_later(self, seconds: float, callback: Callable[..., object], *arguments: Any) -> WallTimer:
         """Calls back after real seconds."""
         return self.call_at(wall_time() + seconds, callback, *arguments)
+
+    async def sleep(self, seconds: float) -> None:
+        """Lets real seconds pass."""
+        future = self._loop.create_future()
+        timer = self.call_later(seconds, settle, future)
+        try:
+            await future
+        finally:
+            timer.cancel()
 
     def stop(self) -> None:
         """No timer fires from now on."""

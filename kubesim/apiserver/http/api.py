@@ -6,6 +6,7 @@ import asyncio
 import functools
 import json
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
@@ -391,6 +392,9 @@ def _check_type(content_type: str, patch: bool) -> None:
 
 
 def _read_yaml(body: bytes, prefix: str = "") -> Any:
+    if body.startswith(b"{") and not may_nest_too_deep(body):  # Clients apply JSON, which has a quicker parser.
+        with suppress(orjson.JSONDecodeError):
+            return orjson.loads(body)
     try:
         _check_yaml(body)
         return yaml.load(body, Loader=Loader)

@@ -29,10 +29,11 @@ from kubesim.apiserver.http.websocket import offered, upgrade, wants_websocket
 from kubesim.apiserver.kinds.columns import Printer
 from kubesim.apiserver.server import ApiServer
 from kubesim.sim import Tasks
-from kubesim.sim.wall_timers import WallTimers
+from kubesim.sim.wall_timers import WallTimers, wall_time
 
 FRAME_HEAD_BYTES = 4  # Before each event in protobuf; a WebSocket has messages instead.
 EVENTS_PER_WRITE_MAX = 100  # Who reads slowly shall not hold the bytes of thousands.
+GATHER_SECONDS = 0.005  # Real ones.
 TIMEOUT_SECONDS_MIN = 1800  # What a client gets that asks for no timeout.
 
 
@@ -88,17 +89,27 @@ class Streams:
         await response.prepare(http)
         lines = Lines(self._server, call, self._api.printer(call.request.resource))
         try:
-            while events := await stream.next():
-                for start in range(0, len(events), EVENTS_PER_WRITE_MAX):
-                    if len(events) > EVENTS_PER_WRITE_MAX:
-                        await self._bulk.turn()
-                    await response.write(lines.of(events[start : start + EVENTS_PER_WRITE_MAX]))
+            await self._write_all(response, stream, lines)
         except ConnectionResetError:
             return response  # Who asked has hung up, and the news of it is only on its way.
         except ApiError as error:
             await response.write(protobuf.error_frame(error) if in_protobuf else answers.error_line(error))
         await response.write_eof()
         return response
+
+    async def _write_all(self, response: web.StreamResponse, stream: WatchStream, lines: Lines) -> None:
+        """Writes events as they come. Those in quick succession gather first: a write costs more than an event."""
+        while True:
+            asked = wall_time()
+            if not (events := await stream.next()):
+                return
+            is_busy = wall_time() - asked < GATHER_SECONDS
+            for start in range(0, len(events), EVENTS_PER_WRITE_MAX):
+                if len(events) > EVENTS_PER_WRITE_MAX:
+                    await self._bulk.turn()
+                await response.write(lines.of(events[start : start + EVENTS_PER_WRITE_MAX]))
+            if is_busy and self._server.sim.loop.is_real_time:  # On any other clock the pause would show in the run.
+                await self._timers.sleep(GATHER_SECONDS)
 
     async def _send_messages(self, http: web.BaseRequest, call: Call, stream: WatchStream) -> web.StreamResponse:
         """An event a message: text for JSON, bytes for protobuf."""

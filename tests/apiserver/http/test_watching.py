@@ -50,6 +50,19 @@ def test_a_watch_hears_what_happens_while_it_lasts(served: Any) -> None:
     served(test)
 
 
+def test_events_in_quick_succession_all_arrive_in_order(served: Any) -> None:
+    """Teaches: a busy watch sends several events with one write, and holds none back."""
+
+    async def test(http: Any) -> None:
+        names = [f"c{number}" for number in range(50)]
+        async with http.session.get(f"{http.base}{CONFIG_MAPS}?watch=true") as response:
+            for name in names:
+                await http.call("POST", CONFIG_MAPS, config_map(name))
+            assert [json.loads(await response.content.readline())["object"]["metadata"]["name"] for _ in names] == names
+
+    served(test)
+
+
 def test_a_watch_as_a_table_names_its_columns_once(served: Any) -> None:
     """Teaches: `kubectl get --watch` prints rows that the server made."""
 
