@@ -22,7 +22,7 @@ from kubesim.history.picture import POWER, Painter, show
 from kubesim.history.recording import RECORDED
 from kubesim.history.recording.moments import FAULT, Moment, Written, follow
 from kubesim.history.stored_past import StoredPast
-from kubesim.service.control.watch import FORGOTTEN_SECONDS
+from kubesim.service.control.watch import CAUSES_REMEMBERED, FORGOTTEN_SECONDS
 from kubesim.sim import Mode, Record
 from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.clock import wall_seconds
@@ -63,7 +63,7 @@ class Feed:
         self._began_ns, self._began, self._revision = past.began_unix_ns, past.begins_ns / 1e9, past.end
         self._was_off = off_before(past.known_records, self._off())
         self._painter = Painter(self._was_off)
-        self._narrator = Narrator(self._add_line, time_of=time_of_day(self._began_ns))
+        self._narrator = Narrator(self._add_line, time_of=time_of_day(self._began_ns), remembered=CAUSES_REMEMBERED)
         self._narrator.looked_ns = looked_ns(cluster.sim.trace)
         self._objects: dict[Key, Object] = {}  # As they are.
         self._first: dict[Key, Object] = {}  # As they were before the changes that are kept,

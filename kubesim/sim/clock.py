@@ -88,7 +88,7 @@ def format_seconds(unix_seconds: int) -> str:
     return (UNIX_EPOCH + timedelta(seconds=unix_seconds)).replace(tzinfo=None).isoformat() + "Z"
 
 
-@lru_cache(maxsize=16384)
+@lru_cache(maxsize=4096)
 def parse_timestamp_ns(timestamp: str) -> int:
     """Nanoseconds since 1970 of an RFC 3339 date; ValueError if it is none."""
     moment = datetime.fromisoformat(timestamp)

@@ -48,7 +48,7 @@ class Browser:
 async def opened(cluster: SimCluster) -> AsyncIterator[Browser]:
     loop, control = cluster.sim.loop, Control(cluster, name="lesson")
     assert isinstance(loop, SimLoop)
-    loop.pace(1.0)
+    loop.pace(1.0, work_takes_time=False)  # Else a busy machine makes heartbeats late.
     url = (await control.handle(ADMIN, "POST", f"{PREFIX}dashboard", None))["url"]
     jar = aiohttp.CookieJar(unsafe=True)  # That is: also from an address without a name.
     try:

@@ -210,7 +210,7 @@ def _prefix_as_name(prefix: str) -> str:
     return prefix[:-1] + "a" if prefix.endswith("-") else prefix
 
 
-@lru_cache(maxsize=16384)
+@lru_cache(maxsize=2048)
 def dns_label(name: str) -> Problems:
     """The rule for namespaces and containers."""
     problems: Problems = ()
@@ -230,7 +230,7 @@ def dns_1035_label(name: str) -> Problems:
     return problems if _label_1035_match(name) else (*problems, LABEL_1035_RULE)
 
 
-@lru_cache(maxsize=16384)
+@lru_cache(maxsize=2048)
 def dns_subdomain(name: str) -> Problems:
     """The rule for the names of most objects."""
     problems: Problems = ()
@@ -247,7 +247,7 @@ def path_segment(name: str) -> Problems:
     return tuple(f"may not contain '{character}'" for character in "/%" if character in name)
 
 
-@lru_cache(maxsize=16384)
+@lru_cache(maxsize=2048)
 def qualified_name(name: str) -> Problems:
     """The rule for keys of labels and annotations: `example.com/name` or `name`."""
     prefix, slash, rest = name.rpartition("/")
@@ -270,7 +270,7 @@ def qualified_name(name: str) -> Problems:
     return tuple(problems)
 
 
-@lru_cache(maxsize=16384)
+@lru_cache(maxsize=2048)
 def label_value(value: str) -> Problems:
     """The rule for values of labels."""
     problems: Problems = ()

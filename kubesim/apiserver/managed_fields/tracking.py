@@ -52,7 +52,7 @@ from kubesim.apiserver.managed_fields.fieldset import (
 )
 from kubesim.apiserver.memo import Memo
 
-INTERNED_MAX = 4096
+INTERNED_MAX = 256  # A Pod's status has a set of its own, for its address: 6 kB that outlive the Pod here.
 UNKNOWN_MANAGER = "unknown"
 Outline = tuple[Any, ...]
 # What a comparison need not look at: the server's own fields.

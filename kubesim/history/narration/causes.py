@@ -38,7 +38,7 @@ from kubesim.history.recording import Change, condition
 from kubesim.sim import Cause, Origin
 
 RECENT_SECONDS = 2.0  # A change that long ago is a cause only if it is known to be one.
-MEMORY_MAX = 50_000
+MEMORY_MAX = 50_000  # Changes, of 1 kB each.
 AT_ONCE_NS = 100_000_000
 KNOWN = 2
 CHAIN_MAX = 3  # How many causes of causes are asked.
@@ -258,9 +258,10 @@ class Notes(msgspec.Struct):
 
 
 class Memory(Interpreter):
-    """Hears changes in order of revision, and keeps what the last `MEMORY_MAX` meant, without their objects."""
+    """Hears changes in order of revision, and keeps what the last `size` of them meant, without their objects."""
 
-    def __init__(self) -> None:
+    def __init__(self, size: int = MEMORY_MAX) -> None:
+        self._size = size
         self.renewed_ns: dict[str, int] = {}  # Node -> its last heartbeat.
         self._meant: OrderedDict[int, Meant] = OrderedDict()
         # Revision -> its neighbours about the same object. Invariant: _previous[n] < n < _next[n], so every walk ends.
@@ -294,7 +295,7 @@ class Memory(Interpreter):
         if notes.latest < revision and notes.latest in self._meant:
             self._previous[revision], self._next[notes.latest] = notes.latest, revision
         self._meant[revision], notes.latest = meant, revision
-        if len(self._meant) > MEMORY_MAX:
+        if len(self._meant) > self._size:
             oldest, forgotten = self._meant.popitem(last=False)
             self._unlink(oldest)
             self._asked.discard(oldest)

@@ -17,7 +17,7 @@ from kubesim.api.resources import LEASES, NODES, PODS
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object, Stored
 from kubesim.client.balanced import MOVED
-from kubesim.history.narration.causes import EVICTING, MONITOR, Memory, is_command
+from kubesim.history.narration.causes import EVICTING, MEMORY_MAX, MONITOR, Memory, is_command
 from kubesim.history.narration.events import TYPE_OF_STYLE, Fact, Line, What, values
 from kubesim.history.narration.line_grouping import Group, LineGrouping
 from kubesim.history.narration.words import clock, headline, said, subject
@@ -39,12 +39,14 @@ LEADER, ALARM, SAVED, RESTORED = "etcd_leader", "etcd_alarm", "etcd_saved", "etc
 class Narrator:
     """Turns moments into lines and hands them to `tell`. Pure: time passes when it is told so, until `go_live`.
 
-    `how_much` is one of TELLING; `time_of` writes the seconds of a line inside a text.
+    `how_much` is one of TELLING; `time_of` writes the seconds of a line inside a text. Causes are looked for among the
+    last `remembered` changes.
     """
 
     def __init__(
-        self, tell: Callable[[Line], None], how_much: str = "story", time_of: Callable[[float], str] = clock
-    ) -> None:
+        self, tell: Callable[[Line], None], how_much: str = "story", time_of: Callable[[float], str] = clock,
+        remembered: int = MEMORY_MAX,
+    ) -> None:  # fmt: skip
         self.looked_ns = 0  # Some moment at which the node controller looked.
         self._tell = tell
         self._time_of = time_of
@@ -52,7 +54,7 @@ class Narrator:
         self._gathering = LineGrouping(0) if how_much == "everything" else LineGrouping()
         self._sim: Simulation | None = None
         self._origin_ns = self._now_ns = 0
-        self._memory = Memory()
+        self._memory = Memory(remembered)
         self._pods: dict[str, dict[str, Stored]] = {}  # Node -> key -> a user's Pod that a taint would evict.
         self._overdue_ns: dict[str, int] = {}  # Node -> when its next heartbeat is overdue. Invariant: ascending.
         self._silent: set[str] = set()  # Nodes whose silence was told.

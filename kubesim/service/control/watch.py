@@ -23,6 +23,7 @@ from kubesim.sim import Mode, SimLoop
 from kubesim.sim.clock import wall_seconds
 
 LINES_MAX = 5000
+CAUSES_REMEMBERED = 10_000  # Changes, by a narrator that may listen for days: 10 MB beside `--history`.
 FORGOTTEN_SECONDS = 30.0  # Of real time.
 
 Body = Mapping[str, Any]
@@ -96,7 +97,7 @@ class Watching:
 def narrator_of(cluster: SimCluster, tell: Callable[[Line], None], how_much: str = "story") -> Narrator:
     """One that can follow a running cluster from now on. Its seconds count from the beginning of the cluster."""
     clock = cluster.sim.clock
-    narrator = Narrator(tell, how_much, time_of_day(clock.unix_ns() - clock.now_ns()))
+    narrator = Narrator(tell, how_much, time_of_day(clock.unix_ns() - clock.now_ns()), CAUSES_REMEMBERED)
     narrator.go_live(cluster.sim)
     for node, seconds in heartbeats(cluster).items():
         narrator.hear(Heartbeat(round(seconds * 1e9), node))

@@ -25,7 +25,7 @@ import orjson
 
 from kubesim.api.schema.node import ANY, INT_OR_STRING, LIST, MAP, OBJECT, QUANTITY, SCHEMA_OR_OTHER, Node
 
-CACHE_SIZE = 1 << 16
+CACHE_SIZE = 4096  # Elements have addresses and uids in them, so a cluster that runs for days fills any cache.
 FIELD, KEY, VALUE, INDEX = "f:", "k:", "v:", "i:"
 # Go's JSON encoder does this for the sake of HTML.
 _HTML = {ord("<"): "\\u003c", ord(">"): "\\u003e", ord("&"): "\\u0026", 0x2028: "\\u2028", 0x2029: "\\u2029"}
