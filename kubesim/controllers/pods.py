@@ -179,9 +179,8 @@ def node_names(pod: Stored) -> Iterable[str]:
 
 
 def node_name(pod: Stored) -> str:
-    """The name of the Pod's node, or "". An index asks at every revision, so no view of the whole Pod is made."""
-    name: str = (pod.object.get("spec") or {}).get("nodeName") or ""
-    return name
+    """The name of the Pod's node, or ""."""
+    return pod.view(Pod).spec.node_name
 
 
 # -- pod ranking ---------------------------------------------------------------------------------------
