@@ -9,6 +9,7 @@ from msgspec import structs
 
 from kubesim.api.stored import Object
 from kubesim.cli.recording_file import played
+from kubesim.history.compare.findings import Finding, known_for
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import read_run, run_of
 from kubesim.history.compare.runs import Report, compare_runs
@@ -58,6 +59,13 @@ def test_the_pace_of_a_machine_explains_nothing_between_two_simulations() -> Non
     report = beside_ours("rolling-update-1.36.2", Rules())
     seeded = structs.replace(report.a[0], meta={**report.a[0].meta, "seed": 1})
     assert [known.why[:18] for known in compare_runs([seeded], report.b, Rules()).known] == [IMAGES]
+
+
+def test_a_later_restart_is_put_down_to_the_release_before_the_machine() -> None:
+    """Teaches: kubelet v1.34 looks every 10 to 15 s whether a back-off is over, v1.36 waits exactly."""
+    late = Finding("earlier", "time", 0, "Pod/app", "restarts 2 → 3", "52 s", "38 s", -14)
+    found = [known_for(late, "crash-loop", ["containers in A", *more]) for more in (["releases"], [])]
+    assert [known and known.why[:15] for known in found] == [RELEASE, PACE[:15]]
 
 
 def test_the_tolerance_follows_a_slow_apiserver_unless_it_is_given() -> None:

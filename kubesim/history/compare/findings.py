@@ -89,6 +89,11 @@ KNOWN: tuple[Known, ...] = (
         words=r"^event (Created|Started) |^event Pulled (?!.*Successfully pulled)|^terminatingReplicas ",
         aspects=("event", "state"), verdicts=("different",),
     ),
+    Known(
+        "another release of the kubelet looks at a crash loop at other times", REAL, only_if="releases",
+        words=r'^event BackOff .*"Back-off restarting|^restarts |^waiting\..*CrashLoopBackOff',
+        object="^Pod/", aspects=("event", "time"),
+    ),
     *(
         Known(
             "real containers start and end at the pace of their machine", REAL, only_if=f"containers in {side}",
