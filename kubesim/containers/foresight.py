@@ -52,6 +52,7 @@ class Around(NamedTuple):
     working_dir: str = "/"
     mounted: Mapping[str, File] = MappingProxyType({})  # What the kubelet has written, where the start depends on it.
     pod_uid: str = ""
+    plugins: Mapping[str, str] = MappingProxyType({})  # By volume: the kubelet's plugin, where that makes a folder.
 
 
 NOTHING = Around()

@@ -146,7 +146,7 @@ def is_live(spec: ContainerSpec, main: Main, around: Around, *, is_told: bool) -
 
 def behaviour_of(spec: ContainerSpec, main: Main, profile: Profile, around: Around = NOTHING) -> Behaviour:
     """What a container does whose behaviour is not set."""
-    if error := start_error(spec, main, around.mounted, around.pod_uid):
+    if error := start_error(spec, main, around):
         return Behaviour(start_error=error)
     known, behaviour = main.known, profile.of_main(main, around)
     if spec.stdin and (prompt_of(main) or (main.is_own and known is not None and known.is_base and known.shell)):

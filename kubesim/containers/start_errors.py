@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Mapping
+from itertools import accumulate
 
 from kubesim.api.quantity import value
 from kubesim.api.stored import Object
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.entrypoint import Main
 from kubesim.containers.environment import File, Folder
+from kubesim.containers.foresight import Around
 from kubesim.containers.image_files import files_of
 from kubesim.containers.image_programs import missing
 from kubesim.containers.known_images import Demand, KnownImage
@@ -32,33 +34,59 @@ def runc_words(why: str) -> str:
     return f"unable to start container process: {'error during container init: ' * (why != INIT_KILLED)}{why}"
 
 
-def start_error(spec: ContainerSpec, main: Main, mounted: Mapping[str, File], pod_uid: str) -> str:
-    """runc's reason why process 1 cannot be started; "" if it can. `mounted`: what the kubelet has written."""
-    limit = spec.resources.limits.get("memory") if spec.resources is not None else None
+def start_error(spec: ContainerSpec, main: Main, around: Around) -> str:
+    """runc's reason why process 1 cannot be started; "" if it can."""
+    limit, mounted = spec.resources.limits.get("memory") if spec.resources is not None else None, around.mounted
     if limit is not None and 0 < value(limit) < RUNC_BYTES:
         return INIT_KILLED
-    if not (main.is_direct or mounted or spec.working_dir):
+    if not (main.is_direct or around.plugins or spec.working_dir):
         return ""
     files = files_of(main.known)
-    for number, mount in enumerate(spec.volume_mounts):
-        path = mount.mount_path.rstrip("/")
-        if (path in mounted and f"{path}/" in files) or (f"{path}/" in mounted and path in files):
-            inside = f"volume-subpaths/{mount.name}/{spec.name}/{number}"
-            inside = inside if mount.sub_path else f"volumes/kubernetes.io~configmap/{mount.name}"
-            source = f"/var/lib/kubelet/pods/{pod_uid}/{inside}"
-            flags = "MS_RDONLY|" * bool(mount.read_only) + "MS_BIND|MS_REC"
-            call = f"mount src={source}, dst={path}, dstFd=/proc/thread-self/fd/11, flags={flags}"
-            return f'error mounting "{source}" to rootfs at "{path}": {call}: not a directory'
-    if spec.working_dir in files or spec.working_dir in mounted:
-        return f"mkdir {spec.working_dir}: not a directory"
+    if why := _mount_error(spec, files, around):
+        return why
+    for folder in _way_to(spec.working_dir):
+        if folder in files or folder in mounted:
+            return f"mkdir {folder}: not a directory"
     why = _not_executable(spec, main, {**files, **mounted}) if main.is_direct else ""
     return f'exec: "{main.words[0]}": {why}' if why else ""
+
+
+def _mount_error(spec: ContainerSpec, files: Mapping[str, File], around: Around) -> str:
+    """A file cannot cover a folder, and a folder can neither cover a file nor lie below one."""
+    for number, mount in enumerate(spec.volume_mounts):
+        if mount.name not in around.plugins:
+            continue
+        path = mount.mount_path.rstrip("/")
+        is_file = path in around.mounted
+        is_folder = f"{path}/" in around.mounted or not mount.sub_path
+        if any(above in files for above in _way_to(posixpath.dirname(path))):
+            call = (
+                f"create mountpoint for {path} mount: lookup mountpoint target: securejoin.OpenInRoot {path}: "
+                f"openat2 {path}"
+            )
+        elif (is_file and f"{path}/" in files) or (is_folder and path in files):
+            call = ""
+        else:
+            continue
+        inside = f"volume-subpaths/{mount.name}/{spec.name}/{number}"
+        inside = inside if mount.sub_path else f"volumes/kubernetes.io~{around.plugins[mount.name]}/{mount.name}"
+        source = f"/var/lib/kubelet/pods/{around.pod_uid}/{inside}"
+        flags = "MS_RDONLY|" * bool(mount.read_only) + "MS_BIND|MS_REC"
+        call = call or f"mount src={source}, dst={path}, dstFd=/proc/thread-self/fd/11, flags={flags}"
+        return f'error mounting "{source}" to rootfs at "{path}": {call}: not a directory'
+    return ""
+
+
+def _way_to(path: str) -> list[str]:
+    """`/a` and `/a/b` for `/a/b`."""
+    return list(accumulate(f"/{name}" for name in path.split("/") if name))
 
 
 def _not_executable(spec: ContainerSpec, main: Main, files: Mapping[str, File]) -> str:
     word = main.words[0]
     if "/" in word:
-        path = posixpath.normpath(posixpath.join(spec.working_dir or "/", word))
+        folder = spec.working_dir or (main.known.working_dir if main.known is not None else "/")
+        path = posixpath.normpath(posixpath.join(folder, word))
         if path == "/" or f"{path}/" in files:
             return "is a directory"
         if path in files:
@@ -66,15 +94,20 @@ def _not_executable(spec: ContainerSpec, main: Main, files: Mapping[str, File]) 
         for mount in (f"{each.mount_path.rstrip('/')}/" for each in spec.volume_mounts):
             if f"{path}/".startswith(mount):
                 return ""  # Another container may have put it there.
+        return missing(main.known, path).replace(path, word)
     return missing(main.known, word)
+
+
+def app_armor_profiles(machine: Folder) -> list[bytes]:
+    """The texts in a machine's /etc/apparmor.d."""
+    return [file.data for path, file in machine.items() if file and file.data and path.startswith("etc/apparmor.d/")]
 
 
 def missing_profile(context: Object, machine: Folder) -> str:
     """containerd's words if a profile of seccomp or AppArmor is not among the files of the machine; "" if all are."""
     if name := (context.get("appArmorProfile") or {}).get("localhostProfile"):
-        profiles = (file.data for path, file in machine.items() if file and path.startswith("etc/apparmor.d/"))
-        if not any(name.encode() in text for text in profiles):
-            why = f"apparmor profile not found {name}"
+        why = f"apparmor profile not found {name}"
+        if not any(name.encode() in text for text in app_armor_profiles(machine)):
             return f"failed to get container spec opts: failed to generate apparmor spec opts: {why}"
     name = (context.get("seccompProfile") or {}).get("localhostProfile")
     if name and not context.get("privileged") and not machine.get((path := f"/var/lib/kubelet/seccomp/{name}")[1:]):

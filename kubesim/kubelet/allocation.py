@@ -275,6 +275,19 @@ def forbidden_sysctl(spec: Object, allowed: Sequence[str]) -> str:
     return ""
 
 
+def without_app_armor(pod: PodState, runtime: ContainerRuntime) -> tuple[str, str] | None:
+    """Rejects a Pod that names an AppArmor profile, unless the machine has profiles: as on kind and minikube.
+
+    Upstream also rejects RuntimeDefault; hardened manifests would then run nowhere.
+    """
+    spec = pod.stored.object["spec"]
+    for each in (spec, *spec["containers"], *spec.get("initContainers", ())):
+        profile = (each.get("securityContext") or {}).get("appArmorProfile")
+        if profile and profile["type"] == "Localhost" and not runtime.has_app_armor:
+            return "AppArmor", f"{REJECTED}Cannot enforce AppArmor: AppArmor is not enabled on the host"
+    return None
+
+
 def other_system(pod: PodState) -> tuple[str, str] | None:
     """The reason and the cause if a Pod is meant for another system than Linux. The scheduler heeds neither."""
     if (pod.stored.object["metadata"].get("labels") or {}).get(OS_LABEL, LINUX) != LINUX:

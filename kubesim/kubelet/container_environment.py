@@ -9,7 +9,7 @@ Upstream: makeEnvironmentVariables and makeMounts in pkg/kubelet/kubelet_pods.go
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from zlib import crc32
 
 from msgspec import structs
@@ -37,6 +37,10 @@ SYSCTLS = {
     "kernel.shm_rmid_forced": "0", "net.core.somaxconn": "4096", "net.ipv4.ip_local_port_range": "32768\t60999",
     "net.ipv4.ip_unprivileged_port_start": "0", "net.ipv4.ping_group_range": "0\t2147483647",
     "net.ipv4.tcp_keepalive_time": "7200", "net.ipv4.tcp_syncookies": "1",
+}  # fmt: skip
+PLUGINS = {
+    "configMap": "configmap", "secret": "secret", "downwardAPI": "downward-api", "projected": "projected",
+    "emptyDir": "empty-dir",
 }  # fmt: skip
 ID_MAPS = ("uid_map", "gid_map")
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -229,14 +233,12 @@ def is_net_admin(context: Object) -> bool:
 
 
 def expanded(value: str, known: Mapping[str, str]) -> str:
-    """`$(NAME)` replaced by what is known; `$$(NAME)` stays, with one dollar."""
+    """`$(NAME)` replaced by what is known; `$$` is one dollar, so `$$(NAME)` stays as `$(NAME)`."""
 
     def put(match: re.Match[str]) -> str:
-        if match[0].startswith("$$"):
-            return match[0][1:]
-        return known.get(match[1], match[0])
+        return "$" if match[0] == "$$" else known.get(match[1], match[0])
 
-    return re.sub(r"\$?\$\(([A-Za-z_][\w.-]*)\)", put, value)
+    return re.sub(r"\$\$|\$\(([A-Za-z_][\w.-]*)\)", put, value)
 
 
 def target_ports(pod: Object, services: Collection[Object]) -> tuple[int, ...]:
@@ -260,6 +262,12 @@ def behind_links(content: Mapping[str, File], date: str) -> dict[str, File]:
         if first := path.partition("/")[0]:
             found |= {f"{folder}/{path}": file, first: File(f"..data/{first}".encode(), LINK)}
     return found
+
+
+def plugins_of(volumes: Iterable[Object]) -> dict[str, str]:
+    """By name, the plugin of each volume that the kubelet makes as a folder of the Pod; without the token's."""
+    own = (each for each in volumes if not each["name"].startswith(TOKEN_VOLUME))
+    return {each["name"]: PLUGINS[kind] for each in own for kind in each if kind in PLUGINS}
 
 
 def mounted_at(mount: VolumeMount, content: Mapping[str, File]) -> dict[str, File]:

@@ -16,7 +16,7 @@ from kubesim.api.durations import go_duration
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import LifecycleHandler
 from kubesim.kubelet.back_off import BackOff
-from kubesim.kubelet.container_environment import ConfigError, ContainerEnvironments, resolved
+from kubesim.kubelet.container_environment import ConfigError, ContainerEnvironments, plugins_of, resolved
 from kubesim.kubelet.container_killer import ContainerKiller
 from kubesim.kubelet.hooks import HookRunner
 from kubesim.kubelet.images import ImageManager, StartError
@@ -130,7 +130,7 @@ class ContainerStarter:
         try:
             return await self._runtime.create_container(
                 sandbox, spec, attempt, annotations, environment, ends=is_meant_to_end(pod, container), places=places,
-                mounted=mounted,
+                mounted=mounted, plugins=plugins_of(volumes),
             )  # fmt: skip
         except CriError as error:
             self._events.warning(pod, container.name, "Failed", f"Error: {error.description}")

@@ -20,7 +20,7 @@ from kubesim.api.views import Node
 from kubesim.client.client import Client
 from kubesim.client.events import WARNING, EventRecorder
 from kubesim.client.informer import Informers
-from kubesim.kubelet.allocation import Admission, Resizer
+from kubesim.kubelet.allocation import Admission, Resizer, without_app_armor
 from kubesim.kubelet.container_environment import ContainerEnvironments
 from kubesim.kubelet.container_killer import ContainerKiller
 from kubesim.kubelet.container_starter import ContainerStarter
@@ -201,7 +201,7 @@ class Kubelet:
         self._warn("ContainerGCFailed", message)
 
     def _refuse(self, pod: PodState) -> tuple[str, str] | None:
-        return self._shutdown.admit(pod) or self._eviction.admit(pod)
+        return self._shutdown.admit(pod) or self._eviction.admit(pod) or without_app_armor(pod, self.runtime)
 
     async def shut_down_node(self) -> None:
         """Called when the machine shuts down: ends the Pods first, if graceful node shutdown is on."""

@@ -33,7 +33,7 @@ from kubesim.containers.profile import (
 )
 from kubesim.containers.program import Control, Exit, Signal, Use
 from kubesim.containers.running_container import ExecError, RunningContainer
-from kubesim.containers.start_errors import RUNC_BYTES, missing_profile
+from kubesim.containers.start_errors import RUNC_BYTES, app_armor_profiles, missing_profile
 from kubesim.runtime.cri import (
     NOTHING,
     Container,
@@ -114,6 +114,11 @@ class RuntimeService(ImageService):
         self.on_trap: Callable[[Container], None] = lambda _: None  # Plays what a script does at SIGTERM.
         self._untold: dict[str, Container] = {}  # What changed while the daemon was down.
 
+    @property
+    def has_app_armor(self) -> bool:
+        """Whether AppArmor counts as enabled: the machine has a profile."""
+        return bool(app_armor_profiles(self._volumes.machine))
+
     def update_pod_cidr(self, pod_cidr: str) -> None:
         """Where the addresses of new sandboxes come from."""
         if pod_cidr != self._pod_cidr:
@@ -166,7 +171,7 @@ class RuntimeService(ImageService):
     async def create_container(
         self, sandbox: Sandbox, spec: ContainerSpec, attempt: int, annotations: Mapping[str, str] = NONE,
         environment: Mapping[str, str] | None = None, *, ends: bool = False, places: Mapping[str, str] = NONE,
-        mounted: Mapping[str, File] = NO_FILES,
+        mounted: Mapping[str, File] = NO_FILES, plugins: Mapping[str, str] = NONE,
     ) -> Container:  # fmt: skip
         """Makes a container; CriError if its image is not there. `ends`: it is meant to end by itself."""
         self._check()
@@ -174,7 +179,8 @@ class RuntimeService(ImageService):
         if image is None:
             raise self.no_image(spec.image)
         self.images.use(spec.image)
-        around = Around(environment or NONE, how=ENDS if ends else SERVES, mounted=mounted, pod_uid=sandbox.pod_uid)
+        how = ENDS if ends else SERVES
+        around = Around(environment or NONE, how=how, mounted=mounted, pod_uid=sandbox.pod_uid, plugins=plugins)
         main, behaviour, runs = self._plan(sandbox, spec, annotations.get(BEHAVIOUR_ANNOTATION, ""), around)
         if self._profile.create_seconds:
             await asyncio.sleep(self._profile.create_seconds)
@@ -474,7 +480,7 @@ class RuntimeService(ImageService):
             return
         clock = self._sim.clock
         began_ns = clock.unix_ns() - clock.now_ns() + container.started_ns
-        if container.is_live:
+        if container.is_live or (container.behaviour.has_trap and container.id in self._running_containers):
             inside = self.running_container(container)
         else:
             inside = RunningContainer(self, clock, container, self._profile, began_ns)  # For this only.

@@ -108,6 +108,11 @@ async def test_requests_cost_what_the_row_says(pods: Pods) -> None:
         "tail /dev/zero",
         "head -c 50m /dev/zero | tail",
         "a=$(head -c 30m /dev/zero | tr '\\0' x)",
+        "a=$(cat /dev/zero)",
+        "head -c 50m /dev/zero | grep x",
+        'set -- x; while true; do set -- "$@" "$@"; done',
+        """awk 'BEGIN { s = "x"; while (1) s = s s }'""",
+        """awk 'BEGIN { while (1) a[i++] = sprintf("%2000000000s", "x") }'""",
         "a=x; while true; do a=$a$a; done",
         "dd if=/dev/zero of=/dev/shm/x bs=1M count=40",
     ],
@@ -166,7 +171,11 @@ SCRIPT = {"configMap": {"name": "script"}}
         ({"command": ["/etc"]}, 'exec: "/etc": is a directory'),
         ({"command": ["/s/run.sh"], **mounted("/s", source=SCRIPT)}, 'exec: "/s/run.sh": permission denied'),
         (mounted("/etc", source=SCRIPT, subPath="run.sh"), "MS_RDONLY|MS_BIND|MS_REC: not a directory"),
+        (mounted("/etc/passwd"), "dstFd=/proc/thread-self/fd/11, flags=MS_BIND|MS_REC: not a directory"),
+        (mounted("/etc/passwd/x"), "openat2 /etc/passwd/x: not a directory"),
+        ({"command": ["./nope"]}, 'exec: "./nope": stat ./nope: no such file or directory'),
         ({"workingDir": "/etc/passwd"}, "mkdir /etc/passwd: not a directory"),
+        ({"workingDir": "/etc/passwd/x"}, "mkdir /etc/passwd: not a directory"),
     ],
 )
 async def test_what_never_started_has_no_log(pods: Pods, container: Object, words: str) -> None:

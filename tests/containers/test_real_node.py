@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubesim.api.resources import EVENTS
+from kubesim.containers.environment import File
 from tests.containers.conftest import Pods
 
 
@@ -30,9 +31,32 @@ async def test_an_unsafe_sysctl_is_refused(pods: Pods) -> None:
 )
 async def test_a_profile_must_be_on_the_node(pods: Pods, field: str, words: str) -> None:
     """Teaches: Kubernetes does not distribute them."""
+    for runtime in pods.cluster.runtimes.values():
+        runtime.written_files["etc/apparmor.d/other"] = File(b"profile other {}")
     await pods.run("x", "nginx", pod={"securityContext": {field: {"type": "Localhost", "localhostProfile": "mine"}}})
     assert pods.state("x")["reason"] == "CreateContainerError"
     assert words in pods.state("x")["message"]
+
+
+async def test_a_node_without_app_armor_rejects_the_pod(pods: Pods) -> None:
+    """Teaches: the kubelet looks before the runtime does."""
+    await pods.run("x", "nginx", securityContext={"appArmorProfile": {"type": "Localhost", "localhostProfile": "mine"}})
+    words = "Pod was rejected: Cannot enforce AppArmor: AppArmor is not enabled on the host"
+    assert (pods.status("x")["reason"], pods.status("x")["message"]) == ("AppArmor", words)
+
+
+@pytest.mark.parametrize("trap", ["echo bye; exit 7", "echo bye > /dev/termination-log; exit 0"])
+async def test_a_trap_leaves_the_termination_message(pods: Pods, trap: str) -> None:
+    """Teaches: what a script says at SIGTERM is the end of its log, or goes to the file."""
+    script, fields = f"trap '{trap}' TERM; sleep 1d & wait", {"activeDeadlineSeconds": 5}
+    await pods.run("x", "busybox", "sh", "-c", script, pod=fields, terminationMessagePolicy="FallbackToLogsOnError")
+    assert pods.state("x")["message"] == "bye\n"
+
+
+async def test_two_dollars_are_one(pods: Pods) -> None:
+    """Teaches: the kubelet reads a command before the shell does, so the shell's `$$` is written `$$$$`."""
+    await pods.run("x", "busybox", "sh", "-c", "echo $$ $$$$ '$$(A)' $(A)", env={"A": "a"})
+    assert await pods.log("x") == "$ 1 $(A) a\n"
 
 
 async def test_the_status_names_the_user(pods: Pods) -> None:

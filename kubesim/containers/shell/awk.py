@@ -12,13 +12,14 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any
 
-from kubesim.containers.program import ERR, OUT, Program, Write
+from kubesim.containers.program import ERR, FILL_BYTES, KEPT_BYTES, OUT, Program, Write, filling
 from kubesim.containers.shell.awk_grammar import Node, Rule, rules_of
 from kubesim.containers.shell.patterns import regex
-from kubesim.containers.shell.tools import Input, Shell, ToolError, now, options_of
+from kubesim.containers.shell.tools import Input, Shell, ToolError, narrowed, now, options_of
 
 NUMERIC = re.compile(r"\s*[-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?\s*")
 ROUNDS_MAX = 1_000_000
+FULL = "full"  # The jump of a program that holds more than is kept.
 Value = Any  # A number (float) or a text; a `Field` is either.
 
 
@@ -72,6 +73,7 @@ class Awk:
         self._within: dict[int, bool] = {}
         self._fields: list[str] = [""]  # The line, and its fields.
         self._rounds = 0
+        self._held_bytes = 0  # In arrays.
 
     def only(self, name: str) -> None:
         """Does what belongs to BEGIN or END."""
@@ -227,7 +229,11 @@ class Awk:
                 self._fields = (self._fields + [""] * count)[: count + 1]
                 self._fields[0] = self.variables["OFS"].join(self._fields[1:])
         elif target[0] == "item":
-            self.arrays.setdefault(target[1], {})[self.text(target[2])] = value
+            array, key = self.arrays.setdefault(target[1], {}), self.text(target[2])
+            self._held_bytes += len(str(value)) - len(str(array.get(key, "")))
+            if self._held_bytes > FILL_BYTES:
+                raise Jump(FULL)
+            array[key] = value
         elif place := int(number_of(self.value(target[1]))):
             self._fields += [""] * (min(place, 9999) + 1 - len(self._fields))
             self._fields[place] = text_of(value)
@@ -246,7 +252,9 @@ class Awk:
             return float((re.search(self.pattern(second), text_of(left)) is not None) is (sign == "~"))
         right = self.value(second)
         if sign == "":
-            return text_of(left) + text_of(right)
+            if len(joined := text_of(left) + text_of(right)) > KEPT_BYTES:
+                raise Jump(FULL)  # `s = s s` in a loop.
+            return joined
         if sign in COMPARING:
             return float(COMPARING[sign](*_comparable(left, right)))
         a, b = number_of(left), number_of(right)
@@ -287,7 +295,7 @@ def formatted(values: Sequence[Value]) -> str:
         if match[0] == "%%":
             return "%"
         value = rest.pop(0) if rest else ""
-        form = match[0].replace("i", "d").replace("u", "d")
+        form = narrowed(match[0]).replace("i", "d").replace("u", "d")
         if form[-1] == "c":
             return chr(int(value)) if isinstance(value, float) else text_of(value)[:1]
         if form[-1] == "s":
@@ -389,6 +397,8 @@ def awk(shell: Shell, words: Sequence[str]) -> Program:
                 yield from _printed(shell, running)
         running.only("END")
     except Jump as jump:
+        if jump.name == FULL:
+            yield from filling()
         if jump.name == "exit":
             yield from _printed(shell, running)
             running.only("END") if not running.code else None

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from functools import partial
 
-from kubesim.containers.program import ERR, OUT, Program, Signal, Until, Write
+from kubesim.containers.program import ERR, OUT, Program, Signal, Until, Write, filling
 from kubesim.containers.shell.conditions import BadTestError, holds
 from kubesim.containers.shell.expand import arithmetic
 from kubesim.containers.shell.parse import parse
@@ -17,6 +17,7 @@ SIGNALS = {
     "HUP": 1, "INT": 2, "QUIT": 3, "ABRT": 6, "KILL": 9, "USR1": 10, "SEGV": 11, "USR2": 12, "PIPE": 13, "ALRM": 14,
     "TERM": 15, "CHLD": 17, "CONT": 18, "STOP": 19, "TSTP": 20, "WINCH": 28,
 }  # fmt: skip
+ARGUMENTS_MAX = 200_000
 ENDING = (1, 2, 3, 6, 9, 10, 12, 13, 14, 15)  # Those that end a process without a handler.
 
 
@@ -133,6 +134,8 @@ def set_(shell: Shell, words: Sequence[str]) -> Program:
         word = rest.pop(0)
         if word == "--" or not word.startswith(("-", "+")):
             shell.arguments = rest if word == "--" else [word, *rest]
+            if len(rest) > ARGUMENTS_MAX:
+                yield from filling()  # `set -- "$@" "$@"` in a loop.
             break
         names = [flag for flag in word[1:] if flag != "o"]
         if word.endswith("o") and rest:

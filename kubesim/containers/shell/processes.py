@@ -13,6 +13,9 @@ from typing import NamedTuple
 
 from kubesim.containers.foresight import FOR_EVER
 from kubesim.containers.program import (
+    FILL_BYTES,
+    FILL_SECONDS,
+    KEPT_BYTES,
     Await,
     Dial,
     Effect,
@@ -99,10 +102,14 @@ class Pipe:
         self._start = 0  # What is before it was read.
         self._limit = limit
         self._make = make  # Of a device that never ends.
+        self.held_bytes = 0  # Of output that is kept: all that was written.
 
     def write(self, data: bytes) -> None:
-        """Adds to its end."""
-        self._data += data
+        """Adds to its end. Of output that is kept, only the count grows beyond `KEPT_BYTES`."""
+        if self.held_bytes <= KEPT_BYTES:
+            self._data += data
+        if self._limit == NEVER:
+            self.held_bytes += len(data)
 
     def has_room(self) -> bool:
         """Whether a writer may go on."""
@@ -287,7 +294,7 @@ class Processes:
                     if not target.readers:
                         thrown = BrokenPipe()
                         continue
-                    target.write(effect.data)
+                    yield from holding(target, effect.data)
                     if not target.has_room():
                         process.wish = Until(target.has_room)
                         return None
@@ -345,3 +352,12 @@ class Processes:
         assert isinstance(first.wish, OUTSIDE), "it was chosen for that"
         first.answer = yield first.wish
         first.wish = None
+
+
+def holding(pipe: Pipe, data: bytes) -> Generator[Effect, bytes | None, None]:
+    """Writes to a pipe. `$(…)` keeps what it gets, which takes memory and, as in `filling`, time."""
+    before = pipe.held_bytes
+    pipe.write(data)
+    if pipe.held_bytes > KEPT_BYTES and before // KEPT_BYTES < pipe.held_bytes // KEPT_BYTES:
+        yield Use(0.0, pipe.held_bytes)
+        yield Sleep(FILL_SECONDS * KEPT_BYTES / FILL_BYTES)

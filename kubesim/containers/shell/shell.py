@@ -17,7 +17,6 @@ from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.foresight import ENDS, SERVES, SUCCEEDS
 from kubesim.containers.program import (
     ERR,
-    KEPT_BYTES,
     OUT,
     Editing,
     Effect,
@@ -26,7 +25,6 @@ from kubesim.containers.program import (
     Read,
     Sleep,
     Until,
-    Use,
     Write,
 )
 from kubesim.containers.shell.conditions import double_bracket
@@ -547,10 +545,7 @@ class Shell(Variables):
             self.code = yield from self._child().subshell(parse(re.sub(r"^\s*<(?![<(])", "cat <", script)))
         finally:
             self.streams[OUT] = before
-        printed = kept.take(whole=True)
-        if len(printed) > KEPT_BYTES:
-            yield Use(0.0, len(printed))
-        return printed.decode(errors="replace").rstrip("\n")
+        return kept.take(whole=True).decode(errors="replace").rstrip("\n")
 
     def redirected(self, program: Program, redirects: Sequence[Redirect]) -> Program:
         """Runs a program with its streams as `redirects` say."""

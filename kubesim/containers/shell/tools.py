@@ -175,6 +175,10 @@ class Input:
     def lines(self) -> Generator[Effect, bytes | None, list[bytes]]:
         """The next lines with their ends; none at the end."""
         while data := (yield from self.block()):
+            if len(self._rest) > KEPT_BYTES and b"\n" not in data:  # A line without an end fills memory.
+                self.unkept += len(data)
+                yield Use(0.0, len(self._rest) + self.unkept)
+                continue
             lines = lines_of(self._rest + data)
             self._rest = b"" if lines[-1].endswith(b"\n") or self.path not in ("-", "/dev/stdin") else lines.pop()
             if lines:
@@ -203,6 +207,11 @@ class Input:
         """All lines as text, without their ends."""
         data = yield from self.all()
         return data.decode(errors="replace").removesuffix("\n").split("\n") if data else []
+
+
+def narrowed(form: str) -> str:
+    """A conversion of `printf` whose width is no more than what is kept."""
+    return re.sub(r"[1-9]\d{6,}", lambda width: str(min(int(width[0][:9]), KEPT_BYTES)), form)
 
 
 def computing(seconds: float) -> Generator[Effect, bytes | None, None]:

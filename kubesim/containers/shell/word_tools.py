@@ -12,7 +12,7 @@ from datetime import UTC, datetime, timedelta
 from kubesim.containers.shell.expand import arithmetic
 from kubesim.containers.shell.parse import ScriptError
 from kubesim.containers.shell.patterns import regex
-from kubesim.containers.shell.tools import Result, Shell, ToolError, all_plain, now, number_of, options_of
+from kubesim.containers.shell.tools import Result, Shell, ToolError, all_plain, narrowed, now, number_of, options_of
 
 
 def echo(shell: Shell, words: Sequence[str]) -> Result:
@@ -67,7 +67,7 @@ def printf(shell: Shell, words: Sequence[str]) -> Result:
         if match[0] == "%%":
             return "%"
         form = match[0].replace("*", rest.pop(0) if rest else "0") if "*" in match[0] else match[0]
-        value, kind = rest.pop(0) if rest else "", form[-1]
+        form, value, kind = narrowed(form), rest.pop(0) if rest else "", form[-1]
         if kind in "sqbc":
             shown = escaped(value) if kind == "b" else value[:1] if kind == "c" else value
             return (form[:-1] + "s") % (f"'{shown}'" if kind == "q" and re.search(r"[^\w./:=-]", shown) else shown)
