@@ -40,9 +40,9 @@ IMAGES, PACE, PROBES, RELEASE = "whether a node has", "real containers start", "
 @pytest.mark.parametrize(
     ("file", "reasons"),
     [
-        ("scale-up-and-down-1.36.2", [IMAGES, PACE, PROBES]),
+        ("scale-up-and-down-1.36.2", [IMAGES, PACE]),
         ("rolling-update-1.36.2", [IMAGES, PACE, PROBES]),
-        ("minikube-scale-up-and-down", [IMAGES, RELEASE, "one cluster has more nodes", PROBES]),
+        ("minikube-scale-up-and-down", [IMAGES, RELEASE, "one cluster has more nodes"]),
         ("node-failure-1.34.3", [IMAGES, RELEASE, "a real kubelet", "the real machine", PACE, "a real scheduler"]),
     ],
 )
@@ -52,6 +52,13 @@ def test_every_difference_to_a_real_run_has_its_reason(file: str, reasons: list[
     for each in (report, compare_runs(report.b, report.a, Rules())):
         assert [item.finding for item in each.differences if item.known is None] == []
     assert all(known.why.startswith(reason) for known, reason in zip(report.known, reasons, strict=True))
+
+
+@pytest.mark.parametrize(("rules", "counts"), [(Rules(), []), (Rules(strict=True), [("20 times", "4 times")])])
+def test_probes_of_a_terminating_pod_are_counted_only_if_strict(rules: Rules, counts: list[tuple[str, str]]) -> None:
+    """Teaches: both sides are Unhealthy first; how often is a matter of the teardown and the probe's phase."""
+    found = [item.finding for item in beside_ours("rolling-update-1.36.2", rules).differences]
+    assert [(each.expected, each.found) for each in found if "Unhealthy" in each.what] == counts
 
 
 def test_the_pace_of_a_machine_explains_nothing_between_two_simulations() -> None:

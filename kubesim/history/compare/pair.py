@@ -140,7 +140,7 @@ def gaps(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> tuple[list[_Gap]
 
 def counts_as_gap(entry: Entry, other_side: set[tuple[object, ...]]) -> bool:
     """Whether it matters that the other side has no such entry."""
-    return not entry.racy or family_of(entry) not in other_side
+    return not entry.is_chance and (not entry.racy or family_of(entry) not in other_side)
 
 
 def is_racy(entry: Entry, twin: Entry) -> bool:

@@ -45,6 +45,7 @@ class Entry(msgspec.Struct, dict=True):
     after_max: float  # and to the last.
     combined: int = 0
     racy: bool = False
+    is_chance: bool = False  # Racy, and it may not happen at all: a probe that falls into the last second of a Pod.
 
     @cached_property
     def key(self) -> tuple[int, str, str, str]:
@@ -176,7 +177,9 @@ class _Builder:
         source = (obj.get("source") or {}).get("component") or obj.get("reportingComponent", "")
         change = {"reason": obj.get("reason", ""), "message": message, "type": obj.get("type", ""), "from": source}
         name = f"{about.get('kind')}/{self.names.of(str(about.get('kind')), str(about.get('name')))}"
-        self._add("Event", name, change, count - was)
+        entry = self._add("Event", name, change, count - was)
+        if UNANSWERED.match(message) and "/terminating" in self._pods.get((row["namespace"], name), ""):
+            entry.racy = entry.is_chance = True
 
     def _object(self, row: Object) -> None:
         kind, name, obj = row["kind"], row["name"], row["object"]
@@ -246,7 +249,7 @@ class _Builder:
         self.chains.setdefault(f"{kind}/{name}", []).append((self.time, told))
         self._add(kind, name, change, 1)
 
-    def _add(self, kind: str, name: str, change: dict[str, Any], count: int) -> None:
+    def _add(self, kind: str, name: str, change: dict[str, Any], count: int) -> Entry:
         combined = str(change.get("message") or "").startswith(COMBINED)
         if combined:
             change = {**change, "message": change["message"].removeprefix(COMBINED)}
@@ -258,6 +261,7 @@ class _Builder:
         self.moments.append(Moment(entry, name, self.time, count))
         entry.combined += count if combined else 0
         entry.after_max = after
+        return entry
 
 
 def is_fake(kind: str, name: str) -> bool:
@@ -279,6 +283,7 @@ def _mark_racy(entries: list[Entry]) -> None:
             entry.racy = True
 
 
+UNANSWERED = re.compile(r"Readiness probe failed: .*(connection refused|i/o timeout)$")
 POD_OF_PLACEHOLDER = re.compile(r"(<(?:rs|job)\d+>)-[bcdfghjklmnpqrstvwxz2456789]{5}\b")
 UID = re.compile(r"\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b")
 ADDRESS = re.compile(r"\b10\.(\d+\.){2}\d+\b|\b192\.168\.\d+\.\d+\b")
