@@ -138,7 +138,6 @@ def test_every_module_is_used() -> None:
         "kubesim.cli.main",
         "kubesim.cli.reference",
         "kubesim.notebook",
-        "kubesim.service.__main__",
         "kubesim.kubelet.runtime.pages",
         "kubesim.testing.plugin",
         "kubesim.testing.strategies",

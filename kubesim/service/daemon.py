@@ -35,7 +35,7 @@ def launch(
     with open(profile.log_file, "ab") as log, os.fdopen(reports) as reader:
         process = subprocess.Popen(
             # -P: a file `random.py` in the folder that the user stands in is not Python's.
-            [sys.executable, "-P", "-m", "kubesim.service", str(profile.home), profile.name, str(report)],
+            [sys.executable, "-P", "-m", "kubesim.service.serve", str(profile.home), profile.name, str(report)],
             stdin=subprocess.PIPE,
             stdout=log,
             stderr=log,

@@ -6,15 +6,19 @@ kubectl works out ages on its own clock. SIGTERM, and Ctrl-C in the foreground, 
 the cluster of an exercise (`kubesim.service.daemon.begin_anew`). Whatever end it has, the next start goes on with all
 that was acknowledged (`kubesim.service.state`).
 
-The command line runs this as `python -m kubesim.service HOME PROFILE REPORT` (an inherited file
+The command line runs this as `python -m kubesim.service.serve HOME PROFILE REPORT` (an inherited file
 descriptor; see kubesim.service.daemon) or, in the foreground, calls `run_service`.
 """
 
 from __future__ import annotations
 
+import gc
+
+if __name__ == "__main__":
+    gc.disable()  # As in the command line: nothing that imports make is garbage. `sim.run` turns it on again.
+
 import asyncio
 import errno
-import gc
 import json
 import os
 import signal
@@ -358,4 +362,6 @@ def main(arguments: list[str]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    code = main(sys.argv[1:])
+    gc.freeze()  # Else `kubesim stop` waits until Python has taken the cluster apart.
+    sys.exit(code)

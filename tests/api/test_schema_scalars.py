@@ -41,10 +41,12 @@ def test_micro_times_always_have_six_decimals():
 @pytest.mark.parametrize(
     ("text", "rest", "element"),
     [("soon", "soon", "2006"), ("2024-01-13", "", "T"), ("2024-1-13T09:00:00Z", "1-13T09:00:00Z", "01"),
-     ("2024-01-13T09:00:00", "", "Z07:00"), ("2024-01-13 09:00:00Z", " 09:00:00Z", "T")],
+     ("2024-01-13T09:00:00", "", "Z07:00"), ("2024-01-13 09:00:00Z", " 09:00:00Z", "T"),
+     ("2024-01-13T09:00:٣٣Z", "٣٣Z", "05")],
 )  # fmt: skip
 def test_what_is_no_time_is_refused_in_gos_words(text, rest, element):
     """Teaches: Go says how far it came and what it wanted next."""
+    assert not is_canonical_time(text)
     with pytest.raises(ValueError) as caught:
         canonical_time(text)
     layout = "2006-01-02T15:04:05Z07:00"

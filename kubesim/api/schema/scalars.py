@@ -56,7 +56,7 @@ def is_canonical_bytes(text: object) -> bool:
 def _parse(text: str, layout: str) -> datetime:
     rest = text
     for element, pattern in _ELEMENTS:
-        match = re.match(pattern, rest)
+        match = re.match(pattern, rest, re.ASCII)
         if match is None:
             raise ValueError(f'parsing time "{text}" as "{layout}": cannot parse "{rest}" as "{element}"')
         rest = rest[match.end() :]
