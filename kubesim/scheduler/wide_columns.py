@@ -345,7 +345,7 @@ class SpreadColumns:
             if constraint.topology_key == HOSTNAME:
                 size, of_scored = len(scored), counts[scored].astype(np.int64)
             else:
-                size = np.count_nonzero(domains.have_nodes(scored))
+                size = int(np.count_nonzero(domains.have_nodes(scored)))
                 nodes = self._counting(pod, table, constraint, has_keys)
                 of_scored = domains.spread(domains.add_up(counts, nodes), scored)
             points = of_scored * math.log(size + 2) + (constraint.max_skew - 1)
