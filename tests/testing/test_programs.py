@@ -91,6 +91,7 @@ def test_any_client_reaches_the_apiserver_and_meets_its_faults(client, capsys):
     explore = faults.crash_after_each_write() | faults.refused_writes() | faults.lost_answers()
     simulate(operator=command, explore=explore, runs=7, kinds=[DEFINITION])(one_site)()
     assert "3 of 3 families, faults at 1 of 2 writes" in capsys.readouterr().out
+    gc.collect()  # A crashed client leaves sockets open; their warnings belong to this test, not to a later one.
 
 
 def test_a_program_that_exits_at_any_error_is_right():
