@@ -28,7 +28,7 @@ MODULES = {
     "scheduling": ("scheduling", "scheduling_curve"),
     "workloads": ("rollout", "rack", "autoscalers", "idle_objects"),
     "https": ("https",),
-    "control_plane": ("control_plane",),
+    "control_plane": ("control_plane", "served_pods"),
     "kubectl": ("kubectl",),
     "crowd": ("crowd",),
     "growth": ("growth", "long_lists"),

@@ -49,6 +49,19 @@ def control_plane() -> list[Figure]:
     return figures
 
 
+def served_pods(deployments: int = 10, replicas: int = 1000) -> list[Figure]:
+    """With simulated kubelets, in real time: unlike in a run, every change comes at a moment of its own."""
+    with new_user() as user:
+        user.run("start", "--nodes", NODES, "--behavior", "hollow")
+        began = now()
+        for number in range(deployments):
+            user.ask("POST", DEPLOYMENTS, deployment(f"web-{number}", replicas))
+        while any(each["status"].get("readyReplicas") != replicas for each in user.ask("GET", DEPLOYMENTS)["items"]):
+            time.sleep(0.5)
+        rate = deployments * replicas / (now() - began)
+    return [Figure(f"served, {NODES} nodes, {deployments} Deployments of {replicas}: ready", rate, "Pods per s")]
+
+
 async def work(name: str, url: str, context: ssl.SSLContext, pids: Sequence[int]) -> list[Figure]:
     async with session(url, context) as client, asyncio.timeout(PATIENCE_SECONDS):
         while not await is_up(client):  # noqa: ASYNC110 (nothing announces it)

@@ -15,6 +15,7 @@ from typing import ClassVar
 
 import msgspec
 
+from kubesim.api.meta import field
 from kubesim.api.resources import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS
 from kubesim.api.selectors import Selector
 from kubesim.api.stored import Object, Stored
@@ -30,6 +31,8 @@ from kubesim.controllers.pods import Replica, pods_to_delete
 
 BIG_SET_PODS = 100
 SYNC_SECONDS_PER_POD = 2e-6  # Changes of many Pods at once make one sync, not one each.
+# In real time a sync itself takes that long, so a set whose Pods start one by one would be counted without a break.
+COUNT_SECONDS_PER_POD, COUNT_SECONDS_MAX = 1e-4, 0.25
 
 
 class ReplicaSetController(PodOwnerController):
@@ -63,7 +66,8 @@ class ReplicaSetController(PodOwnerController):
         error = await self._manage(owner, active) if may_act else None
         await self._write_status(owner, active, terminating, error)
         if len(active) > BIG_SET_PODS:
-            await asyncio.sleep(len(active) * SYNC_SECONDS_PER_POD)
+            is_complete = len(active) == self._replicas_of(owner)
+            await asyncio.sleep(pause_seconds(len(active), only_counts=is_complete and self.sim.loop.is_real_time))
         if error is not None:
             raise error
 
@@ -113,7 +117,8 @@ class ReplicaSetController(PodOwnerController):
         self, owner: Stored, active: Sequence[Stored], terminating: int, error: Exception | None
     ) -> None:
         spec = self.spec_of(owner)
-        wanted, now = spec.template.metadata.labels, self.sim.clock.unix_seconds()
+        # Not of the view: this dict stays the same while only the status changes, and a `Replica` remembers it.
+        wanted, now = field(owner.object, "spec.template.metadata.labels") or {}, self.sim.clock.unix_seconds()
         counts = count_replicas(active, terminating, wanted, spec.min_ready_seconds, now)
         if counts.next_available_seconds is not None:
             self.queue.add_after(owner.key, counts.next_available_seconds)
@@ -191,6 +196,11 @@ def plan_replicas(
     if surplus > 0:
         return ReplicaPlan(delete=pods_to_delete(active, min(surplus, BURST_REPLICAS), related(), now))
     return ReplicaPlan()
+
+
+def pause_seconds(pods: int, *, only_counts: bool) -> float:
+    """The pause after the sync of a big set; longer in real time if there is nothing to create or delete."""
+    return min(pods * COUNT_SECONDS_PER_POD, COUNT_SECONDS_MAX) if only_counts else pods * SYNC_SECONDS_PER_POD
 
 
 def count_replicas(
