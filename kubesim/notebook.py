@@ -12,10 +12,11 @@ import threading
 import weakref
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from concurrent.futures import Future
+from dataclasses import dataclass, field
 from functools import wraps
 from html import escape
 from io import BytesIO
-from queue import SimpleQueue
+from queue import Empty, SimpleQueue
 from textwrap import fill, wrap
 from typing import Any, Self, TypeVar
 
@@ -44,6 +45,7 @@ __all__ = ["Cluster"]
 
 Result = TypeVar("Result")
 PATIENCE_SECONDS = 3600  # Virtual ones, for a command that might never end.
+SECONDS_BETWEEN_LOOKS_FOR_SIGNALS = 0.05  # Real ones.
 FRAME_PIXELS, COLUMNS = 720, 100
 
 
@@ -197,14 +199,42 @@ async def _patiently(work: Awaitable[Result], line: str, seconds: float) -> Resu
         raise TimeoutError(f'"{line}" has not ended in {seconds:g} virtual seconds; {hint}') from None
 
 
+@dataclass(frozen=True, slots=True)
+class Call:
+    """What one thread asks of the other."""
+
+    function: Callable[[], Any]
+    # A result or an error. Unlike a future, this queue has no lock that an interrupt could leave taken.
+    outcome: SimpleQueue[tuple[Any, BaseException | None]] = field(default_factory=SimpleQueue)
+    given_up: Future[None] = field(default_factory=Future)
+
+    async def play(self) -> Any:
+        """What the function returns, awaited if it must be; cancelled when the caller gives up."""
+        task = asyncio.current_task()
+        assert task is not None, "`resume` makes one"
+        self.given_up.add_done_callback(lambda _: task.get_loop().call_soon_threadsafe(task.cancel))
+        result = self.function()
+        return await result if inspect.isawaitable(result) else result
+
+    def wait(self) -> Any:
+        """Returns or raises the outcome. A signal that comes just before this thread sleeps does not wake it."""
+        while True:
+            try:
+                result, error = self.outcome.get(timeout=SECONDS_BETWEEN_LOOKS_FOR_SIGNALS)
+            except Empty:
+                continue
+            if error is not None:
+                raise error
+            return result
+
+
 class Home:
     """The thread on which a virtual loop runs, for one call after the other."""
 
     def __init__(self) -> None:
         self.last_words: Callable[[], Any] = lambda: None
-        self._calls: SimpleQueue[tuple[Callable[[], Any], Future[Any]] | None] = SimpleQueue()
+        self._calls: SimpleQueue[Call | None] = SimpleQueue()
         self._is_closed = False
-        self._interrupt: Callable[[], object] = lambda: None
         self._thread = threading.Thread(target=self._live, name="kubesim-notebook", daemon=True)
         self._thread.start()
 
@@ -214,13 +244,12 @@ class Home:
             raise RuntimeError("this cluster is closed; make a new one")
         if threading.current_thread() is self._thread:
             raise RuntimeError("inside of `run`, await the methods of `cluster.simulated` instead")
-        outcome: Future[Any] = Future()
+        call = Call(function)
         try:
-            self._calls.put((function, outcome))
-            return outcome.result()
-        except KeyboardInterrupt:
-            if not outcome.cancel():
-                self._interrupt()
+            self._calls.put(call)
+            return call.wait()
+        except BaseException:  # Ctrl-C, or whatever else a signal's handler raises. What has ended stays as it is.
+            call.given_up.set_result(None)
             raise
 
     def close(self) -> None:
@@ -235,24 +264,17 @@ class Home:
         with asyncio.Runner(loop_factory=lambda: loop):
             while self._serve_one(loop):
                 pass
-            resume(loop, self._called(self.last_words))
+            resume(loop, Call(self.last_words).play())
 
     def _serve_one(self, loop: SimLoop) -> bool:
         """A function of its own, so that nothing of a call is referred to while the thread waits for the next."""
         call = self._calls.get()
-        if call is not None and call[1].set_running_or_notify_cancel():
+        if call is not None and not call.given_up.done():
             try:
-                call[1].set_result(resume(loop, self._called(call[0])))
+                call.outcome.put((resume(loop, call.play()), None))
             except BaseException as error:
-                call[1].set_exception(error)
+                call.outcome.put((None, error))
         return call is not None
-
-    async def _called(self, function: Callable[[], Any]) -> Any:
-        task = asyncio.current_task()
-        assert task is not None, "`resume` makes one"
-        self._interrupt = lambda: task.get_loop().call_soon_threadsafe(task.cancel)
-        result = function()
-        return await result if inspect.isawaitable(result) else result
 
 
 class OnThread:

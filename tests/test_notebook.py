@@ -39,26 +39,40 @@ def test_the_same_calls_are_the_same_run_also_inside_of_another_loop() -> None:
     assert story == story_of_a_crash()
 
 
-def test_mistakes_and_interrupts_leave_the_cluster_as_it_is() -> None:
+def test_mistakes_leave_the_cluster_as_it_is() -> None:
     """Teaches: an error belongs to its cell."""
-
-    async def until_ctrl_c() -> None:
-        signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
-        await asyncio.Event().wait()
-
-    before = signal.signal(signal.SIGINT, signal.default_int_handler)
     with Cluster(nodes=1) as c:
         with pytest.raises(UnknownTargetError):
             c.faults.crash("node-9")
         with pytest.raises(TimeoutError, match="has not ended in 5 virtual seconds"):
             c.kubectl("get pods -w", timeout=5)
-        with pytest.raises(KeyboardInterrupt):
-            c.run(until_ctrl_c)
         assert c.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "a"}}) == "secret/a created\n"
         assert c._repr_html_().count("<") == 2  # The frame; all else is text in it.
-    signal.signal(signal.SIGINT, before)
     with pytest.raises(RuntimeError, match="closed"):
         c.run_for(1)
+
+
+@pytest.mark.parametrize("raised", [KeyboardInterrupt, SystemExit])
+@pytest.mark.parametrize("wakes_the_caller", [True, False])
+def test_a_signal_ends_the_call_and_the_cluster_lives_on(raised: type[BaseException], wakes_the_caller: bool) -> None:
+    """Teaches: a signal wakes only the thread that it hits, and only if that sleeps already."""
+
+    def handler(*_: object) -> None:
+        raise raised
+
+    async def for_ever() -> None:
+        hit = threading.main_thread() if wakes_the_caller else threading.current_thread()
+        signal.pthread_kill(hit.ident or 0, signal.SIGINT)
+        await asyncio.Event().wait()
+
+    before = signal.signal(signal.SIGINT, handler)
+    try:
+        with Cluster(nodes=1) as c:
+            with pytest.raises(raised):
+                c.run(for_ever)
+            assert c.kubectl("get nodes -o name") == "node/node-1\n"
+    finally:
+        signal.signal(signal.SIGINT, before)
 
 
 def test_a_cluster_that_is_forgotten_takes_its_thread_along() -> None:
