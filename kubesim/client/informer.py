@@ -13,7 +13,7 @@ Upstream: k8s.io/client-go/tools/cache/shared_informer.go, thread_safe_store.go.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kubesim.api.meta import controller_of
@@ -92,8 +92,24 @@ def by_controller(stored: Stored) -> tuple[str, ...]:
     return (owner["uid"],) if owner else ()
 
 
+def by_label(stored: Stored) -> Iterable[str]:
+    """The built-in index "label": each label, with the namespace."""
+    return _pairs(stored.namespace, (stored.object["metadata"].get("labels") or {}).items())
+
+
+def by_selector(service: Stored) -> Iterable[str]:
+    """The built-in index "selector": one of the labels that a Service asks for, since a Pod must have them all."""
+    return _pairs(service.namespace, sorted((service.object["spec"].get("selector") or {}).items())[:1])
+
+
+def _pairs(namespace: str, labels: Iterable[tuple[str, str]]) -> list[str]:
+    return [f"{namespace}/{name}={value}" for name, value in labels]
+
+
 MISSED = "missing in a new list"  # The cause of a deletion whose event was missed.
-BUILT_IN_INDICES: dict[str, IndexFunction] = {"namespace": by_namespace, "controller": by_controller}
+BUILT_IN_INDICES: dict[str, IndexFunction] = {
+    "namespace": by_namespace, "controller": by_controller, "label": by_label, "selector": by_selector,
+}  # fmt: skip
 
 OnObject = Callable[[Stored], None]
 OnUpdate = Callable[[Stored, Stored], None]
@@ -131,6 +147,23 @@ class Informer:
         if self._listing is None:
             self._listing = tuple(self._items.values())
         return self._listing
+
+    def labelled(self, namespace: str, labels: Mapping[str, str]) -> Sequence[Stored]:
+        """The objects of a namespace that have all these labels. Only those with the rarest one are looked at."""
+        if not labels:
+            return self.list(namespace)
+        fewest = min(map(self._index("label").get, _pairs(namespace, labels.items())), key=len)
+        return [each for each in fewest if labels.items() <= each.object["metadata"]["labels"].items()]
+
+    def selecting(self, namespace: str, labels: Mapping[str, str]) -> Sequence[Stored]:
+        """Of Services: those that select a Pod with these labels. Upstream compares all of the namespace."""
+        filed = self._index("selector").get
+        return [
+            service
+            for pair in _pairs(namespace, labels.items())
+            for service in filed(pair)
+            if service.object["spec"]["selector"].items() <= labels.items()
+        ]
 
     def by_index(self, name: str, value: str) -> Sequence[Stored]:
         """The objects that the index `name` puts under `value`."""

@@ -2,6 +2,9 @@
 
 A key that fails is tried again after a delay that doubles, from 5 ms to 1000 s by default, as in client-go.
 A controller reads the state in its caches, never the event that caused the sync.
+
+A real sync of thousands of objects takes some time, and all changes meanwhile make one more sync. A simulated one takes
+none, so each change would make its own: Pods times Pods. Who looks at many objects therefore calls `take_time`.
 Upstream: the run/worker/processNextWorkItem trio in every package of pkg/controller.
 """
 
@@ -29,6 +32,9 @@ from kubesim.client.workqueue import WorkQueue
 from kubesim.sim import Simulation, Tasks
 
 CheckPolicy = Callable[[Object], list[Object]]
+BIG_SYNC_OBJECTS = 100
+# In real time the sync itself takes about as long as its pause, and would have half of the processor.
+REAL_SECONDS_PER_OBJECT, REAL_SECONDS_MAX = 1e-4, 0.25
 
 
 class RetryLaterError(Exception):
@@ -62,6 +68,7 @@ class Controller:
         BASE_DELAY_SECONDS,
         MAX_DELAY_SECONDS,
     )  # The first delay, the longest.
+    seconds_per_object: ClassVar[float] = 2e-5  # How long a sync looks at one; see `take_time`.
 
     def __init__(self, context: ControllerContext) -> None:
         self.sim = context.sim
@@ -95,6 +102,12 @@ class Controller:
         """Adds an object's key to the queue; an informer handler."""
         self.queue.add(stored.key)
 
+    async def take_time(self, objects: int, *, hurries: bool = False) -> None:
+        """Sleeps for as long as a sync of so many objects takes; in real time longer, unless it `hurries`."""
+        if objects > BIG_SYNC_OBJECTS:
+            is_patient = self.sim.loop.is_real_time and not hurries
+            await asyncio.sleep(pause_seconds(objects, self.seconds_per_object, is_patient=is_patient))
+
     async def _work(self) -> None:
         while True:
             key = await self.queue.get()
@@ -114,3 +127,9 @@ class Controller:
             self.queue.forget(key)
         else:
             self.queue.add_rate_limited(key)
+
+
+def pause_seconds(objects: int, seconds_per_object: float, *, is_patient: bool) -> float:
+    """The pause after a big sync."""
+    least = min(objects * REAL_SECONDS_PER_OBJECT, REAL_SECONDS_MAX) if is_patient else 0.0
+    return max(objects * seconds_per_object, least)

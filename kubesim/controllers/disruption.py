@@ -51,6 +51,7 @@ class DisruptionController(Controller):
 
     name = "disruption-controller"
     event_source = "controllermanager"
+    seconds_per_object = 2e-6  # It only counts them.
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
@@ -70,9 +71,12 @@ class DisruptionController(Controller):
     async def reconcile(self, key: str) -> None:
         """Counts Pods, and writes the status if it has changed."""
         budget = self._budgets.get(key)
-        if budget is None:
-            return
-        pods = self._pods_of(budget)
+        if budget is not None:
+            pods = self._pods_of(budget)
+            await self._count(budget, pods)
+            await self.take_time(len(pods))
+
+    async def _count(self, budget: Stored, pods: list[Stored]) -> None:
         if not pods:
             self.recorder.event(budget, NORMAL, "NoPods", "No matching pods found")
         view = budget.view(PodDisruptionBudget)
@@ -88,7 +92,7 @@ class DisruptionController(Controller):
             message = f"Pod was expected by PDB {budget.namespace}/{budget.name} to be deleted but it wasn't"
             self.recorder.event(pod, WARNING, "NotDeleted", message)
         if disrupted.recheck_seconds is not None:
-            self.queue.add_after(key, disrupted.recheck_seconds)
+            self.queue.add_after(budget.key, disrupted.recheck_seconds)
         healthy = count_healthy(pods, disrupted.pods)
         status = new_status(budget, expected, healthy, disrupted.pods, self.sim.clock.timestamp())
         if status is not None:
@@ -107,8 +111,10 @@ class DisruptionController(Controller):
     # -- counting -------------------------------------------------------------------------------------
 
     def _pods_of(self, budget: Stored) -> list[Stored]:
+        selector = budget.view(PodDisruptionBudget).spec.selector
+        labelled = self._pods.labelled(budget.namespace, selector.match_labels if selector else {})
         matches = budget.derived(selector_of).matches
-        return [pod for pod in self._pods.list(budget.namespace) if matches(pod.metadata.labels)]
+        return [pod for pod in labelled if matches(pod.metadata.labels)]
 
     def _scale(self, budget: Stored, pods: list[Stored]) -> int:
         """The sum of the owners' replicas; an event reports Pods without an owner."""

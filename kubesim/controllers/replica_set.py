@@ -2,14 +2,11 @@
 
 A sync counts the Pods, compares them with spec.replicas, and creates or deletes the difference. `plan` and
 `pod_ranking` decide which; this file has the informer handlers and the writes.
-In a real cluster a sync of thousands of Pods takes some time, and the changes meanwhile make one more sync. A simulated
-sync takes none, so after one of a big set the worker sleeps for as long as a real one works.
 Upstream: pkg/controller/replicaset/replica_set.go, which serves ReplicationControllers too, as this one does.
 """
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar
 
@@ -29,17 +26,13 @@ from kubesim.controllers.ownership import (
 from kubesim.controllers.pod_owner import PodControl, PodOwnerController, pod_from_template
 from kubesim.controllers.pods import Replica, pods_to_delete
 
-BIG_SET_PODS = 100
-SYNC_SECONDS_PER_POD = 2e-6  # Changes of many Pods at once make one sync, not one each.
-# In real time a sync itself takes that long, so a set whose Pods start one by one would be counted without a break.
-COUNT_SECONDS_PER_POD, COUNT_SECONDS_MAX = 1e-4, 0.25
-
 
 class ReplicaSetController(PodOwnerController):
     """Reconciles ReplicaSets."""
 
     name = "replicaset-controller"
     workers = 5
+    seconds_per_object = 2e-6  # It only counts them.
     resource = REPLICA_SETS
     counts_terminating: ClassVar[bool] = True  # ReplicationControllers have no such field.
 
@@ -65,9 +58,7 @@ class ReplicaSetController(PodOwnerController):
         active, terminating = await self._claim(owner)
         error = await self._manage(owner, active) if may_act else None
         await self._write_status(owner, active, terminating, error)
-        if len(active) > BIG_SET_PODS:
-            is_complete = len(active) == self._replicas_of(owner)
-            await asyncio.sleep(pause_seconds(len(active), only_counts=is_complete and self.sim.loop.is_real_time))
+        await self.take_time(len(active), hurries=len(active) != self._replicas_of(owner))
         if error is not None:
             raise error
 
@@ -196,11 +187,6 @@ def plan_replicas(
     if surplus > 0:
         return ReplicaPlan(delete=pods_to_delete(active, min(surplus, BURST_REPLICAS), related(), now))
     return ReplicaPlan()
-
-
-def pause_seconds(pods: int, *, only_counts: bool) -> float:
-    """The pause after the sync of a big set; longer in real time if there is nothing to create or delete."""
-    return min(pods * COUNT_SECONDS_PER_POD, COUNT_SECONDS_MAX) if only_counts else pods * SYNC_SECONDS_PER_POD
 
 
 def count_replicas(

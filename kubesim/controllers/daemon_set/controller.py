@@ -86,11 +86,10 @@ class DaemonSetController(PodOwnerController):
             owner, current.metadata.labels.get(CONTROLLER_REVISION_HASH, ""), self.sim.clock.unix_seconds()
         )
         nodes = {node.name: wanted_on(owner, node) for node in self.nodes.list()}
-        if not self.expectations.satisfied(key):
-            await self._write_status(owner, daemon, nodes, await self._claim(owner, selector), observed=False)
-            return
-        error = await self._manage(owner, daemon, nodes, selector, old)
-        await self._write_status(owner, daemon, nodes, await self._claim(owner, selector), observed=True)
+        may_act = self.expectations.satisfied(key)
+        error = await self._manage(owner, daemon, nodes, selector, old) if may_act else None
+        await self._write_status(owner, daemon, nodes, await self._claim(owner, selector), observed=may_act)
+        await self.take_time(len(nodes))
         if error is not None:
             raise error
 

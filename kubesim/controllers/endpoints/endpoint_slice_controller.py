@@ -8,6 +8,7 @@ per Service.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 
 import msgspec
 
@@ -27,7 +28,7 @@ from kubesim.controllers.endpoints.endpoint_slice_plan import (
     own_service_of_slice,
     plan_slices,
 )
-from kubesim.controllers.endpoints.endpoints_controller import ServicePodsController, selects
+from kubesim.controllers.endpoints.endpoints_controller import ServicePodsController
 from kubesim.controllers.endpoints.pod_endpoint import (
     EndpointKey,
     Group,
@@ -75,7 +76,8 @@ class EndpointSliceController(ServicePodsController):
         state = self._states.setdefault(key, ServiceEndpoints())
         if self._written.was_disturbed(key):
             state.is_rechecking = True
-        changes = state.update(service, lambda: self._pods.list(service.namespace), self._pods.get, self._zone_of)
+        selected = partial(self._pods.labelled, service.namespace, view.spec.selector)
+        changes = state.update(service, selected, self._pods.get, self._zone_of)
         known = self._written.present(key, self._slices.by_index(SERVICE_INDEX, key))
         plan = plan_slices(service, address_types(view), known, state.wanted, changes.touched)
         state.is_rechecking = True  # Until all is written.
@@ -184,8 +186,7 @@ class ServiceEndpoints:
         """Updates `wanted`: from all `pods` after a change of the Service, otherwise from those that have changed."""
         if self._service is not service:
             self._service = service
-            selector = service.view(Service).spec.selector
-            self._changed = {pod.key: None for pod in pods() if selects(selector, pod.metadata.labels)}
+            self._changed = {pod.key: None for pod in pods()}
             self._changed |= dict.fromkeys(self._placed)
             self.is_rechecking = True
         changed, self._changed = self._changed, {}
@@ -215,7 +216,7 @@ class ServiceEndpoints:
             group.pop(placed.key, None)
             if not group:
                 del self.wanted[placed.group]
-        if pod is None or not selects(service.spec.selector, pod.metadata.labels):
+        if pod is None or not service.spec.selector.items() <= pod.metadata.labels.items():
             self._pod_times.pop(key, None)
             return ""
         view = pod.view(Pod)

@@ -11,8 +11,6 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-import msgspec
-
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import ENDPOINTS, PODS, SERVICES
@@ -41,13 +39,11 @@ class ServicePodsController(Controller):
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
-        self._selectors = ServiceSelectors()
         self._services = self.informers.of(SERVICES)
         self._pods = self.informers.of(PODS)
         self._services.add_handler(
-            on_add=self._service_changed, on_update=lambda _, new: self._service_changed(new),
-            on_delete=self._service_deleted,
-        )  # fmt: skip
+            on_add=self.enqueue, on_update=lambda _, new: self.enqueue(new), on_delete=self.enqueue
+        )
         self._pods.add_handler(on_add=self._pod_changed, on_update=self._pod_updated, on_delete=self._pod_changed)
 
     def wake(self, pod: Stored, services: Sequence[str]) -> None:  # noqa: ARG002 (for those that remember Pods)
@@ -55,25 +51,19 @@ class ServicePodsController(Controller):
         for key in services:
             self.queue.add_after(key, BATCH_SECONDS)
 
-    def _service_changed(self, service: Stored) -> None:
-        spec = service.view(Service).spec
-        self._selectors.put(service.key, service.namespace, spec.selector if spec.type != "ExternalName" else {})
-        self.enqueue(service)
-
-    def _service_deleted(self, service: Stored) -> None:
-        self._selectors.remove(service.key)
-        self.enqueue(service)
-
     def _pod_changed(self, pod: Stored) -> None:
-        self.wake(pod, self._selectors.matching(pod.namespace, pod.metadata.labels))
+        self.wake(pod, self._services_of(pod))
 
     def _pod_updated(self, old: Stored, pod: Stored) -> None:
-        labels, old_labels = pod.metadata.labels, old.metadata.labels
-        services = self._selectors.matching(pod.namespace, labels)
-        if old_labels != labels:
-            services += self._selectors.matching(pod.namespace, old_labels)
+        services = self._services_of(pod)
+        if old.metadata.labels != pod.metadata.labels:
+            services += self._services_of(old)
         if services and is_change(old, pod):
             self.wake(pod, services)
+
+    def _services_of(self, pod: Stored) -> list[str]:
+        services = self._services.selecting(pod.namespace, pod.metadata.labels)
+        return [service.key for service in services if service.view(Service).spec.type != "ExternalName"]
 
 
 class EndpointsController(ServicePodsController):
@@ -98,12 +88,13 @@ class EndpointsController(ServicePodsController):
         if view.spec.type == "ExternalName" or not view.spec.selector:
             return
         self._writes.check(key)
-        pods = [pod for pod in self._pods.list(service.namespace) if selects(view.spec.selector, pod.metadata.labels)]
+        pods = self._pods.labelled(service.namespace, view.spec.selector)
         trigger_time = self._trigger_time(service, pods)
         known = self._endpoints.get(key)
         plan = plan_endpoints(service, wanted_subsets(view, pods), known, trigger_time)
         if plan is not None:
             await self._write(service, plan, is_new=known is None)
+        await self.take_time(len(pods))
 
     async def _write(self, service: Stored, plan: Object, *, is_new: bool) -> None:
         try:
@@ -148,65 +139,6 @@ def ready_time(pod: Stored) -> str:
     """When a Pod last became ready or stopped being so."""
     condition = ready_condition(pod.view(Pod))
     return condition.last_transition_time if condition is not None else ""
-
-
-# Finds the Services that select a Pod, without comparing every Service of the namespace.
-#
-# The index has each selector under one of its labels, so that a Pod is only compared with the selectors under its own
-# labels. Upstream compares all Services of the namespace (GetServicesToUpdateOnPodChange in k8s.io/endpointslice/util).
-
-
-class Filed(msgspec.Struct, frozen=True):
-    """The place of a selector in the index."""
-
-    namespace: str
-    anchor: tuple[str, str]
-
-
-class ServiceSelectors:
-    """Selectors by namespace and label pair."""
-
-    def __init__(self) -> None:
-        self._by_pair: dict[str, dict[tuple[str, str], dict[str, Mapping[str, str]]]] = {}
-        self._filed: dict[str, Filed] = {}
-
-    def put(self, key: str, namespace: str, selector: Mapping[str, str]) -> None:
-        """Sets the selector of the Service `key`; an empty one selects nothing."""
-        self.remove(key)
-        if not selector:
-            return
-        anchor = min(selector.items())
-        self._filed[key] = Filed(namespace, anchor)
-        self._by_pair.setdefault(namespace, {}).setdefault(anchor, {})[key] = selector
-
-    def remove(self, key: str) -> None:
-        """Removes a Service."""
-        filed = self._filed.pop(key, None)
-        if filed is None:
-            return
-        pairs = self._by_pair[filed.namespace]
-        del pairs[filed.anchor][key]
-        if not pairs[filed.anchor]:
-            del pairs[filed.anchor]
-        if not pairs:
-            del self._by_pair[filed.namespace]
-
-    def matching(self, namespace: str, labels: Mapping[str, str]) -> list[str]:
-        """The keys of the Services that select something with these labels."""
-        pairs = self._by_pair.get(namespace)
-        if not pairs or not labels:
-            return []
-        return [
-            key
-            for pair in labels.items()
-            for key, selector in pairs.get(pair, {}).items()
-            if selects(selector, labels)
-        ]  # fmt: skip
-
-
-def selects(selector: Mapping[str, str], labels: Mapping[str, str]) -> bool:
-    """Whether every pair of the selector is among the labels."""
-    return all(labels.get(name) == value for name, value in selector.items())
 
 
 # -- endpoints plan ------------------------------------------------------------------------------------

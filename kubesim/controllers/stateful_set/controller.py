@@ -79,6 +79,7 @@ class StatefulSetController(PodOwnerController):
             self.writes.wrote(key, self.pods, pod.revision)
         status = await self._update_status(owner, sync.status())
         await self._truncate(owner, pods, kept, names)
+        await self.take_time(len(pods))
         if error is not None:
             raise error
         if sync.minimum > 0 and status["availableReplicas"] != len(sync.replicas):

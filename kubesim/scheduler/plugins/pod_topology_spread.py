@@ -151,10 +151,8 @@ class DefaultConstraints:
     def _make(self, pod: PodInfo, owner: Stored | None, action: str) -> Sequence[Constraint]:
         """Spreads the Pods that belong together: selected by the same Services and the same controller."""
         labels: dict[str, str] = {}
-        for service in self._services.list(pod.namespace):
-            wanted = service.object["spec"].get("selector")
-            if wanted and all(pod.group.labels.get(key) == value for key, value in wanted.items()):
-                labels |= wanted
+        for service in self._services.selecting(pod.namespace, pod.group.labels):
+            labels |= service.object["spec"]["selector"]
         requirements = [*equality_selector(labels).requirements, *(_selected_by(owner).requirements if owner else ())]
         if not requirements:
             return ()

@@ -50,7 +50,7 @@ class World:
     def update(self) -> Changes:
         """A sync that then writes everything."""
         self.looked_at = []
-        changes = self.state.update(self.service, lambda: list(self.pods.values()), self._get, self._zone_of)
+        changes = self.state.update(self.service, self.pods.values, self._get, self._zone_of)
         self.state.is_rechecking = False
         return changes
 

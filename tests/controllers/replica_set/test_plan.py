@@ -15,7 +15,6 @@ from kubesim.controllers.replica_set import (
     ReplicaPlan,
     count_replicas,
     failure_conditions,
-    pause_seconds,
     plan_replicas,
     replica_status,
 )
@@ -101,11 +100,3 @@ def test_a_failure_is_noted_once_and_cleared_by_success() -> None:
 def test_the_reason_says_which_way_it_failed(surplus: int, reason: str) -> None:
     """Teaches: there is one condition for both."""
     assert failure_conditions((), surplus, ValueError(), "")[0]["reason"] == reason
-
-
-@pytest.mark.parametrize(
-    ("pods", "only_counts", "seconds"), [(1000, False, 0.002), (1000, True, 0.1), (50_000, True, 0.25)]
-)
-def test_a_big_set_pauses_longer_when_it_only_counts(pods: int, only_counts: bool, seconds: float) -> None:
-    """Teaches: creating goes on at once, and a new size is seen within a quarter of a second."""
-    assert pause_seconds(pods, only_counts=only_counts) == pytest.approx(seconds)

@@ -1,0 +1,74 @@
+"""A sync of many objects takes time, so that many changes make one sync and not one each."""
+
+from collections import Counter
+from itertools import pairwise
+
+import pytest
+
+from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, ENDPOINTS, POD_DISRUPTION_BUDGETS, STATEFUL_SETS
+from kubesim.cluster import SimCluster
+from kubesim.controllers.controller import BIG_SYNC_OBJECTS, pause_seconds
+
+PODS = 2 * BIG_SYNC_OBJECTS
+SPEC = {
+    "selector": {"matchLabels": {"app": "web"}},
+    "template": {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "c", "image": "nginx"}]}},
+}
+
+
+async def start(cluster, resource, **spec):
+    """Lets the Pods of a set start; how often each kind was written meanwhile."""
+    writes = Counter()
+    cluster.observer.listen(lambda change: writes.update([change.resource]))
+    await cluster.client.create(resource, {"metadata": {"name": "web"}, "spec": SPEC | spec}, "default")
+    await cluster.run_for(20)
+    return writes
+
+
+def status(cluster, resource):
+    return cluster.get(resource, "default/web").object["status"]
+
+
+async def test_a_daemon_set_does_not_count_all_nodes_for_each_pod() -> None:
+    """Teaches: else its work would be nodes times nodes."""
+    async with SimCluster(PODS, behavior="hollow") as cluster:
+        await cluster.run_for(1)
+        writes = await start(cluster, DAEMON_SETS)
+        assert status(cluster, DAEMON_SETS)["numberReady"] == PODS
+        assert writes[DAEMON_SETS] < PODS // 5
+
+
+async def test_a_stateful_set_does_not_count_all_pods_for_each() -> None:
+    """Teaches: with Parallel they start at once, as those of a ReplicaSet do."""
+    async with SimCluster(4, behavior="hollow") as cluster:
+        writes = await start(cluster, STATEFUL_SETS, replicas=PODS, podManagementPolicy="Parallel")
+        assert status(cluster, STATEFUL_SETS)["readyReplicas"] == PODS
+        assert writes[STATEFUL_SETS] < PODS // 5
+
+
+async def test_a_budget_does_not_count_all_pods_for_each() -> None:
+    """Teaches: the last count is right all the same, since a change during the pause makes one more sync."""
+    async with SimCluster(4, behavior="hollow") as cluster:
+        await cluster.kubectl.run("create pdb web --selector=app=web --min-available=1")
+        writes = await start(cluster, DEPLOYMENTS, replicas=PODS)
+        assert status(cluster, POD_DISRUPTION_BUDGETS)["currentHealthy"] == PODS
+        assert writes[POD_DISRUPTION_BUDGETS] < PODS * 3 // 4  # The first hundred are counted one by one.
+
+
+async def test_large_endpoints_are_written_once_in_the_time_of_a_sync() -> None:
+    """Teaches: they hold every address, which is why EndpointSlices have replaced them."""
+    async with SimCluster(4) as cluster:
+        await cluster.kubectl.run("create service clusterip web --tcp=80")
+        times = []
+        cluster.observer.listen(lambda change: change.resource == ENDPOINTS and times.append(change.time_ns))
+        await start(cluster, DEPLOYMENTS, replicas=PODS)
+        assert len(cluster.get(ENDPOINTS, "default/web").object["subsets"][0]["addresses"]) == PODS
+        assert min(later - earlier for earlier, later in pairwise(times[1:])) == 4_000_000  # 200 times 20 µs.
+
+
+@pytest.mark.parametrize(
+    ("objects", "is_patient", "seconds"), [(1000, False, 0.002), (1000, True, 0.1), (50_000, True, 0.25)]
+)
+def test_in_real_time_the_pause_is_longer(objects: int, is_patient: bool, seconds: float) -> None:
+    """Teaches: a new size is still seen within a quarter of a second."""
+    assert pause_seconds(objects, 2e-6, is_patient=is_patient) == pytest.approx(seconds)
