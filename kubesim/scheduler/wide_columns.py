@@ -21,9 +21,9 @@ from kubesim.scheduler.plugins import pod_topology_spread as spread
 from kubesim.scheduler.plugins.node_affinity import compiled_affinity
 from kubesim.scheduler.plugins.pod_topology_spread import HOSTNAME, Constraint
 from kubesim.scheduler.plugins.taints import keeps_out, untolerated
-from kubesim.scheduler.pod_group import NO_TERMS, AffinityTerm, PodGroup
+from kubesim.scheduler.pod_group import NO_TERMS, AffinityTerm, PodGroup, PodTerms
 from kubesim.scheduler.pod_info import PodInfo
-from kubesim.scheduler.snapshot import Snapshot
+from kubesim.scheduler.snapshot import ChangeLog, Snapshot
 
 # -- node table ----------------------------------------------------------------------------------------
 # Nodes as columns: which topology domain each is in, and how many Pods of each group it has.
@@ -33,9 +33,11 @@ from kubesim.scheduler.snapshot import Snapshot
 
 CELLS_MAX = 20_000_000  # Groups times nodes: 80 MB. Beyond that the readable form has to do.
 MEMO_MAX = 256
+CHANGES_MAX = 4096
 
 T = TypeVar("T")
 Scalar = TypeVar("Scalar", bound=np.generic)
+Counts = npt.NDArray[np.int32]  # Of Pods, by node.
 Integers = npt.NDArray[np.int64]
 Mask = npt.NDArray[np.bool_]
 Places = npt.NDArray[np.intp]
@@ -53,7 +55,7 @@ class Domains:
         self.has_all = -1 not in numbers  # Every node has the label.
         self._slots = np.where(self.is_in, self.of_node, self.count)  # Nodes without the label share the last slot.
 
-    def add_up(self, amounts: npt.NDArray[np.int32] | Integers, nodes: Mask | None = None) -> Integers:
+    def add_up(self, amounts: Counts | Integers, nodes: Mask | None = None) -> Integers:
         """The sum of each domain, over all nodes or some; then the sum of the nodes that are in none."""
         slots = self._slots if nodes is None else self._slots[nodes]
         weights = amounts if nodes is None else amounts[nodes]
@@ -73,9 +75,9 @@ class NodeTable:
 
     def __init__(self, snapshot: Snapshot) -> None:
         self.snapshot = snapshot
-        self.groups: dict[PodGroup, npt.NDArray[np.int32]] = {}  # Pods of the group, by node.
-        self.affine: dict[PodGroup, None] = {}  # Those with affinity to other Pods.
-        self.version = 0  # Grows when groups come or go.
+        self.groups: dict[PodGroup, Counts] = {}  # Pods of the group, by node.
+        self.terms: dict[PodTerms, int] = {}  # Affinities to other Pods, and how many groups have each.
+        self.version = 0  # Grows when those come or go.
         self.is_too_big = False
         self._counted: list[dict[PodGroup, int]] = []  # What `groups` says of each node.
         self._totals: dict[PodGroup, int] = {}
@@ -84,6 +86,8 @@ class NodeTable:
         self._position = 0
         self._domains: dict[str, Domains] = {}
         self._memo: dict[Hashable, tuple[Hashable, object]] = {}
+        self._changes: ChangeLog[tuple[int, PodGroup, int, int]] = ChangeLog(CHANGES_MAX)  # Serial, where, how many.
+        self._sums: dict[Hashable, tuple[int, Counts]] = {}  # Each up to a position of that log.
 
     def __len__(self) -> int:
         return len(self._counted)
@@ -98,7 +102,7 @@ class NodeTable:
         self._position = snapshot.group_changes.position
         if self._layout != snapshot.layout or changed is None:
             self._layout = snapshot.layout
-            self.groups, self.affine, self._totals = {}, {}, {}
+            self.groups, self.terms, self._totals, self._sums = {}, {}, {}, {}
             self._counted = [{} for _ in snapshot.nodes]
             self.version += 1
             changed = range(len(snapshot))
@@ -113,13 +117,25 @@ class NodeTable:
             found = self._domains[key] = Domains(labels)
         return found
 
-    def sum_of(self, groups: Sequence[PodGroup]) -> npt.NDArray[np.int32]:
-        """Pods of these groups together, by node."""
-        if not groups:
-            return np.zeros(len(self), np.int32)
-        total = self.groups[groups[0]]
-        for group in groups[1:]:
-            total = total + self.groups[group]
+    def sum_where(self, key: Hashable, counts: Callable[[PodGroup], bool]) -> Counts:
+        """Pods of the groups that count, by node. The sum is kept under `key`, and only what changed since is added.
+
+        Every Pod of a StatefulSet has labels of its own and so is a group: to add them all up again would be quadratic.
+        """
+        position, total = self._sums.pop(key, (0, None))
+        is_recent = self._changes.position - position <= len(self.groups)
+        changes = self._changes.since(position) if is_recent else None
+        if total is None or changes is None:
+            total = np.zeros(len(self), np.int32)
+            for group in filter(counts, self.groups):
+                total += self.groups[group]
+        else:
+            for _, group, index, more in changes:
+                if counts(group):
+                    total[index] += more
+        self._sums[key] = (self._changes.position, total)  # The latest is last.
+        if len(self._sums) > MEMO_MAX:
+            del self._sums[next(iter(self._sums))]
         return total
 
     def where(self, key: Hashable, predicate: Callable[[Node], bool]) -> Mask:
@@ -155,18 +171,21 @@ class NodeTable:
         if column is None:
             column = self.groups[group] = np.zeros(len(self), np.int32)
             self._totals[group] = 0
-            self._groups_changed()
-            if group.terms is not NO_TERMS:
-                self.affine[group] = None
-        self._totals[group] += count - int(column[index])
+            self._groups_changed(group.terms, 1)
+        more = count - int(column[index])
+        self._changes.append((self._changes.position, group, index, more))
+        self._totals[group] += more
         column[index] = count
         if not self._totals[group]:
             del self.groups[group], self._totals[group]
-            self.affine.pop(group, None)
-            self._groups_changed()
+            self._groups_changed(group.terms, -1)
 
-    def _groups_changed(self) -> None:
-        self.version += 1
+    def _groups_changed(self, terms: PodTerms, more: int) -> None:
+        if terms is not NO_TERMS:
+            before = self.terms.pop(terms, 0)
+            if before + more:
+                self.terms[terms] = before + more
+            self.version += not (before and before + more)
         self.is_too_big = len(self.groups) * len(self) > CELLS_MAX
 
 
@@ -210,10 +229,10 @@ class AffinityColumns:
         terms, layers = pod.group.terms, []
         if terms.required:
             layers.append((~self._has_company(pod, table), affinity.AFFINITY_RULES))
-        avoided = [(term, self._matched(table, term)) for term in terms.anti_required]
-        if any(groups for _, groups in avoided):
+        if terms.anti_required:
+            avoided = [(term, self._meant(table, (term,))) for term in terms.anti_required]
             layers.append((self._near(table, avoided), affinity.ANTI_AFFINITY_RULES))
-        if table.affine and (kept_away := self._kept_away(pod, table)):
+        if table.terms and (kept_away := self._kept_away(pod, table)):
             layers.append((self._near(table, kept_away), affinity.EXISTING_ANTI_AFFINITY_RULES))
         return layers
 
@@ -221,10 +240,9 @@ class AffinityColumns:
         """The points of all domains that a node is in, scaled."""
         if self._plugin.is_content(pod):
             return None
-        wishes = self._wishes(pod, table)
         points: dict[str, Integers] = {}
-        for group, term, weight in wishes:
-            domains, counts = table.domains(term.topology_key), table.groups[group]
+        for term, weight, counts in self._wishes(pod, table):
+            domains = table.domains(term.topology_key)
             if counts[domains.is_in].any():
                 given = weight * domains.add_up(counts)
                 points[term.topology_key] = points[term.topology_key] + given if term.topology_key in points else given
@@ -243,12 +261,8 @@ class AffinityColumns:
     def _has_company(self, pod: PodInfo, table: NodeTable) -> Mask:
         required = pod.group.terms.required
         labels_of = self._plugin.namespace_labels
-        groups = self._remember(
-            table, ("company", pod.group),
-            lambda: [group for group in table.groups if affinity.matches_all(required, group, labels_of)],
-        )  # fmt: skip
         has_keys, is_near = np.ones(len(table), np.bool_), np.ones(len(table), np.bool_)
-        counts, has_company = table.sum_of(groups), False
+        counts, has_company = self._meant(table, required), False
         for term in required:
             domains = table.domains(term.topology_key)
             sums = domains.add_up(counts)
@@ -259,43 +273,49 @@ class AffinityColumns:
             return has_keys
         return has_keys & is_near
 
-    def _near(self, table: NodeTable, pairs: Sequence[tuple[AffinityTerm, Sequence[PodGroup]]]) -> Mask:
-        """The nodes in a domain that has Pods of these groups."""
+    def _near(self, table: NodeTable, pairs: Sequence[tuple[AffinityTerm, Counts]]) -> Mask:
+        """The nodes in a domain that has some of these Pods."""
         near = np.zeros(len(table), np.bool_)
-        for term, groups in pairs:
-            if groups:
-                domains = table.domains(term.topology_key)
-                near |= (domains.spread(domains.add_up(table.sum_of(groups))) > 0) & domains.is_in
+        for term, counts in pairs:
+            domains = table.domains(term.topology_key)
+            near |= (domains.spread(domains.add_up(counts)) > 0) & domains.is_in
         return near
 
-    def _matched(self, table: NodeTable, term: AffinityTerm) -> list[PodGroup]:
-        labels_of = self._plugin.namespace_labels
-        return self._remember(
-            table, ("matched", term), lambda: [group for group in table.groups if term.matches(group, labels_of)]
-        )
+    def _meant(self, table: NodeTable, terms: tuple[AffinityTerm, ...]) -> Counts:
+        """The Pods that all of these terms mean."""
+        labels_of, revision = self._plugin.namespace_labels, self._plugin.namespaces_revision
+        return table.sum_where((terms, revision), lambda group: affinity.matches_all(terms, group, labels_of))
 
-    def _kept_away(self, pod: PodInfo, table: NodeTable) -> list[tuple[AffinityTerm, list[PodGroup]]]:
+    def _having(self, table: NodeTable, terms: PodTerms) -> Counts:
+        """The Pods that have these terms."""
+        return table.sum_where(terms, lambda group: group.terms == terms)
+
+    def _kept_away(self, pod: PodInfo, table: NodeTable) -> list[tuple[AffinityTerm, Counts]]:
         """The required anti-affinity of Pods that are there, as far as it means the new one."""
         labels_of, new = self._plugin.namespace_labels, pod.group
-        return self._remember(
+        found = self._remember(
             table, ("kept away", new),
             lambda: [
-                (term, [group]) for group in table.affine for term in group.terms.anti_required
+                (term, terms) for terms in table.terms for term in terms.anti_required if term.matches(new, labels_of)
+            ],
+        )  # fmt: skip
+        return [(term, self._having(table, terms)) for term, terms in found]
+
+    def _wishes(self, pod: PodInfo, table: NodeTable) -> list[tuple[AffinityTerm, int, Counts]]:
+        """Terms with their points, and the Pods that give them: the new one's terms, then those that mean it."""
+        labels_of, wishes, new = self._plugin.namespace_labels, self._plugin.wishes, pod.group
+        theirs = self._remember(
+            table, ("wishes", new),
+            lambda: [
+                (term, weight, terms) for terms in table.terms for term, weight in wishes(terms, is_placed=True)
                 if term.matches(new, labels_of)
             ],
         )  # fmt: skip
-
-    def _wishes(self, pod: PodInfo, table: NodeTable) -> list[tuple[PodGroup, AffinityTerm, int]]:
-        new = pod.group
-        groups = table.groups if new.terms.preferred or new.terms.anti_preferred else table.affine
-        between = self._plugin.wishes_between
-        return self._remember(
-            table, ("wishes", new),
-            lambda: [(group, term, weight) for group in groups for term, weight in between(new, group)],
-        )  # fmt: skip
+        own = [(term, weight, self._meant(table, (term,))) for term, weight in wishes(new.terms, is_placed=False)]
+        return own + [(term, weight, self._having(table, terms)) for term, weight, terms in theirs]
 
     def _remember(self, table: NodeTable, key: tuple[str, object], make: Callable[[], T]) -> T:
-        """Caches which terms match which groups until groups come or go, or labels of namespaces change."""
+        """Caches which terms mean a group until terms come or go, or labels of namespaces change."""
         return table.remember(key, (table.version, self._plugin.namespaces_revision), make)
 
 
@@ -358,16 +378,12 @@ class SpreadColumns:
             scores[is_scored] = NODE_SCORE_MAX * (highest + lowest - raw) // highest if highest else NODE_SCORE_MAX
         return scores
 
-    def _counts(self, pod: PodInfo, table: NodeTable, constraint: Constraint) -> npt.NDArray[np.int32]:
+    def _counts(self, pod: PodInfo, table: NodeTable, constraint: Constraint) -> Counts:
         """The Pods that count, by node."""
         if not constraint.selector.requirements:
-            return table.sum_of(())
+            return np.zeros(len(table), np.int32)
         namespace = pod.namespace
-        groups = table.remember(
-            ("counted", constraint.selector, namespace), table.version,
-            lambda: [group for group in table.groups if constraint.counts(group, namespace)],
-        )  # fmt: skip
-        return table.sum_of(groups)
+        return table.sum_where((constraint.selector, namespace), lambda group: constraint.counts(group, namespace))
 
     def _with_all_keys(self, table: NodeTable, constraints: Sequence[Constraint]) -> Mask:
         mask: Mask = np.ones(len(table), np.bool_)

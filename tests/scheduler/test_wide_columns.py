@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node as NodeView
 from kubesim.scheduler.columns import ColumnEvaluation
+from kubesim.scheduler.pod_group import AffinityTerm
 
 ZONE, HOSTNAME = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
 NODES = 6
@@ -81,6 +82,21 @@ def pod_fields() -> st.SearchStrategy[dict[str, Any]]:
     )
 
 
+def place_alike(readable: Any, quick: Any, new: Stored) -> None:
+    """Both forms schedule a Pod, with the same verdicts and scores."""
+    expected, seen = readable.schedule(new), quick.schedule(new)
+    assert isinstance(seen.evaluation, ColumnEvaluation)
+    assert seen.node == expected.node
+    assert list(seen.evaluation.feasible) == list(expected.evaluation.feasible)
+    assert list(seen.evaluation.totals) == list(expected.evaluation.totals)
+    assert seen.evaluation.evaluated == expected.evaluation.evaluated
+    assert dict(seen.evaluation.rejections()) == dict(expected.evaluation.rejections())
+    if not expected.node:
+        assert seen.diagnosis.node_to_status == expected.diagnosis.node_to_status
+    for form in (readable, quick) if expected.node else ():
+        form.place(new, expected.node)
+
+
 @settings(max_examples=80, deadline=None)
 @given(
     nodes=st.lists(node_fields(), min_size=NODES, max_size=NODES),
@@ -99,20 +115,45 @@ def test_both_forms_choose_alike(
     for form in forms:
         form.algorithm.feasible_nodes_wanted = lambda count, _: wanted or count
     for number, fields in enumerate(pods):
-        new = pod(f"p{number}", **fields)
-        expected, seen = readable.schedule(new), quick.schedule(new)
-        assert isinstance(seen.evaluation, ColumnEvaluation)
-        assert seen.node == expected.node
-        assert list(seen.evaluation.feasible) == list(expected.evaluation.feasible)
-        assert list(seen.evaluation.totals) == list(expected.evaluation.totals)
-        assert seen.evaluation.evaluated == expected.evaluation.evaluated
-        assert dict(seen.evaluation.rejections()) == dict(expected.evaluation.rejections())
-        if not expected.node:
-            assert seen.diagnosis.node_to_status == expected.diagnosis.node_to_status
+        place_alike(readable, quick, pod(f"p{number}", **fields))
         for form in forms:
-            if expected.node:
-                form.place(new, expected.node)
             for index, other, leaves in changes[number : number + 1]:
                 form.cache.set_node(node(f"n{index}", **other).view(NodeView))
                 if leaves:
                     form.cache.remove_pod("uid-p0")
+
+
+@settings(max_examples=60, deadline=None)
+@given(
+    nodes=st.lists(node_fields(), min_size=NODES, max_size=NODES),
+    sets=st.lists(pod_fields(), min_size=2, max_size=2),
+    rounds=st.lists(st.tuples(st.integers(0, 1), st.integers(0, 30)), min_size=6, max_size=16),
+)
+def test_sums_that_are_kept_stay_right_while_pods_of_sets_come_and_go(
+    world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], nodes: list[dict[str, Any]],
+    sets: list[dict[str, Any]], rounds: list[tuple[int, int]],
+) -> None:  # fmt: skip
+    """Teaches: Pods of a StatefulSet have the same terms and each a label of its own."""
+    made = [node(f"n{number}", **fields) for number, fields in enumerate(nodes)]
+    readable, quick = world(made), world(made)
+    quick.algorithm.columns_min_nodes = 0
+    for number, (which, leaving) in enumerate(rounds):
+        fields = sets[which] | {"labels": sets[which]["labels"] | {"index": str(number)}}
+        place_alike(readable, quick, pod(f"p{number}", **fields))
+        for form in (readable, quick):
+            form.cache.remove_pod(f"uid-p{leaving}")
+
+
+def test_a_pod_of_a_stateful_set_is_not_compared_with_all_before_it(
+    world: Any, node: Callable[..., Stored], pod: Callable[..., Stored], monkeypatch: Any
+) -> None:
+    """Teaches: work per Pod must not grow with the set."""
+    one, compared, matches = world([node(f"n{number}") for number in range(70)]), [], AffinityTerm.matches
+    monkeypatch.setattr(AffinityTerm, "matches", lambda *arguments: compared.append(1) or matches(*arguments))
+    term = {"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "db"}}}
+    apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    for number in range(50):
+        compared.clear()
+        new = pod(f"db-{number}", labels={"app": "db", "index": str(number)}, affinity=apart)
+        one.place(new, one.schedule(new).node)
+    assert len(compared) == 2  # Its term with the Pod before it, and the term of all others with it.

@@ -29,7 +29,7 @@ from kubesim.scheduler.framework.interface import (
 )
 from kubesim.scheduler.framework.status import SKIP, SUCCESS, Status, unresolvable, unschedulable
 from kubesim.scheduler.node_info import NodeInfo
-from kubesim.scheduler.pod_group import AffinityTerm, NamespaceLabels, PodGroup
+from kubesim.scheduler.pod_group import NO_TERMS, AffinityTerm, NamespaceLabels, PodGroup, PodTerms
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
@@ -202,14 +202,16 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
     def wishes_between(self, new: PodGroup, group: PodGroup) -> list[tuple[AffinityTerm, int]]:
         """(term, points) for every term of one that means the other."""
         labels_of = self.namespace_labels
-        own, theirs = new.terms, group.terms
-        met = [(term, term.weight) for term in own.preferred if term.matches(group, labels_of)]
-        met += [(term, -term.weight) for term in own.anti_preferred if term.matches(group, labels_of)]
-        if self._hard_weight:
-            met += [(term, self._hard_weight) for term in theirs.required if term.matches(new, labels_of)]
-        met += [(term, term.weight) for term in theirs.preferred if term.matches(new, labels_of)]
-        met += [(term, -term.weight) for term in theirs.anti_preferred if term.matches(new, labels_of)]
+        met = [wish for wish in self.wishes(new.terms, is_placed=False) if wish[0].matches(group, labels_of)]
+        if group.terms is not NO_TERMS:
+            met += [wish for wish in self.wishes(group.terms, is_placed=True) if wish[0].matches(new, labels_of)]
         return met
+
+    def wishes(self, terms: PodTerms, *, is_placed: bool) -> list[tuple[AffinityTerm, int]]:
+        """The terms that give points, with these. A Pod that is placed attracts those that it required."""
+        found = [(term, self._hard_weight) for term in terms.required] if is_placed and self._hard_weight else []
+        found += [(term, term.weight) for term in terms.preferred]
+        return found + [(term, -term.weight) for term in terms.anti_preferred]
 
     # -- the queue ------------------------------------------------------------------------------------
 
