@@ -17,6 +17,7 @@ NOT_ADDRESS = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
 NOT_RANGE = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
 LEADING_ZEROS = "must not have leading 0s"
 MAPPED = "must not be an IPv4-mapped IPv6 address"
+LINK_LOCAL_MULTICAST = IPv4Network("224.0.0.0/24")
 
 _octets = re.compile(r"(\d+)\.(\d+)\.(\d+)\.(\d+)", re.ASCII).fullmatch
 
@@ -32,9 +33,10 @@ def parse_address(text: str) -> Address | None:
         except ValueError:
             return None
     match = _octets(text)
-    if match is None or any(int(octet) > 255 for octet in match.groups()):
+    try:
+        return match and IPv4Address(bytes(map(int, match.groups())))
+    except ValueError:  # More than a byte.
         return None
-    return IPv4Address(".".join(str(int(octet)) for octet in match.groups()))
 
 
 def parse_range(text: str) -> Network | None:
@@ -115,5 +117,5 @@ def address_warnings(text: str, path: str) -> list[str]:
 
 def _is_link_local_multicast(address: Address) -> bool:
     if isinstance(address, IPv4Address):
-        return address in IPv4Network("224.0.0.0/24")
+        return address in LINK_LOCAL_MULTICAST
     return address.packed[0] == 0xFF and address.packed[1] & 0x0F == 2

@@ -9,6 +9,7 @@ import pytest
 from kubesim.api.resources import (
     CLUSTER_ROLE_BINDINGS,
     CRON_JOBS,
+    ENDPOINTS,
     HORIZONTAL_POD_AUTOSCALERS,
     INGRESSES,
     IP_ADDRESSES,
@@ -154,3 +155,12 @@ def test_an_ingress_whose_class_is_an_annotation_is_warned_of() -> None:
 def test_an_ip_address_is_called_as_it_is_written(name: str, words: tuple[str, ...]) -> None:
     """Teaches: the name of an IPAddress is the address itself, so no two can have the same."""
     assert strategy(IP_ADDRESSES).name_problems(name) == words
+
+
+def test_of_endpoints_every_address_that_differs_is_validated_again() -> None:
+    """Teaches: the same IP with another hostname is another address."""
+    old = {"subsets": [{"addresses": [{"ip": "10.0.0.1"}, {"ip": "10.0.0.2"}]}]}
+    addresses = [{"ip": "10.0.0.1"}, {"ip": "10.0.0.2", "hostname": "A_"}, {"ip": "10.0.0.256"}, {"ip": "224.0.0.9"}]
+    found = strategy(ENDPOINTS).validate_update({"subsets": [{"addresses": addresses}]}, old)
+    fields = dict.fromkeys(problem.field.removeprefix("subsets[0].addresses") for problem in found)
+    assert list(fields) == ["[1].hostname", "[2].ip", "[3].ip"]

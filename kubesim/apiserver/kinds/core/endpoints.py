@@ -5,6 +5,8 @@ Upstream: pkg/apis/core/{v1/defaults.go,validation}, pkg/registry/core/endpoint,
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from types import MappingProxyType
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
@@ -16,6 +18,8 @@ from kubesim.apiserver.kinds.columns import AGE, MORE, NAME, NONE, SHOWN_MAX, Co
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.addresses import validate_address, validate_ordinary_address
 from kubesim.apiserver.validation.containers import PROTOCOLS
+
+LISTS = ("addresses", "notReadyAddresses")
 
 
 def default_endpoints(obj: Object) -> Object:
@@ -35,20 +39,25 @@ class EndpointsStrategy(Strategy):
         return validate_endpoints(obj.get("subsets") or [])
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """The same, if there are others."""
-        return [] if obj.get("subsets") is old.get("subsets") else self.validate(obj)
+        """The same, if there are others. Of a thousand addresses usually one is new."""
+        if obj.get("subsets") is old.get("subsets"):
+            return []
+        subsets = old.get("subsets") or ()
+        known = {each.get("ip"): each for subset in subsets for name in LISTS for each in subset.get(name) or ()}
+        return validate_endpoints(obj.get("subsets") or [], known)
 
 
-def validate_endpoints(subsets: list[Object]) -> list[FieldError]:
-    """What is wrong with addresses and ports."""
+def validate_endpoints(subsets: list[Object], known: Mapping[Any, Object] = MappingProxyType({})) -> list[FieldError]:
+    """What is wrong with addresses and ports; `known` has addresses that are right, by their IP."""
     problems: list[FieldError] = []
     for index, subset in enumerate(subsets):
         at = f"subsets[{index}]"
         if not subset.get("addresses") and not subset.get("notReadyAddresses"):
             problems.append(required(at, "must specify `addresses` or `notReadyAddresses`"))
-        for name in ("addresses", "notReadyAddresses"):
+        for name in LISTS:
             for number, address in enumerate(subset.get(name) or ()):
-                problems += _address(address, f"{at}.{name}[{number}]")
+                if address != known.get(address.get("ip")):
+                    problems += _address(address, f"{at}.{name}[{number}]")
         ports = subset.get("ports") or []
         for number, port in enumerate(ports):
             problems += _port(port, f"{at}.ports[{number}]", needs_name=len(ports) > 1)
