@@ -21,6 +21,7 @@ CHECKOUT = "KUBESIM_BENCHMARK_CHECKOUT"  # Set for the process that measures.
 MODULES = {
     "starting": ("lesson", "commands"),
     "clusters": ("idle", "large", "huge"),
+    "sets": ("sets", "huge_sets"),
     "testing": ("testing",),
     "writes": ("writes", "creates"),
     "etcd": ("etcd",),
