@@ -54,14 +54,14 @@ class File(Model):
     """A file that the student writes, in the folder in which the exercise was started."""
 
     path: str = Field(pattern=FILE_PATH, description="`answer.txt`, `web/pod.yaml`.")
-    contains: Parts = Field(default_factory=list, description="All of these texts stand in it; spaces do not matter.")
+    contains: Parts = Field(default=[], description="All of these texts stand in it; spaces do not matter.")
     lacks: Parts = Field(
-        default_factory=list,
+        default=[],
         description="None of these stands in it, unless it is wanted: `{get: nodes, field: metadata.name}` refuses "
         "a list of all nodes as the name of one.",
     )
     where: dict[str, Any] = Field(
-        default_factory=dict, description="Fields of an object in this YAML or JSON file, as in a check."
+        default={}, description="Fields of an object in this YAML or JSON file, as in a check."
     )
 
     @property
@@ -85,7 +85,7 @@ class Command(Model):
     run: Sentence = Field(description="`kubectl exec web -- cat /data/note`; it has ten seconds of the cluster.")
     succeeds: bool = Field(True, description="false: it must fail.")
     prints: Any = Field(None, description="What it prints, errors included: a text, or tests as in a check's `where`.")
-    where: dict[str, Any] = Field(default_factory=dict, description="Fields of the YAML or JSON that it prints.")
+    where: dict[str, Any] = Field(default={}, description="Fields of the YAML or JSON that it prints.")
 
 
 class Goal(Model):
@@ -151,24 +151,24 @@ class ExerciseSpec(Model):
     cluster: ClusterSpec = Field(default_factory=ClusterSpec, description="Absent: three nodes.")
     control_plane_pods: bool = Field(False, description="The first node has the static Pods of the control plane.")
     until: Seconds = Field(60, description="How old the cluster is when the student gets it.")
-    steps: list[Step] = Field(default_factory=list, description="What has happened until then, as in a scenario.")
-    prepare: Lines = Field(default_factory=list, description="Shell commands after that, 20 seconds apart.")
+    steps: list[Step] = Field(default=[], description="What has happened until then, as in a scenario.")
+    prepare: Lines = Field(default=[], description="Shell commands after that, 20 seconds apart.")
     gives: dict[str, str] = Field(
-        default_factory=dict, description="Files for the student's folder, by path. One that is there is kept."
+        default={}, description="Files for the student's folder, by path. One that is there is kept."
     )
     needs: Lines = Field(
-        default_factory=list,
+        default=[],
         description="Other programs that the student needs: `helm`. Then only the start is tested.",
     )
     expect: list[Goal] = Field(min_length=1, description="What has to be so in the end.")
     hints: list[Sentence] = Field(min_length=1, description="From where to look to what to change.")
-    solution: Lines = Field(default_factory=list, description="kubectl commands, without the word kubectl.")
-    files: dict[str, Parts] = Field(default_factory=dict, description="What the solution writes, by file.")
-    script: Lines = Field(default_factory=list, description="Shell commands of the solution, after those two.")
+    solution: Lines = Field(default=[], description="kubectl commands, without the word kubectl.")
+    files: dict[str, Parts] = Field(default={}, description="What the solution writes, by file.")
+    script: Lines = Field(default=[], description="Shell commands of the solution, after those two.")
     because: Sentence = Field(description="Why that is the solution.")
-    ask: Questions = Field(default_factory=list, description="Questions that a course asks once it is solved.")
-    other_solutions: list[Repair] = Field(default_factory=list, description="Unusual repairs that must be taken.")
-    mistakes: list[Mistake] = Field(default_factory=list, description="Wrong repairs that must be refused.")
+    ask: Questions = Field(default=[], description="Questions that a course asks once it is solved.")
+    other_solutions: list[Repair] = Field(default=[], description="Unusual repairs that must be taken.")
+    mistakes: list[Mistake] = Field(default=[], description="Wrong repairs that must be refused.")
 
     @property
     def scripts(self) -> list[str]:

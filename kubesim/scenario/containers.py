@@ -63,7 +63,7 @@ class ImageRow(Model):
     base: Literal["", "alpine", "busybox", "debian", "redhat"] | None = Field(
         None, description='Whose shell and tools it has; "": none.'
     )
-    programs: list[str] = Field(default_factory=list, description="What it has beside them, such as bash.")
+    programs: list[str] = Field(default=[], description="What it has beside them, such as bash.")
     entrypoint: list[str] | None = Field(None, description="ENTRYPOINT.")
     cmd: list[str] | None = Field(None, description="CMD.")
     user: str | None = Field(None, description="USER.")
@@ -100,7 +100,7 @@ class ContainerBehavior(Model):
     ignores_sigterm: bool = Field(False, description="It waits for SIGKILL.")
     cpu: Quantity = Field("10m", description="CPU that it uses.")
     memory: Quantity = Field("20Mi", description="Memory that it uses; above its limit it is killed.")
-    usage: list[UsagePoint] = Field(default_factory=list, description="How that changes with time.")
+    usage: list[UsagePoint] = Field(default=[], description="How that changes with time.")
     leak: Quantity = Field(0, description="Memory that is lost every second.")
     request_cpu: Seconds = Field(0, description="CPU time that one request costs.")
     request_leak: Quantity = Field(0, description="Memory that is lost with every request.")
@@ -108,9 +108,9 @@ class ContainerBehavior(Model):
     disk_growth: Quantity = Field(0, description="What it writes every second.")
     disk_volume: str = Field("", description="The emptyDir that it writes to; absent: its own layer.")
     forks: float = Field(0, ge=0, description="Processes that it starts every second and that never end.")
-    http: list[HttpAnswer] = Field(default_factory=list, description="What it answers; absent: what its image does.")
-    log: list[OutputLine] = Field(default_factory=list, description="What it prints; absent: what its image does.")
-    needs: list[Needs] = Field(default_factory=list, description="Services that it depends on.")
+    http: list[HttpAnswer] = Field(default=[], description="What it answers; absent: what its image does.")
+    log: list[OutputLine] = Field(default=[], description="What it prints; absent: what its image does.")
+    needs: list[Needs] = Field(default=[], description="Services that it depends on.")
     image: ImageRow | None = Field(
         None, description="Makes it an image like the well-known ones: a Pod's `command` and `args` count."
     )

@@ -28,29 +28,27 @@ class KubeletSettings(Model):
     eviction_hard: dict[str, str] | None = Field(
         None, description="Below this Pods are evicted at once: `{memory.available: 100Mi}`; absent: the defaults."
     )
-    eviction_soft: dict[str, str] = Field(
-        default_factory=dict, description="Below this they are evicted after the grace period."
-    )
+    eviction_soft: dict[str, str] = Field(default={}, description="Below this they are evicted after the grace period.")
     eviction_soft_grace_period: dict[str, Seconds] = Field(
-        default_factory=dict, description="By signal; every soft threshold needs one."
+        default={}, description="By signal; every soft threshold needs one."
     )
     eviction_minimum_reclaim: dict[str, str] = Field(
-        default_factory=dict, description="How much more than the threshold must be free before it stops."
+        default={}, description="How much more than the threshold must be free before it stops."
     )
     eviction_pressure_transition_period: Seconds = Field(300, description="How long a condition outlasts its cause.")
     eviction_max_pod_grace_period: int = Field(0, ge=0, description="Seconds that a Pod has after a soft threshold.")
-    kube_reserved: dict[str, Quantity] = Field(default_factory=dict, description="Kept for Kubernetes' own programs.")
-    system_reserved: dict[str, Quantity] = Field(default_factory=dict, description="Kept for the system.")
+    kube_reserved: dict[str, Quantity] = Field(default={}, description="Kept for Kubernetes' own programs.")
+    system_reserved: dict[str, Quantity] = Field(default={}, description="Kept for the system.")
     shutdown_grace_period: Seconds = Field(0, description="How long a node that shuts down waits for its Pods.")
     shutdown_grace_period_critical_pods: Seconds = Field(0, description="Of these, the end is for critical Pods.")
     shutdown_by_priority: list[PriorityShutdown] = Field(
-        default_factory=list, description="Instead of the two above: by priority."
+        default=[], description="Instead of the two above: by priority."
     )
     static_pods: list[str] = Field(
-        default_factory=list, description="Manifests in the scenario's folder that lie in the node's staticPodPath."
+        default=[], description="Manifests in the scenario's folder that lie in the node's staticPodPath."
     )
     pid_max: int = Field(32768, ge=200, description="How many processes the node can have.")
-    allowed_unsafe_sysctls: list[str] = Field(default_factory=list, description="Sysctls that Pods may set: `net.*`.")
+    allowed_unsafe_sysctls: list[str] = Field(default=[], description="Sysctls that Pods may set: `net.*`.")
 
     @model_validator(mode="after")
     def _thresholds(self) -> Self:

@@ -46,9 +46,9 @@ class Question(Model):
     after: Seconds = Field(
         0, description="Asked this long after its step began; absent: after the step's `say`, before it acts."
     )
-    choices: list[Choice] = Field(default_factory=list, max_length=9, description="Absent: the answer is free text.")
+    choices: list[Choice] = Field(default=[], max_length=9, description="Absent: the answer is free text.")
     accept: Lines = Field(
-        default_factory=list, description="Free text is right if it has one of these words, in upper or lower case."
+        default=[], description="Free text is right if it has one of these words, in upper or lower case."
     )
     answer: str = Field("", description="What is said after any answer.")
 

@@ -155,7 +155,7 @@ def default_words(field: Any) -> str:
     if field.is_required():
         return "required"
     default = field.default
-    if default in (None, "", PydanticUndefined):
+    if default in (None, "", [], {}, PydanticUndefined):
         return ""
     return f"`{str(default).lower() if isinstance(default, bool) else default}`"
 

@@ -48,20 +48,20 @@ class NodeSpec(Model):
         "4Gi", description="Its memory. Pods may request 100 MiB less, which a kubelet keeps free."
     )
     pods: int = Field(110, ge=1, description="How many Pods fit.")
-    labels: dict[str, str] = Field(default_factory=dict, description="Labels beside those that every node has.")
-    taints: list[Taint] = Field(default_factory=list, description="Taints from the start.")
+    labels: dict[str, str] = Field(default={}, description="Labels beside those that every node has.")
+    taints: list[Taint] = Field(default=[], description="Taints from the start.")
     runtime: Literal["containerd", "docker", "cri-o"] | None = Field(
         None, description="Its container runtime; absent: the cluster's."
     )
-    images: list[str] = Field(default_factory=list, description="Images that are on it from the start.")
+    images: list[str] = Field(default=[], description="Images that are on it from the start.")
     disk: Quantity = Field(
         "61255492Ki", description="Its disk, for images and what containers write. Pods may request nine tenths."
     )
     resources: dict[str, Quantity] = Field(
-        default_factory=dict, description="What else it has: `nvidia.com/gpu: 2`, `hugepages-2Mi: 1Gi`."
+        default={}, description="What else it has: `nvidia.com/gpu: 2`, `hugepages-2Mi: 1Gi`."
     )
     allocatable: dict[str, Quantity] = Field(
-        default_factory=dict, description="What Pods may request, where that is another amount: `{memory: 3Gi}`."
+        default={}, description="What Pods may request, where that is another amount: `{memory: 3Gi}`."
     )
     parallel_pulls: int | None = Field(
         1, ge=1, description="How many images it pulls at once; null: any number. A kubelet's default is 1."
@@ -101,13 +101,11 @@ class ClusterSpec(Model):
         default=None, description="How the kubelets of all nodes that say nothing else are configured."
     )
     images: dict[str, ContainerBehavior] = Field(
-        default_factory=dict, description="What containers do, by image; other images run until they are stopped."
+        default={}, description="What containers do, by image; other images run until they are stopped."
     )
-    registries: RegistryActions = Field(
-        default_factory=list, description="How the image registries are from the beginning."
-    )
+    registries: RegistryActions = Field(default=[], description="How the image registries are from the beginning.")
     addons: list[str] = Field(
-        default_factory=list, description="Addons that are on from the beginning, as `kubesim addons list` names them."
+        default=[], description="Addons that are on from the beginning, as `kubesim addons list` names them."
     )
 
     @model_validator(mode="after")
@@ -135,7 +133,7 @@ class Check(Model):
     namespace: str = Field("default", description="`*` means all.")
     selector: str = Field("", description="A label selector.")
     where: dict[str, Any] = Field(
-        default_factory=dict,
+        default={},
         description="Dotted path to value; `[x]` picks a list's element by type, name or key: "
         "`status.conditions[Ready].status: Unknown`. In place of a value there may be tests, all of which must pass: "
         "`atLeast`, `atMost`, `above`, `below` (a number, or a quantity such as 64Mi), `olderThan`, `newerThan` (5m), "
@@ -205,10 +203,10 @@ class Step(Model):
         None, description="With `when`: after this long the step is taken all the same. Absent: waiting in vain fails."
     )
     say: str = Field("", description="What a teacher would say. It begins a chapter.")
-    ask: Questions = Field(default_factory=list, description="A terminal and a page wait for the answer.")
-    kubectl: Lines = Field(default_factory=list, description="kubectl commands, without the word kubectl.")
+    ask: Questions = Field(default=[], description="A terminal and a page wait for the answer.")
+    kubectl: Lines = Field(default=[], description="kubectl commands, without the word kubectl.")
     fault: Fault | None = Field(None, description="What breaks, or is repaired; or a list of faults.")
-    registry: RegistryActions = Field(default_factory=list, description="What is done to the image registries.")
+    registry: RegistryActions = Field(default=[], description="What is done to the image registries.")
     etcd: Literal["save", "restore", "restore --bump-revision"] | None = Field(
         None,
         description="A snapshot is saved, or the last one restored: see the lesson etcd-restore. Needs `etcdMembers`.",
@@ -330,7 +328,7 @@ class Traffic(Model):
     timeout: Seconds = Field(1, description="How long an answer is awaited.")
     answered: Count | None = Field(None, description="How many requests must have been answered in the end.")
     failed: Count | None = Field(None, description="How many may have failed: {max: 0} for none.")
-    answers: list[Answers] = Field(default_factory=list, description="Who must have answered, and what.")
+    answers: list[Answers] = Field(default=[], description="Who must have answered, and what.")
 
     @model_validator(mode="after")
     def _one_loop(self) -> Self:
@@ -368,12 +366,12 @@ class Spec(Model):
     cluster: ClusterSpec = Field(default_factory=ClusterSpec, description="Absent: three nodes.")
     until: Seconds = Field(description="How long the run lasts.")
     unfold: Lines = Field(
-        default_factory=list,
+        default=[],
         description="Actors whose lines `run` never folds: `scheduler`, `kubelet`, `replicaset-controller`.",
     )
     steps: list[Step] = Field(min_length=1, description="What is done, in order of time; at least one step.")
-    traffic: list[Traffic] = Field(default_factory=list, description="Requests that are sent all the while.")
-    expect: list[Expectation] = Field(default_factory=list, description="What must come true.")
+    traffic: list[Traffic] = Field(default=[], description="Requests that are sent all the while.")
+    expect: list[Expectation] = Field(default=[], description="What must come true.")
 
 
 class Scenario(Model):
