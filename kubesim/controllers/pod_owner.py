@@ -76,6 +76,8 @@ class PodOwnerController(Controller):
             self.enqueue(owner)
 
     def _pod_updated(self, old: Stored, new: Stored) -> None:
+        if not len(self.sets):
+            return  # Four controllers hear of every Pod, and most clusters have sets of one or two kinds.
         relabelled = old.metadata.labels != new.metadata.labels
         if new.metadata.deletion_timestamp:
             self._pod_deleted(new)

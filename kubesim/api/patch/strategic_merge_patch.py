@@ -98,6 +98,9 @@ def _merge_ordered(result: Object, patch: Object, directive: str, node: Node | N
     check_set_order(items or [], order, key)
     if name not in result and name not in patch:
         return rest
+    if child is not None and original and (ordered := _merged_in_order(original, items or [], order, child)):
+        result[name] = ordered
+        return rest
     if name not in patch:
         merged = original or []
     elif name not in result:
@@ -284,6 +287,22 @@ def _merged_in_place(original: ListOfMaps, patch: ListOfMaps, key: str, merge: M
             return None
         merged[at], last = merge(original[at], change), at
     return merged
+
+
+def _merged_in_order(original: ListOfMaps, patch: ListOfMaps, order: ListOfMaps, node: Node) -> ListOfMaps | None:
+    """How a kubelet sends conditions: the order names every item, and none is deleted. None if it is not so."""
+    key = node.merge_key
+    try:
+        names = dict.fromkeys([item[key] for item in order])
+        merged = {item[key]: item for item in original}
+        changes = {item[key]: item for item in patch if DIRECTIVE not in item}
+    except (TypeError, KeyError):  # Something is no item, or has no key.
+        return None
+    if not key or len(merged) != len(original) or len(changes) != len(patch) or names.keys() != {*merged, *changes}:
+        return None
+    for name, change in changes.items():
+        merged[name] = merge_map(merged[name], change, node.item) if name in merged else without_directives(change)
+    return [merged[name] for name in names]
 
 
 def _places(items: list[Any], key: str) -> dict[Any, int]:

@@ -244,3 +244,18 @@ def test_applying_a_patch_twice_is_applying_it_once(server, ours):
     patch = {"spec": {"containers": ours}}
     once = apply_strategic_merge_patch({"spec": {"containers": server}}, patch, SCHEMA, ("v1", "Pod"))
     assert apply_strategic_merge_patch(once, patch, SCHEMA, ("v1", "Pod")) == once
+
+
+@given(items, items, st.randoms())
+def test_an_order_that_names_every_item_decides_alone(server, ours, random):
+    """Teaches: a name in the order that no item has changes nothing, though it takes the long way."""
+    order = list(dict.fromkeys(names(server) + names(ours)))
+    random.shuffle(order)
+    ours = sorted(ours, key=lambda item: order.index(item["name"]))
+
+    def made(order):
+        patch = {"spec": {"$setElementOrder/containers": [{"name": name} for name in order], "containers": ours}}
+        return apply_strategic_merge_patch({"spec": {"containers": server}}, patch, SCHEMA, ("v1", "Pod"))
+
+    assert names(made(order)["spec"]["containers"]) == order
+    assert made(order) == made([*order, "nobody"])

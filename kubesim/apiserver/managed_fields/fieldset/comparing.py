@@ -32,10 +32,11 @@ from kubesim.apiserver.managed_fields.fieldset.elements import (
     keys_element,
     value_element,
 )
-from kubesim.apiserver.managed_fields.fieldset.sets import LEAF, SELF, FieldSet
+from kubesim.apiserver.managed_fields.fieldset.sets import LEAF, SELF, FieldSet, ordered
 
 SCALARS = frozenset((str, int, bool, float))
 COMPOUND = frozenset((dict, list))
+FLAT_MAX = 32  # Sets of one type that are kept.
 
 
 class Comparison(NamedTuple):
@@ -180,7 +181,9 @@ def _by_element(walk: Walk, items: list[Any]) -> dict[str, list[Any]]:
 def everything(walk: Walk, value: Any) -> FieldSet:
     """All fields of a part that is only on one side, with the part itself."""
     if type(value) is dict:
-        return _all_fields(walk, value) if walk.is_map else LEAF
+        if not walk.is_map:
+            return LEAF
+        return _flat_fields(walk, value) if COMPOUND.isdisjoint(map(type, value.values())) else _all_fields(walk, value)
     if type(value) is list and value and walk.is_list:
         result = {SELF: LEAF}
         item = walk.item
@@ -188,6 +191,17 @@ def everything(walk: Walk, value: Any) -> FieldSet:
             result[element] = everything(item, items[0]) if len(items) == 1 else LEAF
         return result
     return LEAF
+
+
+def _flat_fields(walk: Walk, value: dict[str, Any]) -> FieldSet:
+    """Of a part that has only scalars, their names decide: the conditions of all Pods share a few sets."""
+    names = tuple(value)
+    found = walk.flat.get(names)
+    if found is None:
+        found = _all_fields(walk, value)
+        if len(walk.flat) < FLAT_MAX and walk.known.keys() >= value.keys():  # Of keys of maps there is no end.
+            found = walk.flat[names] = ordered(found)
+    return found
 
 
 def _all_fields(walk: Walk, value: dict[str, Any]) -> FieldSet:
@@ -246,7 +260,7 @@ def _set_element(index: int, item: Any) -> str:
 class Walk:
     """How the values of one type are walked."""
 
-    __slots__ = ("_item", "always", "is_list", "is_map", "key", "known", "node")
+    __slots__ = ("_item", "always", "flat", "is_list", "is_map", "key", "known", "node")
 
     def __init__(self, node: TypeNode) -> None:
         self.node = node
@@ -258,6 +272,7 @@ class Walk:
         self.always = tuple(node.always) if node is not None and node.kind == OBJECT else ()
         # Declared field → its element, its walk, and its zero; filled as fields are met, since types can be recursive.
         self.known: dict[str, tuple[str, Walk, Any]] = {}
+        self.flat: dict[tuple[str, ...], FieldSet] = {}  # See `_flat_fields`.
         self._item: Walk | None = None
 
     @property

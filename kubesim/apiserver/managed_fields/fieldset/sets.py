@@ -100,8 +100,10 @@ def ordered(fields: FieldSet) -> FieldSet:
     """The same set with its elements in order."""
     elements = tuple(fields)
     in_order = _in_order(elements)
-    result: FieldSet = {}
     changed = in_order != elements
+    if not changed and not any(fields.values()):
+        return fields
+    result: FieldSet = {}
     for element in in_order:
         node = fields[element]
         made = result[element] = ordered(node) if node else LEAF
