@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from benchmarks.clusters import Progress
 from benchmarks.measure import Figure, now
-from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, STATEFUL_SETS, Resource
+from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, POD_DISRUPTION_BUDGETS, SERVICES, STATEFUL_SETS, Resource
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.sim import run
@@ -12,14 +14,16 @@ from kubesim.sim import run
 SELECTOR = {"matchLabels": {"app": "web"}}
 WISH = {"weight": 1, "podAffinityTerm": {"labelSelector": SELECTOR, "topologyKey": "kubernetes.io/hostname"}}
 APART = {"affinity": {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [WISH]}}}
-# What → its kind, more of its Pods' spec, and a command before it.
-WORKS: dict[str, tuple[Resource, Object, str]] = {
-    "a Deployment": (DEPLOYMENTS, {}, ""),
-    "a Deployment behind a Service": (DEPLOYMENTS, {}, "create service clusterip web --tcp=80"),
-    "a Deployment with a budget": (DEPLOYMENTS, {}, "create pdb web --selector=app=web --min-available=1"),
-    "a StatefulSet": (STATEFUL_SETS, {}, ""),
-    "a StatefulSet with anti-affinity": (STATEFUL_SETS, APART, ""),
-    "a DaemonSet": (DAEMON_SETS, {}, ""),
+SERVICE = {SERVICES: {"selector": {"app": "web"}, "ports": [{"port": 80}]}}
+BUDGET = {POD_DISRUPTION_BUDGETS: {"selector": SELECTOR, "minAvailable": 1}}
+# What → its kind, more of its Pods' spec, and the specs of what is there before it.
+WORKS: dict[str, tuple[Resource, Object, Mapping[Resource, Object]]] = {
+    "a Deployment": (DEPLOYMENTS, {}, {}),
+    "a Deployment behind a Service": (DEPLOYMENTS, {}, SERVICE),
+    "a Deployment with a budget": (DEPLOYMENTS, {}, BUDGET),
+    "a StatefulSet": (STATEFUL_SETS, {}, {}),
+    "a StatefulSet with anti-affinity": (STATEFUL_SETS, APART, {}),
+    "a DaemonSet": (DAEMON_SETS, {}, {}),
 }
 
 
@@ -36,7 +40,7 @@ def huge_sets() -> list[Figure]:
     ]
 
 
-def rate(pods: int, resource: Resource, more: Object, command: str) -> float:
+def rate(pods: int, resource: Resource, more: Object, before: Mapping[Resource, Object]) -> float:
     """Pods per second of one work."""
     template = {
         "metadata": {"labels": {"app": "web"}},
@@ -50,8 +54,8 @@ def rate(pods: int, resource: Resource, more: Object, command: str) -> float:
 
     async def main() -> float:
         async with SimCluster(pods if resource == DAEMON_SETS else pods // 10) as cluster:
-            if command:
-                await cluster.kubectl.run(command)
+            for other, its_spec in before.items():
+                await cluster.client.create(other, {"metadata": {"name": "web"}, "spec": its_spec}, "default")
             await cluster.run_for(10)
             progress = Progress()
             cluster.observer.listen(progress.see)
