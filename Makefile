@@ -80,7 +80,7 @@ pythons: $(VENV)/.dev  ## Try every Python that is installed here
 
 newest: $(BIN)/python  ## Quick tests with the newest versions of everything, as users install them
 	$(BIN)/python -m venv --clear $(VENV)/newest
-	$(VENV)/newest/bin/python -m pip install --quiet -e '.[etcd,mqtt,testing,tui]' pytest-timeout pytest-xdist jsonpatch
+	$(VENV)/newest/bin/python -m pip install --quiet -e '.[etcd,mqtt,testing,tui]' pytest-timeout pytest-xdist jsonpatch jsonschema kubernetes
 	$(VENV)/newest/bin/python -m pytest -q -n 2 -m 'not e2e' $(QUICK)
 
 bench: $(VENV)/.dev  ## Measure against the budgets
