@@ -1,4 +1,4 @@
-"""Many Pods of other kinds than a bare Deployment: whoever looks at all of them at each change is quadratic."""
+"""Large sets of Pods: a controller or plugin that looks at every Pod at each change makes them quadratic."""
 
 from __future__ import annotations
 

@@ -4,7 +4,7 @@ A key that fails is tried again after a delay that doubles, from 5 ms to 1000 s 
 A controller reads the state in its caches, never the event that caused the sync.
 
 A real sync of thousands of objects takes some time, and all changes meanwhile make one more sync. A simulated one takes
-none, so each change would make its own: Pods times Pods. Who looks at many objects therefore calls `take_time`.
+none, so each change would make its own: Pods times Pods. A `reconcile` of many objects therefore calls `take_time`.
 Upstream: the run/worker/processNextWorkItem trio in every package of pkg/controller.
 """
 

@@ -77,7 +77,7 @@ class PodOwnerController(Controller):
 
     def _pod_updated(self, old: Stored, new: Stored) -> None:
         if not len(self.sets):
-            return  # Four controllers hear of every Pod, and most clusters have sets of one or two kinds.
+            return  # Four controllers hear of every Pod; one without sets has no owner to enqueue.
         relabelled = old.metadata.labels != new.metadata.labels
         if new.metadata.deletion_timestamp:
             self._pod_deleted(new)

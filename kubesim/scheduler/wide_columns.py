@@ -86,7 +86,7 @@ class NodeTable:
         self._position = 0
         self._domains: dict[str, Domains] = {}
         self._memo: dict[Hashable, tuple[Hashable, object]] = {}
-        self._changes: ChangeLog[tuple[int, PodGroup, int, int]] = ChangeLog(CHANGES_MAX)  # Serial, where, how many.
+        self._changes: ChangeLog[tuple[int, PodGroup, int, int]] = ChangeLog(CHANGES_MAX)  # Serial, group, node, Pods.
         self._sums: dict[Hashable, tuple[int, Counts]] = {}  # Each up to a position of that log.
 
     def __len__(self) -> int:

@@ -183,7 +183,7 @@ class ServiceEndpoints:
         self._changed[key] = None
 
     def update(self, service: Stored, pods: Callable[[], Iterable[Stored]], get: GetPod, zone_of: ZoneOf) -> Changes:
-        """Updates `wanted`: from all `pods` after a change of the Service, otherwise from those that have changed."""
+        """Updates `wanted`: from the selected `pods` after a change of the Service, else from the changed ones."""
         if self._service is not service:
             self._service = service
             self._changed = {pod.key: None for pod in pods()}

@@ -258,4 +258,4 @@ def test_an_order_that_names_every_item_decides_alone(server, ours, random):
         return apply_strategic_merge_patch({"spec": {"containers": server}}, patch, SCHEMA, ("v1", "Pod"))
 
     assert names(made(order)["spec"]["containers"]) == order
-    assert made(order) == made([*order, "nobody"])
+    assert made(order) == made([*order, "absent-container"])
