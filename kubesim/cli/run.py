@@ -16,6 +16,7 @@ import click
 
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
+from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.timeline import Quiz, Timeline
 from kubesim.cli.trust import trusted
 from kubesim.cluster import NotReachedError, SimCluster
@@ -139,6 +140,8 @@ def run(
     loaded = load(scenario, overrides, untrusted=untrusted)
     files = Files(trace_file, report_file)
     files.check()
+    nodes = loaded.scenario.spec.cluster.nodes
+    advise_numpy(nodes if isinstance(nodes, int) else len(nodes))
     seed = loaded.scenario.spec.seed if seed is None else seed
     options = RunOptions(seed, speed, "everything" if everything else tell, log)
     telling = Telling(loaded, options, quiet=quiet, asks=not no_ask)

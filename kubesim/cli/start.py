@@ -17,6 +17,7 @@ from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.etcd_options import etcd_port_option
 from kubesim.cli.etcd_servers import check_etcd_servers, etcd_servers_options
 from kubesim.cli.main import INTERRUPTED
+from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.service_options import SPEED, classroom_options, profile_options
 from kubesim.service import ServiceError, daemon, kubeconfig
 from kubesim.service.profile import NEW_ADDONS, STARTING, Profile, Settings, write_pid
@@ -440,6 +441,7 @@ def report(profile: Profile, settings: Settings, path: Path, ready: dict[str, An
     for found in ready["found"]:
         click.echo(found, err=True)
     count = ready["nodes"]
+    advise_numpy(count)
     nodes = f"{count} node{'' if count == 1 else 's'}"
     click.echo(f'"{profile.name}" is up: Kubernetes {KUBERNETES_VERSION}, {nodes}, https://{HOST}:{ready["port"]}')
     click.echo(f'kubectl uses it now: context "{profile.name}" in {path}')

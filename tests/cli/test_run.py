@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from kubesim.cli import many_nodes
 from kubesim.cli import run as run_module
 from kubesim.sim import Mode
 
@@ -18,6 +19,19 @@ def test_a_scenario_whose_expectations_hold_ends_with_0(call: Any, files: Any) -
     assert (done.code, done.err) == (0, "")
     assert "✔ the Pod runs" in done.out
     assert "1 of 1 expectations hold (0:10 minutes of virtual time in" in done.out
+
+
+@pytest.mark.parametrize(
+    ("nodes", "numpy", "is_advised"), [(200, None, True), (199, None, False), (200, "there", False)]
+)
+def test_a_large_cluster_says_what_makes_it_fast(
+    call: Any, files: Any, monkeypatch: pytest.MonkeyPatch, nodes: int, numpy: str | None, is_advised: bool
+) -> None:
+    """Teaches: a plain installation has no numpy, and nothing else would show that it is missed."""
+    monkeypatch.setattr(many_nodes, "find_spec", lambda _: numpy)
+    done = call("run", files.scenario, "--quiet", "--set", f"cluster.nodes={nodes}")
+    assert done.code == 0
+    assert ("pip install '.[large]'" in done.err) == is_advised
 
 
 def test_a_folder_will_do(call: Any, files: Any) -> None:

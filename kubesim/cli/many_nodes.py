@@ -1,0 +1,19 @@
+"""What `run` and `start` say about a large cluster."""
+
+from __future__ import annotations
+
+from importlib.util import find_spec
+
+import click
+
+MANY = 200  # From about here on, the scheduler without numpy takes as long as everything else together.
+
+
+def advise_numpy(nodes: int) -> None:
+    """Says what to install, if scheduling would be slow without it."""
+    if nodes >= MANY and find_spec("numpy") is None:
+        click.echo(
+            f"Note: with {nodes} nodes, Pods are scheduled several times as fast with the package numpy; "
+            "`pip install '.[large]'` in kubesim's checkout brings it",
+            err=True,
+        )
