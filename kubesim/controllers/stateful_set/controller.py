@@ -26,12 +26,13 @@ from kubesim.controllers.ownership import ORPHANS, Claimer, plan_claims
 from kubesim.controllers.pod_owner import PodOwnerController, slow_start_batches
 from kubesim.controllers.stateful_set import pods as identity
 from kubesim.controllers.stateful_set.pods import (
-    claims_of,
+    claim_names,
     is_available,
     is_created,
     is_leaving,
     is_member,
     is_running_and_ready,
+    new_claim,
     ordinal_of,
     ordinals,
     revision_of,
@@ -363,19 +364,18 @@ class StatefulClaims:
     async def create_missing(self, owner: Stored, pod_name: str, pod: Stored | None = None) -> None:
         """Creates the claims of a Pod that do not exist, and sets the owners of all."""
         errors = []
-        for claim in claims_of(owner, pod_name).values():
-            errors += await self._create(owner, pod_name, claim)
+        for volume, name in claim_names(owner, pod_name).items():
+            errors += await self._create(owner, pod_name, volume, name)
         if errors:
             raise RetryLaterError(errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]")
         await self.set_owners(owner, pod_name, pod)
 
-    async def _create(self, owner: Stored, pod_name: str, claim: Object) -> list[str]:
-        name, namespace = claim["metadata"]["name"], owner.namespace
-        known = self._claims.get(f"{namespace}/{name}")
+    async def _create(self, owner: Stored, pod_name: str, volume: str, name: str) -> list[str]:
+        known = self._claims.get(f"{owner.namespace}/{name}")
         if known is not None:
             return [f"pvc {name} is being deleted"] if known.metadata.deletion_timestamp else []
         try:
-            await self._client.create(PERSISTENT_VOLUME_CLAIMS, claim, namespace)
+            await self._client.create(PERSISTENT_VOLUME_CLAIMS, new_claim(owner, volume, name), owner.namespace)
         except AlreadyExistsError:
             return []  # The cache is behind.
         except (ApiError, TransportError) as error:
@@ -411,9 +411,8 @@ class StatefulClaims:
                 continue  # Gone meanwhile.
 
     def _known(self, owner: Stored, pod_name: str) -> list[Stored]:
-        names = [claim["metadata"]["name"] for claim in claims_of(owner, pod_name).values()]
-        found = [self._claims.get(f"{owner.namespace}/{name}") for name in names]
-        return [claim for claim in found if claim is not None]
+        names = claim_names(owner, pod_name).values()
+        return [claim for name in names if (claim := self._claims.get(f"{owner.namespace}/{name}")) is not None]
 
 
 def wanted_owners(owner: Stored, pod_name: str, pod: Stored | None, claim: Stored) -> list[Object] | None:

@@ -7,8 +7,6 @@ Upstream: pkg/controller/statefulset/stateful_set_utils.go.
 
 from __future__ import annotations
 
-import re
-
 from kubesim.api.meta import owner_reference, with_fields
 from kubesim.api.services import CONTROLLER_REVISION_HASH
 from kubesim.api.stored import Object, Stored
@@ -17,19 +15,18 @@ from kubesim.controllers.pods import is_ready, is_terminal, seconds_until_availa
 
 POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name"
 POD_INDEX_LABEL = "apps.kubernetes.io/pod-index"
-POD_NAME = re.compile("(.*)-([0-9]+)", re.DOTALL)
 
 
 def ordinal_of(name: str) -> int:
     """The number at the end of a Pod's name, -1 without one."""
-    match = POD_NAME.fullmatch(name)
-    return int(match[2]) if match else -1
+    _, dash, number = name.rpartition("-")
+    return int(number) if dash and number.isdecimal() else -1
 
 
 def is_member(set_name: str, pod: Stored) -> bool:
     """Whether a Pod is named like one of the set's."""
-    match = POD_NAME.fullmatch(pod.name)
-    return match is not None and match[1] == set_name
+    name, _, number = pod.name.rpartition("-")
+    return name == set_name and number.isdecimal()
 
 
 def ordinals(spec: StatefulSetSpec) -> range:
@@ -60,35 +57,36 @@ def identity_labels(name: str) -> dict[str, str]:
     return {POD_NAME_LABEL: name, POD_INDEX_LABEL: str(ordinal_of(name))}
 
 
-def claims_of(owner: Stored, pod_name: str) -> dict[str, Object]:
-    """The claims of a Pod by the name of their volume."""
+def claim_names(owner: Stored, pod_name: str) -> dict[str, str]:
+    """The names of a Pod's claims by the name of their volume."""
+    names = {}
+    for template in owner.view(StatefulSet).spec.volume_claim_templates:
+        names[template.metadata.name] = f"{template.metadata.name}-{owner.name}-{ordinal_of(pod_name)}"
+    return names
+
+
+def new_claim(owner: Stored, volume: str, name: str) -> Object:
+    """The claim for a volume, made from the template of that name."""
     spec = owner.view(StatefulSet).spec
-    selected = spec.selector.match_labels if spec.selector else {}
-    claims: dict[str, Object] = {}
-    templates = owner.object["spec"].get("volumeClaimTemplates") or ()
-    for template, written in zip(spec.volume_claim_templates, templates, strict=True):
-        volume = template.metadata.name
-        metadata: Object = {"name": f"{volume}-{owner.name}-{ordinal_of(pod_name)}", "namespace": owner.namespace}
-        if labels := {**template.metadata.labels, **selected}:
-            metadata["labels"] = labels
-        if template.metadata.annotations:
-            metadata["annotations"] = template.metadata.annotations
-        claims[volume] = {
-            "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": written.get("spec", {}),
-        }  # fmt: skip
-    return claims
+    templates = zip(spec.volume_claim_templates, owner.object["spec"]["volumeClaimTemplates"], strict=True)
+    described, written = {view.metadata.name: (view.metadata, obj) for view, obj in templates}[volume]
+    metadata: Object = {"name": name, "namespace": owner.namespace}
+    if labels := {**described.labels, **(spec.selector.match_labels if spec.selector else {})}:
+        metadata["labels"] = labels
+    if described.annotations:
+        metadata["annotations"] = described.annotations
+    return {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": written.get("spec", {})}
 
 
 def with_storage(owner: Stored, pod: Object) -> Object:
     """The Pod with the volumes of its claims; they replace volumes of the same names."""
-    claims = claims_of(owner, pod["metadata"]["name"])
-    if not claims:
+    names = claim_names(owner, pod["metadata"]["name"])
+    if not names:
         return pod
     volumes: list[Object] = [
-        {"name": volume, "persistentVolumeClaim": {"claimName": claim["metadata"]["name"]}}
-        for volume, claim in claims.items()
+        {"name": volume, "persistentVolumeClaim": {"claimName": name}} for volume, name in names.items()
     ]
-    volumes += [volume for volume in pod["spec"].get("volumes") or () if volume["name"] not in claims]
+    volumes += [volume for volume in pod["spec"].get("volumes") or () if volume["name"] not in names]
     return with_fields(pod, {"volumes": volumes}, "spec")
 
 
@@ -100,12 +98,12 @@ def identity_matches(owner: Stored, pod: Stored) -> bool:
 
 def storage_matches(owner: Stored, pod: Stored) -> bool:
     """Whether the Pod's volumes are its claims."""
-    mounted = {
-        volume.name: volume.persistent_volume_claim.claim_name
-        for volume in pod.view(Pod).spec.volumes
-        if volume.persistent_volume_claim
-    }
-    return all(mounted.get(volume) == claim["metadata"]["name"] for volume, claim in claims_of(owner, pod.name).items())
+    return claim_names(owner, pod.name).items() <= pod.derived(_mounted).items()
+
+
+def _mounted(pod: Stored) -> dict[str, str]:
+    volumes = pod.view(Pod).spec.volumes
+    return {each.name: each.persistent_volume_claim.claim_name for each in volumes if each.persistent_volume_claim}
 
 
 def revision_of(pod: Stored) -> str:
