@@ -315,7 +315,8 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
         notes = ScoreNotes(constraints, needs_all_keys=self.needs_all_keys(pod))
         notes.order = [node.name for node in nodes]
         self._find_domains(notes, nodes)
-        if any(constraint.topology_key != HOSTNAME for constraint in constraints):
+        keys = [constraint.topology_key for constraint in constraints if constraint.topology_key != HOSTNAME]
+        if any(key in node.known.metadata.labels for key in keys for node in nodes):  # Many clusters have no zones.
             self._count(notes, pod)
         state.write(PRE_SCORE, notes)
         return SUCCESS
