@@ -1,15 +1,13 @@
 """Which volume suits a claim: for the volume controller, and for the scheduler where a claim waits for a Pod.
 
 The smallest one that is large enough, of the claim's class and mode, with all its access modes, and with the labels
-that it selects. A volume that names the claim already comes before all others.
+that it selects. If a volume names the claim already, no other is considered.
 Upstream: pkg/controller/volume/persistentvolume/index.go and volume.FindMatchingVolume in component-helpers.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from fractions import Fraction
-from typing import Any
 
 from kubesim.api.quantity import parse
 from kubesim.api.selectors import label_selector
@@ -29,13 +27,12 @@ def class_of(obj: Object) -> str:
     return name
 
 
-def size(quantities: Object | None) -> Any:
-    """The number of bytes in a capacity or in requests."""
-    text = (quantities or {}).get("storage", "0")
-    return Fraction(parse(text).nano, 10**9)
+def size(quantities: Object | None) -> int:
+    """The storage in a capacity or in requests, in billionths of a byte."""
+    return parse((quantities or {}).get("storage", "0")).nano
 
 
-def wanted_size(claim: Object) -> Any:
+def wanted_size(claim: Object) -> int:
     """How much the claim asks for."""
     return size((claim["spec"].get("resources") or {}).get("requests"))
 
@@ -64,19 +61,19 @@ def mismatch(volume: Object, claim: Object) -> str:
     return ""
 
 
-def best_match(claim: Object, volumes: Iterable[Stored], *, only_named: bool) -> Stored | None:
-    """The volume to bind; with `only_named` none that does not name the claim."""
+def matches(claim: Object, volumes: Iterable[Stored], *, only_named: bool = False) -> list[Stored]:
+    """The volumes that could be bound, the best first; with `only_named` none that does not name the claim."""
     selector = claim["spec"].get("selector")
-    suitable = []
+    free = []
     for stored in volumes:
         volume = stored.object
-        if "deletionTimestamp" in volume["metadata"] or mismatch(volume, claim):
+        if "deletionTimestamp" in volume["metadata"]:
             continue
         if volume["spec"].get("claimRef"):
-            if is_for(volume, claim):
-                return stored
-            continue
-        is_free = (volume.get("status") or {}).get("phase") == "Available" and not only_named
-        if is_free and (selector is None or label_selector(selector).matches(volume["metadata"].get("labels"))):
-            suitable.append(stored)
-    return min(suitable, key=lambda stored: size(stored.object["spec"].get("capacity")), default=None)
+            if is_for(volume, claim) and not mismatch(volume, claim):
+                return [stored]
+        elif not only_named and (volume.get("status") or {}).get("phase") == "Available":
+            is_selected = selector is None or label_selector(selector).matches(volume["metadata"].get("labels"))
+            if is_selected and not mismatch(volume, claim):
+                free.append(stored)
+    return sorted(free, key=lambda stored: size(stored.object["spec"].get("capacity")))

@@ -102,6 +102,12 @@ def by_selector(service: Stored) -> Iterable[str]:
     return _pairs(service.namespace, sorted((service.object["spec"].get("selector") or {}).items())[:1])
 
 
+def by_claim_ref(volume: Stored) -> tuple[str]:
+    """The built-in index "claimRef": the key of the claim that a PersistentVolume names, "" for none."""
+    claim = volume.object["spec"].get("claimRef")
+    return (f"{claim.get('namespace', '')}/{claim.get('name', '')}" if claim else "",)
+
+
 def _pairs(namespace: str, labels: Iterable[tuple[str, str]]) -> list[str]:
     return [f"{namespace}/{name}={value}" for name, value in labels]
 
@@ -109,6 +115,7 @@ def _pairs(namespace: str, labels: Iterable[tuple[str, str]]) -> list[str]:
 MISSED = "missing in a new list"  # The cause of a deletion whose event was missed.
 BUILT_IN_INDICES: dict[str, IndexFunction] = {
     "namespace": by_namespace, "controller": by_controller, "label": by_label, "selector": by_selector,
+    "claimRef": by_claim_ref,
 }  # fmt: skip
 
 OnObject = Callable[[Stored], None]
@@ -164,6 +171,11 @@ class Informer:
             for service in filed(pair)
             if service.object["spec"]["selector"].items() <= labels.items()
         ]
+
+    def open_to(self, claim: Stored) -> Sequence[Stored]:
+        """Of PersistentVolumes: those that name this claim, then those that name none."""
+        filed = self._index("claimRef").get
+        return (*filed(claim.key), *filed(""))
 
     def by_index(self, name: str, value: str) -> Sequence[Stored]:
         """The objects that the index `name` puts under `value`."""

@@ -20,7 +20,6 @@ from kubesim.api.resources import (
     NODES,
     PERSISTENT_VOLUME_CLAIMS,
     PERSISTENT_VOLUMES,
-    PODS,
     VOLUME_ATTACHMENTS,
 )
 from kubesim.api.stored import Stored
@@ -28,7 +27,7 @@ from kubesim.api.views import CSIDriver, Node, PersistentVolume, PersistentVolum
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.pods import is_terminal, node_name
 from kubesim.controllers.taints import OUT_OF_SERVICE, is_node_ready
-from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, claims_of
+from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, claims_of, pods_by_claim
 
 VOLUME_INDEX = "spec.source.persistentVolumeName"
 ATTACHMENT_NODE_INDEX = "spec.nodeName"
@@ -47,13 +46,11 @@ class AttachDetachController(Controller):
         self._claims = self.informers.of(PERSISTENT_VOLUME_CLAIMS)
         self._drivers = self.informers.of(CSI_DRIVERS)
         self._nodes = self.informers.of(NODES)
-        self._pods = self.informers.of(PODS)
+        self._pods = pods_by_claim(self.informers)
         self._attachments = self.informers.of(VOLUME_ATTACHMENTS)
         self._unwanted_since: dict[str, dict[str, float]] = {}  # Volume → node → since when no Pod wants it there.
         self._told: dict[tuple[str, str], None] = {}  # (volume, node) with an event that its Pods wait.
         self._reported: dict[tuple[str, str], None] = {}  # (volume, node) with an event that it is attached.
-        if not self._pods.has_index(CLAIM_INDEX):
-            self._pods.add_index(CLAIM_INDEX, claims_of)
         self._attachments.add_index(VOLUME_INDEX, lambda one: (volume_of(one),))
         self._attachments.add_index(ATTACHMENT_NODE_INDEX, lambda one: (node_of(one),))
         self._pods.add_handler(on_add=self._pod_seen, on_update=self._pod_updated, on_delete=self._pod_seen)

@@ -51,4 +51,4 @@ class ExpandController(Controller):
 def is_growing(claim: Stored) -> bool:
     """Whether a bound claim requests more than its capacity."""
     status = claim.view(PersistentVolumeClaim).status
-    return status.phase == "Bound" and bool(wanted_size(claim.object) > size(status.capacity))
+    return status.phase == "Bound" and wanted_size(claim.object) > size(status.capacity)

@@ -16,13 +16,14 @@ from typing import Any
 
 from kubesim.api.errors import NotFoundError
 from kubesim.api.meta import with_fields
-from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
+from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
 from kubesim.api.services import BIND_COMPLETED, BOUND_BY_CONTROLLER, NO_PROVISIONER, PROVISIONED_BY, SELECTED_NODE
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import PersistentVolume, PersistentVolumeClaim, Pod, StorageClass
-from kubesim.api.volume_match import annotations_of, best_match, class_of, is_for, mismatch
+from kubesim.api.volume_match import annotations_of, class_of, is_for, matches, mismatch
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.ownership import live_object
+from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, pods_by_claim
 from kubesim.sim import Tasks
 
 PROVISIONER = "volume.kubernetes.io/storage-provisioner"
@@ -56,7 +57,7 @@ class PersistentVolumeBinder(Controller):
         self.claims = self.informers.of(PERSISTENT_VOLUME_CLAIMS)
         self.volumes = self.informers.of(PERSISTENT_VOLUMES)
         self.classes = self.informers.of(STORAGE_CLASSES)
-        self.pods = self.informers.of(PODS)
+        self.pods = pods_by_claim(self.informers)
         self.claims.add_handler(
             on_add=self._claim_seen, on_update=lambda _, new: self._claim_seen(new), on_delete=self._claim_gone
         )
@@ -90,9 +91,8 @@ class PersistentVolumeBinder(Controller):
             return
         waits = self._waits(claim)
         has_no_class = claim.view(PersistentVolumeClaim).spec.storage_class_name is None
-        volume = best_match(claim.object, self.volumes.list(), only_named=waits)
-        if volume is not None:
-            await self._bind(volume, claim)
+        if volumes := matches(claim.object, self.volumes.open_to(claim), only_named=waits):
+            await self._bind(volumes[0], claim)
         elif has_no_class and (default := self._default_class()) is not None:
             fields = {"storageClassName": default.name}
             await self.client.update(PERSISTENT_VOLUME_CLAIMS, with_fields(claim.object, fields, "spec"))
@@ -165,7 +165,8 @@ class PersistentVolumeBinder(Controller):
         return class_ is not None and class_.view(StorageClass).volume_binding_mode == "WaitForFirstConsumer"
 
     def _record_waiting(self, claim: Stored) -> None:
-        using = sorted(pod.name for pod in self.pods.list(claim.namespace) if uses(pod.view(Pod), claim.name))
+        pods = self.pods.by_index(CLAIM_INDEX, claim.key)
+        using = sorted(pod.name for pod in pods if uses(pod.view(Pod), claim.name))
         if using:
             words = WAITS_FOR_PODS.format("pod" if len(using) == 1 else "pods", ",".join(using))
             self.recorder.event(claim, "Normal", "WaitForPodScheduled", words)

@@ -18,6 +18,7 @@ from kubesim.api.resources import (
 from kubesim.api.stored import Stored
 from kubesim.api.views import PersistentVolume, PersistentVolumeClaim, Pod
 from kubesim.client.client import Client
+from kubesim.client.informer import Informer, Informers
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.pods import is_terminal
 
@@ -34,9 +35,7 @@ class ClaimProtectionController(Controller):
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
         self._claims = self.informers.of(PERSISTENT_VOLUME_CLAIMS)
-        self._pods = self.informers.of(PODS)
-        if not self._pods.has_index(CLAIM_INDEX):
-            self._pods.add_index(CLAIM_INDEX, claims_of)
+        self._pods = pods_by_claim(self.informers)
         self._claims.add_handler(on_add=self._changed, on_update=lambda _old, new: self._changed(new))
         self._pods.add_handler(on_update=self._pod_updated, on_delete=self._pod_gone)
 
@@ -89,6 +88,14 @@ class VolumeProtectionController(Controller):
     def _changed(self, volume: Stored) -> None:
         if is_waiting(volume, VOLUME_FINALIZER):
             self.enqueue(volume)
+
+
+def pods_by_claim(informers: Informers) -> Informer:
+    """The informer of Pods, with the index CLAIM_INDEX."""
+    pods = informers.of(PODS)
+    if not pods.has_index(CLAIM_INDEX):
+        pods.add_index(CLAIM_INDEX, claims_of)
+    return pods
 
 
 def claims_of(pod: Stored) -> tuple[str, ...]:

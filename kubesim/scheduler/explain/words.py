@@ -52,7 +52,7 @@ def volume_binding(seen: Seen) -> str:
                 f"{_reach(volume)}"
             )
     if binding.BIND_CONFLICT in seen.status.reasons:
-        names = listed(claim.name for claim in notes.waiting)
+        names = listed(claim.name for claim, _ in notes.waiting)
         noun = "claim" if len(notes.waiting) == 1 else "claims"
         problems.append(f"no volume for the {noun} {names} is free there, and none can be made there")
     return "; ".join(problems)

@@ -24,12 +24,12 @@ from kubesim.api.resources import (
     PERSISTENT_VOLUMES,
     STORAGE_CLASSES,
 )
-from kubesim.api.scheduling import compile_terms
+from kubesim.api.scheduling import NodePredicate, compile_terms
 from kubesim.api.selectors import label_selector
 from kubesim.api.services import BIND_COMPLETED, BOUND_BY_CONTROLLER, NO_PROVISIONER, SELECTED_NODE
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, PersistentVolume
-from kubesim.api.volume_match import best_match, class_of, is_for, size, wanted_size
+from kubesim.api.volume_match import class_of, is_for, matches, size, wanted_size
 from kubesim.scheduler.framework.cluster_event import ClusterEvent, EventWithHint
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import (
@@ -73,7 +73,7 @@ class Notes(msgspec.Struct):
     """The Pod's claims, and what Filter planned for each node."""
 
     bound: tuple[Stored, ...]
-    waiting: tuple[Stored, ...]
+    waiting: tuple[tuple[Stored, Sequence[Stored]], ...]  # Each with the volumes that would do on some node.
     plans: dict[str, Plan] = {}
 
 
@@ -114,8 +114,13 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
                 return ALL_NODES, UNBOUND
         # The smallest first, so that it does not take a volume that only it could leave to others.
         waiting.sort(key=lambda claim: wanted_size(claim.object))
-        state.write(self.name, Notes(tuple(bound), tuple(waiting)))
+        state.write(self.name, Notes(tuple(bound), tuple((claim, self._matches(claim)) for claim in waiting)))
         return ALL_NODES, SUCCESS
+
+    def _matches(self, claim: Stored) -> Sequence[Stored]:
+        """The volumes that suit a claim and are not reserved for another, the best first."""
+        free = [one for one in self._volumes.open_to(claim) if self._reserved.get(one.name, claim.key) == claim.key]
+        return matches(claim.object, free)
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """SUCCESS when all volumes can be reached from the node, or provisioned for it."""
@@ -134,15 +139,17 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
             reasons.append(NO_SUCH_VOLUME)
         return unresolvable(*reasons) if reasons else SUCCESS
 
-    def _plan(self, claims: Sequence[Stored], node: Node) -> Plan:
+    def _plan(self, waiting: Sequence[tuple[Stored, Sequence[Stored]]], node: Node) -> Plan:
         """How all claims could be bound, or why one could not."""
         static: list[tuple[Stored, Stored]] = []
         provisioned = []
-        for claim in claims:
+        for claim, volumes in waiting:
             selected = _annotation(claim, SELECTED_NODE)
             if selected and selected != node.metadata.name:
                 return Plan(reason=BIND_CONFLICT)
-            volume = None if selected else self._free_volume(claim, node, {chosen.name for _, chosen in static})
+            taken = [chosen for _, chosen in static]
+            usable = (one for one in volumes if reaches(one, node) and one not in taken)
+            volume = None if selected else next(usable, None)
             if volume is not None:
                 static.append((claim, volume))
             else:
@@ -153,13 +160,6 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
             if not self._has_capacity(claim, node):
                 return Plan(reason=NOT_ENOUGH_SPACE)
         return Plan(tuple(static), tuple(provisioned))
-
-    def _free_volume(self, claim: Stored, node: Node, taken: set[str]) -> Stored | None:
-        def is_free(volume: Stored) -> bool:
-            return volume.name not in taken and self._reserved.get(volume.name, claim.key) == claim.key
-
-        reachable = [volume for volume in self._volumes.list() if is_free(volume) and reaches(volume, node)]
-        return best_match(claim.object, reachable, only_named=False)
 
     def _can_provision(self, claim: Stored, node: Node) -> bool:
         class_ = self._classes.get(class_of(claim.object))
@@ -279,7 +279,7 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         """A CSIStorageCapacity reports more capacity than before."""
         assert isinstance(new, Stored)
 
-        def limit(stored: Stored) -> Any:
+        def limit(stored: Stored) -> int | None:
             told = stored.object.get("maximumVolumeSize") or stored.object.get("capacity")
             return None if told is None else size({"storage": told})
 
@@ -306,9 +306,13 @@ def is_bound(claim: Stored) -> bool:
 
 def reaches(volume: Stored, node: Node) -> bool:
     """Whether the volume can be used on the node."""
+    return volume.derived(_reach)(node)
+
+
+def _reach(volume: Stored) -> NodePredicate:
     affinity = volume.view(PersistentVolume).spec.node_affinity
     required = affinity.required if affinity else None
-    return required is None or compile_terms(required.node_selector_terms)(node)
+    return compile_terms(required.node_selector_terms) if required else lambda _: True
 
 
 def _annotation(stored: Stored, name: str) -> str:

@@ -70,6 +70,15 @@ def test_a_claim_that_waits_needs_a_volume_that_the_node_reaches(two: Any, pod: 
     assert two.verdict(pod(**mounting("data", "more")), "n1").reasons == no_volume
 
 
+def test_a_volume_that_names_the_claim_is_its_only_choice(two: Any, pod: Make) -> None:
+    """Teaches: else the claim would get a second volume on another node."""
+    kept = volume("kept", node="n1", storageClassName="local", claimRef={"namespace": "default", "name": "data"})
+    two.know(storage_class("local"), kept, volume("free", node="n2", storageClassName="local"))
+    two.know(claim("data", storageClassName="local"), claim("other", storageClassName="local"))
+    assert [two.verdict(pod(**mounting("data")), node) is SUCCESS for node in ("n1", "n2")] == [True, False]
+    assert [two.verdict(pod(**mounting("other")), node) is SUCCESS for node in ("n1", "n2")] == [False, True]
+
+
 def test_a_provisioner_makes_volumes_where_its_class_allows(two: Any, pod: Make) -> None:
     """Teaches: allowedTopologies are part of the decision."""
     allowed = [{"matchLabelExpressions": [{"key": ZONE, "values": ["b"]}]}]
