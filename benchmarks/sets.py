@@ -6,6 +6,8 @@ from collections.abc import Mapping
 
 from benchmarks.clusters import Progress
 from benchmarks.measure import Figure, now
+from kubesim.addons import Addons
+from kubesim.api.meta import with_fields
 from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, POD_DISRUPTION_BUDGETS, SERVICES, STATEFUL_SETS, Resource
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
@@ -14,15 +16,19 @@ from kubesim.sim import run
 SELECTOR = {"matchLabels": {"app": "web"}}
 WISH = {"weight": 1, "podAffinityTerm": {"labelSelector": SELECTOR, "topologyKey": "kubernetes.io/hostname"}}
 APART = {"affinity": {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [WISH]}}}
+TEMPLATE = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "c", "image": "nginx"}]}}
 SERVICE = {SERVICES: {"selector": {"app": "web"}, "ports": [{"port": 80}]}}
 BUDGET = {POD_DISRUPTION_BUDGETS: {"selector": SELECTOR, "minAvailable": 1}}
-# What → its kind, more of its Pods' spec, and the specs of what is there before it.
+CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}
+VOLUMES = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": CLAIM}]}
+# What → its kind, more of its spec, and the specs of what is there before it.
 WORKS: dict[str, tuple[Resource, Object, Mapping[Resource, Object]]] = {
     "a Deployment": (DEPLOYMENTS, {}, {}),
     "a Deployment behind a Service": (DEPLOYMENTS, {}, SERVICE),
     "a Deployment with a budget": (DEPLOYMENTS, {}, BUDGET),
     "a StatefulSet": (STATEFUL_SETS, {}, {}),
-    "a StatefulSet with anti-affinity": (STATEFUL_SETS, APART, {}),
+    "a StatefulSet with anti-affinity": (STATEFUL_SETS, {"template": with_fields(TEMPLATE, APART, "spec")}, {}),
+    "a StatefulSet with volumes": (STATEFUL_SETS, VOLUMES, {}),
     "a DaemonSet": (DAEMON_SETS, {}, {}),
 }
 
@@ -42,11 +48,7 @@ def huge_sets() -> list[Figure]:
 
 def rate(pods: int, resource: Resource, more: Object, before: Mapping[Resource, Object]) -> float:
     """Pods per second of one work."""
-    template = {
-        "metadata": {"labels": {"app": "web"}},
-        "spec": {"containers": [{"name": "c", "image": "nginx"}], **more},
-    }
-    spec: Object = {"selector": SELECTOR, "template": template}
+    spec: Object = {"selector": SELECTOR, "template": TEMPLATE, **more}
     if resource != DAEMON_SETS:
         spec["replicas"] = pods
     if resource == STATEFUL_SETS:
@@ -54,6 +56,10 @@ def rate(pods: int, resource: Resource, more: Object, before: Mapping[Resource, 
 
     async def main() -> float:
         async with SimCluster(pods if resource == DAEMON_SETS else pods // 10) as cluster:
+            if more is VOLUMES:
+                addons = Addons(cluster)
+                await addons.enable("storage-provisioner")
+                await addons.enable("default-storageclass")
             for other, its_spec in before.items():
                 await cluster.client.create(other, {"metadata": {"name": "web"}, "spec": its_spec}, "default")
             await cluster.run_for(10)

@@ -5,6 +5,7 @@ from itertools import pairwise
 
 import pytest
 
+from kubesim.addons import Addons
 from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, ENDPOINTS, POD_DISRUPTION_BUDGETS, STATEFUL_SETS
 from kubesim.cluster import SimCluster
 from kubesim.controllers.controller import BIG_SYNC_OBJECTS, pause_seconds
@@ -44,6 +45,22 @@ async def test_a_stateful_set_does_not_count_all_pods_for_each() -> None:
         writes = await start(cluster, STATEFUL_SETS, replicas=PODS, podManagementPolicy="Parallel")
         assert status(cluster, STATEFUL_SETS)["readyReplicas"] == PODS
         assert writes[STATEFUL_SETS] < PODS // 5
+
+
+async def test_a_new_volume_does_not_try_all_pods_that_wait_for_one() -> None:
+    """Teaches: it wakes them all, but while a crowd backs off an early attempt takes a millisecond."""
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}
+    templates = [{"metadata": {"name": "data"}, "spec": claim}]
+    async with SimCluster(4, behavior="hollow") as cluster:
+        addons, records = Addons(cluster), []
+        await addons.enable("storage-provisioner")
+        await addons.enable("default-storageclass")
+        cluster.sim.trace.subscribe(records.append)
+        await start(
+            cluster, STATEFUL_SETS, replicas=PODS, podManagementPolicy="Parallel", volumeClaimTemplates=templates
+        )
+        assert status(cluster, STATEFUL_SETS)["readyReplicas"] == PODS
+        assert sum(record.event == "scheduling_attempt" for record in records) < 15 * PODS  # Else 28 for each.
 
 
 async def test_a_budget_does_not_count_all_pods_for_each() -> None:

@@ -101,6 +101,9 @@ def _window(moment_ns: int) -> int:
 
 FLUSH_PERIOD_NS = 30 * NANOSECONDS_PER_SECOND
 UNSCHEDULABLE_MAX_NS = 300 * NANOSECONDS_PER_SECOND
+# Each new volume wakes all Pods that wait for one. A real scheduler has tried few of them when the next comes; one that
+# takes no time would try them all: Pods times Pods. So while a crowd backs off, an early attempt takes time.
+CROWD, EARLY_ATTEMPT_SECONDS = 100, 0.001
 
 
 class SchedulingQueue:
@@ -139,6 +142,8 @@ class SchedulingQueue:
 
     async def pop(self) -> QueuedPod:
         """Waits for the next Pod; idle, it takes a rejected one whose back-off has not ended."""
+        if len(self._backoff) > CROWD and not len(self._active):
+            await asyncio.sleep(EARLY_ATTEMPT_SECONDS)
         while (queued := self._active.pop() or self._backoff.pop_early()) is None:
             self._waiter = asyncio.get_running_loop().create_future()
             await self._waiter
