@@ -6,7 +6,7 @@ from importlib.util import find_spec
 
 import click
 
-MANY = 200  # From about here on, the scheduler without numpy takes as long as everything else together.
+MANY = 200  # With fewer nodes the gain is not worth a line.
 
 
 def advise_numpy(nodes: int) -> None:
