@@ -374,6 +374,11 @@ class SimLoop(asyncio.SelectorEventLoop):
             except BaseException as error:
                 self._report(handle, error)
 
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        """As asyncio's, but for what 3.14 adds: an answer is no failure because its `shield` was given up meanwhile."""
+        if not context.get("message", "").endswith("exception in shielded future"):
+            super().call_exception_handler(context)
+
     def _report(self, handle: asyncio.Handle, error: BaseException) -> None:
         message = f"callback {handle!r} failed"
         self.call_exception_handler({"message": message, "exception": error, "handle": handle})

@@ -74,6 +74,20 @@ def test_an_error_of_main_is_raised() -> None:
         run(main)
 
 
+def test_a_refusal_that_comes_after_its_caller_gave_up_is_no_failure() -> None:
+    """Teaches: Python 3.14 reports it to the loop, which would end the run."""
+
+    async def main() -> str:
+        answer = asyncio.get_running_loop().create_future()
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(asyncio.shield(answer), 1)
+        answer.set_exception(ValueError("too late"))
+        await asyncio.sleep(1)
+        return str(answer.exception())
+
+    assert run(main) == "too late"
+
+
 def test_cancelling_main_is_no_failure_of_somebody_else() -> None:
     """Teaches: Ctrl-C stays what it is."""
 
