@@ -33,6 +33,5 @@ def prose_width(console: Console) -> int:
 
 def wrapped(text: str, width: int, first: str = "", rest: str = "") -> list[str]:
     """Lines of at most `width` characters; `first` begins the first of them, `rest` the others."""
-    return textwrap.wrap(
-        visible(text), width, initial_indent=first, subsequent_indent=rest, break_on_hyphens=False
-    ) or [first]  # fmt: skip
+    lines = textwrap.wrap(visible(text), width, initial_indent=first, subsequent_indent=rest, break_on_hyphens=False)
+    return [line.rstrip() for line in lines] or [first]  # Older Pythons leave a space before a word that is too long.
