@@ -140,8 +140,6 @@ def run(
     loaded = load(scenario, overrides, untrusted=untrusted)
     files = Files(trace_file, report_file)
     files.check()
-    nodes = loaded.scenario.spec.cluster.nodes
-    advise_numpy(nodes if isinstance(nodes, int) else len(nodes))
     seed = loaded.scenario.spec.seed if seed is None else seed
     options = RunOptions(seed, speed, "everything" if everything else tell, log)
     telling = Telling(loaded, options, quiet=quiet, asks=not no_ask)
@@ -184,6 +182,8 @@ class Telling:
     """A run on the screen: its title, its lines or chapters, its questions, its verdicts."""
 
     def __init__(self, loaded: Loaded, options: RunOptions, *, quiet: bool, asks: bool) -> None:
+        nodes = loaded.scenario.spec.cluster.nodes
+        advise_numpy(nodes if isinstance(nodes, int) else len(nodes))
         self.timeline = Timeline(sys.stdout, quiet=quiet)
         self.timeline.title(loaded.scenario, options.seed)
         self._chapters = Chapters(self._show, loaded.scenario.spec.unfold)
