@@ -101,8 +101,8 @@ def test_every_line_arrives_in_its_order_and_goodbye_is_said() -> None:
             connection.start()
             for number in range(200):
                 outbox.put(line(number))
+            await until(lambda: len(numbers(found)) == 200)  # amqtt drops what it has not passed on when a sender goes.
             assert await closed(connection) == 0
-            await until(lambda: len(numbers(found)) == 200)
             await until(lambda: found[-1][0] == TOPICS.bridge)
             assert numbers(found) == list(range(200))
             states = [orjson.loads(payload)["state"] for topic, payload in found if topic == TOPICS.bridge]

@@ -106,6 +106,7 @@ async def test_what_happens_is_streamed_and_goes_on_after_a_lost_connection(clus
                 assert response.content_type == "text/event-stream"
                 place, news = await event(response)
             lines += [line["text"] for line in news["lines"]]
+            await asyncio.sleep(0.05)  # Time passes only while the loop waits, and lines are held back for a moment.
         assert lines[0] == "Deployment web is created with 1 replica wanted"
         assert len(lines) == len(set(lines))
 
