@@ -164,9 +164,12 @@ def run(
 def load(scenario: str, overrides: tuple[str, ...], *, untrusted: bool) -> Loaded:
     """Loads the scenario, after the user has agreed to its Python code and outside files."""
     try:
-        return load_scenario(trusted(find_scenario(scenario), refuses=untrusted), overrides)
+        loaded = load_scenario(trusted(find_scenario(scenario), refuses=untrusted), overrides)
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None
+    nodes = loaded.scenario.spec.cluster.nodes
+    advise_numpy(nodes if isinstance(nodes, int) else len(nodes))
+    return loaded
 
 
 class RunOptions(NamedTuple):
@@ -182,8 +185,6 @@ class Telling:
     """A run on the screen: its title, its lines or chapters, its questions, its verdicts."""
 
     def __init__(self, loaded: Loaded, options: RunOptions, *, quiet: bool, asks: bool) -> None:
-        nodes = loaded.scenario.spec.cluster.nodes
-        advise_numpy(nodes if isinstance(nodes, int) else len(nodes))
         self.timeline = Timeline(sys.stdout, quiet=quiet)
         self.timeline.title(loaded.scenario, options.seed)
         self._chapters = Chapters(self._show, loaded.scenario.spec.unfold)

@@ -96,13 +96,22 @@ def test_every_line_arrives_in_its_order_and_goodbye_is_said() -> None:
 
     async def main(port: int) -> None:
         async with broker(port), heard(port) as found:
-            connection = Connection(BrokerAddress("127.0.0.1", port, "room/"), TOPICS)
+
+            class Lingering(Connection):
+                """Leaves when its lines are heard: amqtt drops what it has not passed on when a sender goes."""
+
+                async def _say(self, client: aiomqtt.Client, state: str) -> None:
+                    await super()._say(client, state)
+                    if state == "offline":
+                        await until(lambda: len(numbers(found)) == 200 and found[-1][0] == TOPICS.bridge)
+
+            connection = Lingering(BrokerAddress("127.0.0.1", port, "room/"), TOPICS)
             outbox = connection.outbox
             connection.start()
             for number in range(200):
                 outbox.put(line(number))
-            await until(lambda: len(numbers(found)) == 200)  # amqtt drops what it has not passed on when a sender goes.
             assert await closed(connection) == 0
+            await until(lambda: len(numbers(found)) == 200)
             await until(lambda: found[-1][0] == TOPICS.bridge)
             assert numbers(found) == list(range(200))
             states = [orjson.loads(payload)["state"] for topic, payload in found if topic == TOPICS.bridge]
