@@ -8,7 +8,7 @@ Upstream: k8s.io/kubectl/pkg/cmd/apply and diff, k8s.io/client-go/util/csaupgrad
 from __future__ import annotations
 
 from contextlib import suppress
-from functools import reduce
+from functools import partial, reduce
 from typing import Any
 
 import orjson
@@ -45,6 +45,7 @@ from kubesim.client.kubectl.writing import (
     check_files,
     new,
     post,
+    retry_on_conflict,
     with_cause,
     with_last_applied,
 )
@@ -277,9 +278,17 @@ async def _take_over(session: Session, info: Info, obj: Object) -> Object:
         metadata = {"namespace": info.namespace, "annotations": {LAST_APPLIED: annotations_of(obj)[LAST_APPLIED]}}
         keeper = info._replace(object=new(info.resource, info.name, metadata))
         obj = await _send_manifest(session, keeper, "kubectl-last-applied")
+    if await retry_on_conflict(session, info._replace(object=obj), partial(_inherit_fields, session)):
+        return await _send_manifest(session, info, manager)
+    return obj
+
+
+async def _inherit_fields(session: Session, live: Info) -> bool:
+    """Rewrites managedFields, if client-side apply still has an entry there. Returns whether it had."""
+    obj, manager = live.object, _manager(session)
     former = _annotation_owners(obj, "Update")
     if not former:
-        return obj
+        return False
     entries = [entry for entry in obj["metadata"]["managedFields"] if entry not in former]
     own = [entry for entry in entries if (entry["manager"], entry["operation"]) == (manager, "Apply")][:1]
     fields = reduce(merged, [entry["fieldsV1"] for entry in own + former])
@@ -289,8 +298,8 @@ async def _take_over(session: Session, info: Info, obj: Object) -> Object:
         "resourceVersion": obj["metadata"]["resourceVersion"],
     }
     patch = [{"op": "replace", "path": f"/metadata/{name}", "value": value} for name, value in values.items()]
-    await session.send("patch", *info[:3], patch, patch_type=JSON_PATCH)
-    return await _send_manifest(session, info, manager)
+    await session.send("patch", *live[:3], patch, patch_type=JSON_PATCH)
+    return True
 
 
 def _annotation_owners(obj: Object, operation: str) -> list[Object]:
@@ -386,9 +395,8 @@ async def diff(session: Session) -> int:
     texts = []
     try:
         _check(session)
-        versions = [(info, await _live(session, info)) for info in await from_files(session)]
-        results = [await _would_be(session, info, live) for info, live in versions]
-        texts = [_difference(session, *pair, result) for pair, result in zip(versions, results, strict=True)]
+        versions = [(info, *await _before_and_after(session, info)) for info in await from_files(session)]
+        texts, results = [_difference(session, *each) for each in versions], [after for _, _, after in versions]
         for info in await _left_over(session, await _prunable(session), results):
             texts.append(_difference(session, info, info.object, {}))
     except FAILURES as error:
@@ -399,12 +407,29 @@ async def diff(session: Session) -> int:
     return int(any(texts))
 
 
-async def _would_be(session: Session, info: Info, live: Object) -> Object:
+async def _before_and_after(session: Session, info: Info) -> tuple[Object, Object]:
+    """Both of the same resourceVersion: else the status that a controller writes between them would be a difference."""
+
+    async def compare(live: Info, *, locks: bool = True) -> tuple[Object, Object]:
+        return live.object, await _would_be(session, info, live.object, locks=locks)
+
+    try:
+        return await retry_on_conflict(session, info._replace(object=await _live(session, info)), compare)
+    except ConflictError:
+        row = info.resource
+        name = f"{row.group}/{row.version}, Kind={row.kind}: {info.name}"
+        session.log("W", "diff.go:723", f"Object ({name}) keeps changing, diffing without lock")
+        return await compare(info._replace(object=await _live(session, info)), locks=False)
+
+
+async def _would_be(session: Session, info: Info, live: Object, *, locks: bool) -> Object:
     if session.command.switch("server-side"):
         return await _send_manifest(session, info, _manager(session))
     if not live:
         return await post(session, info, info.object)
     patch = patches.three_way(last_applied(live), annotated(info.object, LAST_APPLIED, None), live)
+    if locks:
+        patch = with_fields(patch, {"resourceVersion": live["metadata"]["resourceVersion"]}, "metadata")
     return await session.send("patch", *info[:3], patch, patch_type=patches.patch_type_of(info.resource))
 
 

@@ -20,6 +20,7 @@ from kubesim.client.kubectl.describe.lines import Fields, bracketed
 from kubesim.client.kubectl.errors import KubectlError
 from kubesim.client.kubectl.printing import Columns, Printer
 from kubesim.client.kubectl.session import Session
+from kubesim.client.kubectl.writing import retry_on_conflict
 
 VERBS = (*kinds.ALL_VERBS, "use", "bind", "impersonate", "approve", "sign", "escalate", "attest", "*")
 URL_VERBS = ("get", "put", "post", "head", "options", "delete", "patch", "*")
@@ -210,16 +211,20 @@ async def decide(session: Session) -> None:
     printer = Printer(session)
     message = f"This CSR was {decision.lower()} by kubectl certificate {verb}."
     condition = {"type": decision, "status": "True", "reason": f"Kubectl{verb.title()}", "message": message}
+
+    async def write(info: Info) -> None:
+        conditions = {each["type"]: each for each in info.object["status"].get("conditions", ())}
+        if opposite in conditions:
+            raise KubectlError(f'certificate signing request "{info.name}" is already {opposite}')
+        if decision not in conditions or session.command.switch("force"):
+            conditions.setdefault(decision, condition)
+            decided = with_fields(info.object, {"conditions": list(conditions.values())}, "status")
+            await session.send("update", *info[:3], decided, subresource="approval")
+
     for info in await select(session, [name if "/" in name else f"csr/{name}" for name in names]):
         with continuing(session, info):
             if info.resource != kinds.CERTIFICATE_SIGNING_REQUESTS:
                 got = f"{info.resource.kind}.{info.resource.group}".removesuffix(".")
                 raise KubectlError(f"can only handle CertificateSigningRequest.certificates.k8s.io objects, got {got}")
-            conditions = {each["type"]: each for each in info.object["status"].get("conditions", ())}
-            if opposite in conditions:
-                raise KubectlError(f'certificate signing request "{info.name}" is already {opposite}')
-            if decision not in conditions or session.command.switch("force"):
-                conditions.setdefault(decision, condition)
-                decided = with_fields(info.object, {"conditions": list(conditions.values())}, "status")
-                await session.send("update", *info[:3], decided, subresource="approval")
+            await retry_on_conflict(session, info, write)
             printer.print(info.object, decision.lower())

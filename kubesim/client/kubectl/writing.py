@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from typing import Any
 
 from kubesim.api import quantity
-from kubesim.api.errors import ApiError
+from kubesim.api.errors import ApiError, ConflictError
 from kubesim.api.meta import field, with_fields
 from kubesim.api.resources import ROLES, Resource
 from kubesim.api.schema import Node, Schema
@@ -21,11 +21,12 @@ from kubesim.api.wire import MERGE_PATCH
 from kubesim.client.kubectl.builder import Info, has_files, select
 from kubesim.client.kubectl.encoding import to_json
 from kubesim.client.kubectl.errors import KubectlError
-from kubesim.client.kubectl.session import Session
+from kubesim.client.kubectl.session import Answer, Session
 
 VARIABLE = "[-._a-zA-Z][-._a-zA-Z0-9]*"
 OPERATORS = ("In", "NotIn", "Exists", "DoesNotExist")
 CHANGE_CAUSE = "kubernetes.io/change-cause"
+TRIES_ON_CONFLICT = 5
 NO_RESOURCE = "one or more resources must be specified as <resource> <name> or <resource>/<name>"
 
 
@@ -71,6 +72,15 @@ def failing(session: Session, words: str) -> Iterator[None]:
         if session.is_step or not words:
             raise
         raise KubectlError(f"{words} {error}") from error
+
+
+async def retry_on_conflict(session: Session, info: Info, write: Callable[[Info], Awaitable[Answer]]) -> Answer:
+    """Calls `write`, and after a conflict again with the object as it is then. The last conflict is raised."""
+    for _ in range(TRIES_ON_CONFLICT - 1):
+        with suppress(ConflictError):
+            return await write(info)
+        info = info._replace(object=await session.send("get", *info[:3]))
+    return await write(info)
 
 
 def annotations_of(obj: Object) -> dict[str, str]:
