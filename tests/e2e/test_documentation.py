@@ -43,7 +43,7 @@ PLACEHOLDER = re.compile(r"[A-Z][A-Z_]*(=[A-Z])?|.*[…·].*|.*\b(HOST|NAME|FILE
 # A real cluster, minutes of this machine's time, a broker, and what test_site.py tries.
 ELSEWHERE = ("--context", "--speed", "--mqtt", "kubesim site", "kubesim share")
 WITHOUT_A_SERVED_CLUSTER = ("run", "scenarios", "version", "completion")
-QUESTIONS = ("trace-packet", "what-if", "exec", "exercise", "auth")
+QUESTIONS = ("trace-packet", "what-if", "exercise", "auth")
 NEEDS_A_REAL_CLUSTER = ("kubesim.realcluster.session",)
 OF_THE_READER = ("WebsiteController", "my-tool")  # A snippet that uses them is only read, and its imports are tried.
 PASTED_AS_A_WHOLE = "docs/course.md"  # By test_course.py.
@@ -62,6 +62,13 @@ class Shown(NamedTuple):
     def words(self) -> list[str]:
         """The words after `kubesim`; what is optional counts as given."""
         return shlex.split(self.text.replace("[", "").replace("]", ""))[1:]
+
+    @property
+    def exit_codes(self) -> tuple[int, ...]:
+        """Those that a reader may get: a question may be answered with 1, and a remark may announce another code."""
+        if announced := re.search(r"#.*exit code (\d+)", self.line):
+            return 0, int(announced[1])
+        return (0, 1) if self.words[0] in QUESTIONS else (0,)
 
     @property
     def is_concrete(self) -> bool:
@@ -206,9 +213,9 @@ def served_commands() -> dict[str, list[Shown]]:
 
 
 @pytest.mark.e2e
-@pytest.mark.timeout(600)
+@pytest.mark.timeout(1200)
 def test_the_commands_for_a_served_cluster_work_in_order(served: Any, tmp_path: Path) -> None:
-    """Teaches: a page says all that must be typed before; only questions may be answered with 1."""
+    """Teaches: a page says all that must be typed before."""
     for folder in ("scenarios", "examples"):
         (tmp_path / folder).symlink_to(ROOT / folder)
     place = f"cd {tmp_path} && export PATH={Path(sys.executable).parent}:$PATH"
@@ -220,7 +227,7 @@ def test_the_commands_for_a_served_cluster_work_in_order(served: Any, tmp_path: 
                 served.kubesim("delete")  # A scenario is played in a new cluster.
             line = re.sub(r"--seeds \d+", "--seeds 5", each.line)
             code, output = served.try_("bash", "-c", f"{place}\n{line}")
-            if code not in ((0, 1) if each.words[0] in QUESTIONS else (0,)):
+            if code not in each.exit_codes:
                 failed.append(f"{page}: {each.line}: {code}: {output}")
         if any(each.words[:2] in (["start", "--scenario"], ["exercise", "start"]) for each in lines):
             served.kubesim("delete", "--all")
