@@ -52,6 +52,7 @@ def state_of_their_own(tmp_path_factory: pytest.TempPathFactory) -> None:
 @pytest.fixture(scope="module", autouse=True)
 def _clusters_are_freed():
     """They are full of cycles. What a file of tests has left open is thus reported with that file."""
+    gc.freeze()  # Else each full collection, as in a nested pytest, takes seconds for what earlier files have left.
     yield
     gc.collect(1)
 

@@ -37,9 +37,13 @@ class Played:
         return [f"{entry.text}: {entry.seen}" for entry in self.result.judged if entry.verdict.value != "met"]
 
 
-@cache
 def play(name: str, seed: int | None = None, permute_seed: int | None = None) -> Played:
-    """Plays a scenario once per process and seed."""
+    """Plays a scenario once per process and seed, whether that is named or the scenario's own."""
+    return _play(name, load_scenario(find_scenario(name)).scenario.spec.seed if seed is None else seed, permute_seed)
+
+
+@cache
+def _play(name: str, seed: int, permute_seed: int | None) -> Played:
     loaded, lines, trace = load_scenario(find_scenario(name)), [], io.BytesIO()
 
     async def main() -> tuple[RunResult, list[Violation]]:
