@@ -39,6 +39,7 @@ from kubesim.client.kubectl.errors import FAILURES, KubectlError, with_source
 from kubesim.client.kubectl.printing import Printer, without_managers
 from kubesim.client.kubectl.session import Session
 from kubesim.client.kubectl.writing import (
+    TRIES_ON_CONFLICT,
     annotated,
     annotations_of,
     check_all,
@@ -408,29 +409,25 @@ async def diff(session: Session) -> int:
 
 
 async def _before_and_after(session: Session, info: Info) -> tuple[Object, Object]:
-    """Both of the same resourceVersion: else the status that a controller writes between them would be a difference."""
-
-    async def compare(live: Info, *, locks: bool = True) -> tuple[Object, Object]:
-        return live.object, await _would_be(session, info, live.object, locks=locks)
-
-    try:
-        return await retry_on_conflict(session, info._replace(object=await _live(session, info)), compare)
-    except ConflictError:
-        row = info.resource
-        name = f"{row.group}/{row.version}, Kind={row.kind}: {info.name}"
-        session.log("W", "diff.go:723", f"Object ({name}) keeps changing, diffing without lock")
-        return await compare(info._replace(object=await _live(session, info)), locks=False)
+    """The live object, and what apply would make of it."""
+    for _ in range(TRIES_ON_CONFLICT):
+        with suppress(ConflictError):
+            return await _dry_run(session, info, locks=True)
+    name = f"{info.resource.group}/{info.resource.version}, Kind={info.resource.kind}: {info.name}"
+    session.log("W", "diff.go:723", f"Object ({name}) keeps changing, diffing without lock")
+    return await _dry_run(session, info, locks=False)
 
 
-async def _would_be(session: Session, info: Info, live: Object, *, locks: bool) -> Object:
-    if session.command.switch("server-side"):
-        return await _send_manifest(session, info, _manager(session))
+async def _dry_run(session: Session, info: Info, *, locks: bool) -> tuple[Object, Object]:
+    live = await _live(session, info)
+    if session.command.switch("server-side"):  # Upstream has no lock here either.
+        return live, await _send_manifest(session, info, _manager(session))
     if not live:
-        return await post(session, info, info.object)
+        return live, await post(session, info, info.object)
     patch = patches.three_way(last_applied(live), annotated(info.object, LAST_APPLIED, None), live)
-    if locks:
+    if locks:  # Else the status that a controller has written since the read would be a difference.
         patch = with_fields(patch, {"resourceVersion": live["metadata"]["resourceVersion"]}, "metadata")
-    return await session.send("patch", *info[:3], patch, patch_type=patches.patch_type_of(info.resource))
+    return live, await session.send("patch", *info[:3], patch, patch_type=patches.patch_type_of(info.resource))
 
 
 def _difference(session: Session, info: Info, before: Object, after: Object) -> str:
