@@ -339,7 +339,7 @@ def _logic(schema: Object, path: str, *, skips: bool = False) -> list[FieldError
 
 
 def _pattern(pattern: str, path: str) -> list[FieldError]:
-    from kubesim.apiserver.cel import regexp  # Most clusters have no patterns, and need not wait for it.
+    from kubesim.api import regexp  # Most clusters have no patterns, and need not wait for it.
 
     try:
         regexp.compile(pattern)

@@ -176,7 +176,7 @@ def _string(value: str, schema: Object, path: str) -> list[FieldError]:
 
 
 def _pattern(value: str, pattern: str, path: str) -> list[FieldError]:
-    from kubesim.apiserver.cel import regexp  # Most clusters have no patterns, and need not wait for it.
+    from kubesim.api import regexp  # Most clusters have no patterns, and need not wait for it.
 
     try:
         return [] if regexp.compile(pattern).matches(value) else [wrong(path, value, f"should match '{pattern}'")]

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any
 
-from kubesim.apiserver.cel import regexp
+from kubesim.api import regexp
 from kubesim.apiserver.cel.functions.overload import Implementation
 from kubesim.apiserver.cel.functions.times import duration_text, timestamp_text
 from kubesim.apiserver.cel.types import Type

@@ -11,7 +11,7 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
-from kubesim.apiserver.cel.regexp.syntax import (
+from kubesim.api.regexp.syntax import (
     WORD,
     Assertion,
     Character,

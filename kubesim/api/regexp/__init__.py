@@ -12,7 +12,7 @@ matcher.py follows them. Upstream: regexp and regexp/syntax in Go.
 
 from __future__ import annotations
 
-from kubesim.apiserver.cel.regexp.matcher import Pattern, compile  # noqa: A004
-from kubesim.apiserver.cel.regexp.syntax import PatternError
+from kubesim.api.regexp.matcher import Pattern, compile  # noqa: A004
+from kubesim.api.regexp.syntax import PatternError
 
 __all__ = ["Pattern", "PatternError", "compile"]

@@ -5,9 +5,9 @@ import re2
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kubesim.api.regexp import PatternError, compile  # noqa: A004
 from kubesim.apiserver.cel import EvaluationError
 from kubesim.apiserver.cel import compile as compile_expression
-from kubesim.apiserver.cel.regexp import PatternError, compile  # noqa: A004
 
 QUIET = re2.Options()
 QUIET.log_errors = False
