@@ -2,25 +2,16 @@
 
 from __future__ import annotations
 
-import re
-import shutil
-import subprocess
-import sys
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import click
 
 from kubesim.cli.completion_items import names_in
-from kubesim.cli.kubectl import pointed_at
-from kubesim.cli.main import BAD_INPUT
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
 from kubesim.service import ServiceError
 from kubesim.service.control.client import ask
 from kubesim.service.profile import existing
-
-FORWARDING = re.compile(r"Forwarding from (127\.0\.0\.1:\d+) -> ")
 
 
 @click.command(short_help="Open a Service, or list all.")
@@ -29,10 +20,11 @@ FORWARDING = re.compile(r"Forwarding from (127\.0\.0\.1:\d+) -> ")
 @click.option("--url", is_flag=True, help="Only print the URL, open no browser.")
 @profile_options
 @output_option
-def service(name: str, namespace: str | None, profile_name: str, home: Path, output: str, *, url: bool) -> int:
+def service(name: str, namespace: str | None, profile_name: str, home: Path, output: str, *, url: bool) -> None:
     """Open a Service in the browser, or list all Services.
 
-    The cluster's network is simulated, so `kubectl port-forward` leads there: the URL works until Ctrl-C.
+    The URL is a local port that works until Ctrl-C. kube-proxy's rules choose a Pod for each connection, so the URL
+    follows scaling and rollouts.
 
     \b
     Example:
@@ -42,38 +34,22 @@ def service(name: str, namespace: str | None, profile_name: str, home: Path, out
     profile = existing(home, profile_name)
     if name == "list":
         show(services(ask(profile, "GET", "/api/v1/services")["items"], namespace), output)
-        return 0
+        return
     namespace = namespace or "default"
     found = ask(profile, "GET", f"/api/v1/namespaces/{namespace}/services/{name}")
-    ports = [f":{port['port']}" for port in found["spec"].get("ports") or () if port.get("protocol") != "UDP"]
+    if found["spec"]["type"] == "ExternalName":
+        raise ServiceError(f'the Service "{name}" is only a DNS alias for {found["spec"]["externalName"]}')
+    ports = [port["port"] for port in found["spec"].get("ports") or () if port["protocol"] == "TCP"]
     if not ports:
         raise ServiceError(f'the Service "{name}" has no TCP port')
-    own = [sys.executable, "-m", "kubesim.client.kubectl.process"]
-    command = [
-        *(["kubectl"] if shutil.which("kubectl") else own),
-        "port-forward",
-        "--namespace",
-        namespace,
-        f"service/{name}",
-        *ports,
-    ]
-    with subprocess.Popen(command, env=pointed_at(profile), stdout=subprocess.PIPE, text=True) as forwarding:
-        try:
-            for address in addresses(forwarding):
-                click.echo(f"http://{address}")
-                if not url:
-                    click.launch(f"http://{address}")
-        finally:
-            forwarding.terminate()
-    return BAD_INPUT  # It ends by itself only if it fails, and has said why.
+    from kubesim.cli.service_tunnel import run_tunnels
 
+    def announce(address: str) -> None:
+        click.echo(address)
+        if not url:
+            click.launch(address)
 
-def addresses(forwarding: subprocess.Popen[str]) -> Iterator[str]:
-    """Where kubectl listens, as it says so."""
-    assert forwarding.stdout is not None, "it was made with a pipe"
-    for line in forwarding.stdout:
-        if found := FORWARDING.match(line):
-            yield found[1]
+    run_tunnels(profile, namespace, name, ports, announce)
 
 
 def services(items: list[dict[str, Any]], namespace: str | None) -> list[dict[str, Any]]:

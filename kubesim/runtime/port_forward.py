@@ -83,7 +83,7 @@ class TlsEnd:
         self._object = context.wrap_bio(self._incoming, self._outgoing, server_side=True)
 
 
-Ask = Callable[[Connection], Awaitable[Reply]]  # Of the containers of this machine.
+Ask = Callable[[Connection], Awaitable[Reply]]  # Delivers a connection and returns its outcome.
 
 
 async def forward(clock: Clock, runtime: RuntimeService, pod_uid: str, port: int, session: Session, ask: Ask) -> None:
@@ -92,7 +92,13 @@ async def forward(clock: Clock, runtime: RuntimeService, pod_uid: str, port: int
     if page_at(runtime, pod_uid, port) is None or sandbox is None:
         session.send(ERROR, refused(port, pod_uid, sandbox.id if sandbox is not None else "").encode())
         return
-    to_port, buffer, tls = Connection(LOCAL, sandbox.ip, port), b"", None
+    await serve_http(clock, Connection(LOCAL, sandbox.ip, port), session, ask, keep_alive=True)
+
+
+async def serve_http(clock: Clock, to_port: Connection, session: Session, ask: Ask, *, keep_alive: bool) -> None:
+    """Parses the client's bytes as HTTP, with or without TLS, and sends each request as a copy of `to_port`."""
+    buffer = b""
+    tls = None
     while (frame := await session.receive()) is not None:
         if frame.channel != STDIN:
             continue
@@ -108,7 +114,8 @@ async def forward(clock: Clock, runtime: RuntimeService, pod_uid: str, port: int
                 session.send(STDOUT, handshake)
         buffer += data
         while (parsed := request_in(buffer)) is not None:
-            request, buffer, keeps = parsed
+            request, buffer, asks_to_keep = parsed
+            keeps = keep_alive and asks_to_keep
             name = tls.server_name if tls is not None else ""
             call = HttpCall(request.method, request.path, dict(request.headers), request.body, tls is not None, name)
             reply = await ask(msgspec.structs.replace(to_port, data=call))
@@ -126,7 +133,7 @@ async def accepted(clock: Clock, hello: bytes, to_port: Connection, ask: Ask) ->
     """The server's end for a client that begins with `hello`; None if the port speaks no TLS."""
     tls = TlsEnd(hello)
     call = HttpCall(tls=True, server_name=tls.server_name, check=lambda _: "it only looks at the certificate")
-    shown = await ask(msgspec.structs.replace(to_port, data=call))
+    shown = await ask(msgspec.structs.replace(to_port, data=call, probing=True))
     if shown.outcome != UNTRUSTED:
         return None
     tls.show(shown.certificates, date_of(clock.unix_ns()))

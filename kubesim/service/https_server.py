@@ -39,6 +39,7 @@ from kubesim.apiserver.http.patience import Handle
 from kubesim.cluster import SimCluster
 from kubesim.service.component_metrics import ComponentMetrics
 from kubesim.service.control.control import PREFIX, Control
+from kubesim.service.control.service_tunnel import TUNNEL, serve_tunnel
 from kubesim.service.control.ssh import SHELL, serve_shell
 from kubesim.service.loopback_server import LoopbackServer
 from kubesim.service.request_body import body_of, in_pieces
@@ -147,6 +148,8 @@ class HttpsServer:
             user = self._authenticator.authenticate(credential)
             if shell := SHELL.fullmatch(request.path):
                 return await serve_shell(request, self._cluster, user, shell[1])
+            if tunnel := TUNNEL.fullmatch(request.path):
+                return await serve_tunnel(request, self._cluster, user, f"{tunnel[1]}/{tunnel[2]}", int(tunnel[3]))
             body = await body_of(request, BODY_BYTES_MAX)
             answer = await self._control.handle(user, request.method, request.path, body)
         except ApiError as error:

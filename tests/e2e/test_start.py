@@ -194,7 +194,7 @@ def test_ages_are_right_whatever_the_clock_says(shell: Shell) -> None:
 
 
 def test_a_service_is_opened_through_the_simulated_network(shell: Shell) -> None:
-    """Teaches: the URL is a port of this machine, forwarded to a Pod for as long as the command runs."""
+    """Teaches: the URL is a port of this machine, routed to the Service for as long as the command runs."""
     shell.kubesim("start", "--nodes", "1")
     shell.kubesim("kubectl", "--", "create", "deployment", "web", "--image=nginx")
     shell.kubesim("kubectl", "--", "expose", "deployment", "web", "--port=80")

@@ -1,0 +1,62 @@
+"""The server's side of `kubesim service`: one WebSocket for each TCP connection to a port of a Service.
+
+The client's bytes arrive on the channel stdin and the response leaves on stdout. If the connection fails, stderr has
+the reason. Every response closes its connection, so that a browser's reload is a new connection and can reach another
+Pod.
+"""
+
+from __future__ import annotations
+
+import re
+
+from aiohttp import web
+
+from kubesim.api.errors import ForbiddenError
+from kubesim.api.resources import ENDPOINT_SLICES, SERVICES
+from kubesim.api.services import service_of_slice
+from kubesim.api.session import STDERR, Session, session_pair
+from kubesim.api.traffic import ANSWERED, REFUSED, UNTRUSTED, Connection, Reply
+from kubesim.apiserver.auth.users import MASTERS, User
+from kubesim.apiserver.http.websocket import SESSIONS, Channels, serve_session, upgrade
+from kubesim.cluster import SimCluster
+from kubesim.proxy.tunnel import ServiceTunnel
+from kubesim.runtime.port_forward import serve_http
+from kubesim.sim import Tasks
+
+TUNNEL = re.compile(r"/kubesim/v1/namespaces/([^/]+)/services/([^/]+)/tunnel/([0-9]{1,5})")
+
+
+async def serve_tunnel(
+    http: web.BaseRequest, cluster: SimCluster, user: User, key: str, port: int
+) -> web.StreamResponse:
+    """Serves one WebSocket until either side closes it. `key` is the Service's "namespace/name"."""
+    if MASTERS not in user.groups:
+        raise ForbiddenError(f'User "{user.name}" cannot {http.method.lower()} path "{http.path}"')
+    async with Tasks(f"tunnel/{key}") as tasks:
+        theirs, ours = session_pair()
+        socket = await upgrade(http, SESSIONS)
+        tasks.spawn(serve_connection(cluster, key, port, ours), "connection")
+        await serve_session(Channels(socket), theirs, {"stdout": True}, tasks)
+    return socket
+
+
+async def serve_connection(cluster: SimCluster, key: str, port: int, session: Session) -> None:
+    """Sends the HTTP request that arrives on `session` to the Service as it is at that moment."""
+    tunnel = ServiceTunnel(cluster.sim, cluster.pod_network)
+
+    async def send(connection: Connection) -> Reply:
+        cluster.observer.flush()
+        service = cluster.get(SERVICES, key)
+        if service is None:
+            reply = Reply(REFUSED, reason=f"the Service {key} does not exist")
+        else:
+            slices = [each.object for each in cluster.all(ENDPOINT_SLICES) if key in service_of_slice(each)]
+            reply = await tunnel.connect(service.object, slices, connection)
+        if reply.outcome not in (ANSWERED, UNTRUSTED):  # UNTRUSTED is how the TLS handshake gets the certificate.
+            session.send(STDERR, (reply.reason or "the Pod does not serve HTTP on this port").encode())
+        return reply
+
+    try:
+        await serve_http(cluster.sim.clock, Connection("", "", port), session, send, keep_alive=False)
+    finally:
+        session.finish()
