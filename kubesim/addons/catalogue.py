@@ -25,7 +25,7 @@ from kubesim.addons.dns import MANIFESTS as DNS_MANIFESTS
 from kubesim.addons.dns import ClusterResolver, CoreDns
 from kubesim.addons.metrics_server import MANIFESTS, NAMESPACE, SERVICE, MetricsServer
 from kubesim.api.errors import BadRequestError, NotFoundError
-from kubesim.api.resources import resource_of
+from kubesim.api.resources import NODES, PODS, resource_of
 from kubesim.api.session import STDOUT
 from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate
@@ -170,7 +170,8 @@ class Addons:
         """Creates its objects, or puts them right, and starts it."""
         addon = self._known(name)
         for obj in addon.objects:
-            await self._cluster.apply(obj, obj["metadata"].get("namespace", ""))
+            placed = on_first_node(self._cluster, obj) if obj["kind"] == "Pod" else obj
+            await self._cluster.apply(placed, obj["metadata"].get("namespace", ""))
         if name not in self._enabled:
             self._start(addon)
             self._keep(tuple(self._enabled))
@@ -208,3 +209,27 @@ class Addons:
             self._cluster.add(addon.name, lambda _: make(self._cluster))
         if addon.switch is not None:
             addon.switch(self._cluster, True)
+
+
+def on_first_node(cluster: SimCluster, pod: Object) -> Object:
+    """Assigns a Pod that has no controller to the first usable node, so that it does not block draining a worker.
+
+    On minikube it runs there because addons are enabled before other nodes join. An existing Pod keeps its node, since
+    `nodeName` is immutable.
+    """
+    cluster.observer.flush()
+    existing = cluster.get(PODS, f"{pod['metadata']['namespace']}/{pod['metadata']['name']}")
+    if existing is not None:
+        node_name = existing.object["spec"].get("nodeName")
+    else:
+        node_name = next((node.name for node in cluster.nodes if accepts_addon_pods(cluster, node.name)), None)
+    return {**pod, "spec": {**pod["spec"], "nodeName": node_name}} if node_name else pod
+
+
+def accepts_addon_pods(cluster: SimCluster, node_name: str) -> bool:
+    """Whether a node is registered, running and not cordoned, and has no taint that would evict the Pod at once."""
+    node = cluster.get(NODES, node_name)
+    if node is None or cluster.sim.network.is_down(node_name):
+        return False
+    spec = node.object.get("spec") or {}
+    return not spec.get("unschedulable") and all(taint["effect"] != "NoExecute" for taint in spec.get("taints") or ())

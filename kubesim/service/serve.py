@@ -34,6 +34,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 import msgspec
 
 from kubesim.addons import Addons
+from kubesim.addons.dns.manifests import SERVICE_WITHOUT_COREDNS
 from kubesim.api.session import Session
 from kubesim.api.wire import KubeletCall
 from kubesim.apiserver import ApiServer
@@ -169,6 +170,9 @@ class Service:
         await state.install(cluster.etcd, survives_power_loss=self._settings.durability == "power-loss")
         first = self._exercise.play_start if self._exercise is not None and state.is_new else None
         await boot(cluster, self._tell, off=self._settings.off, goes_on=not state.is_new, first=first)
+        is_described = self._exercise is not None or bool(self._settings.scenario)
+        if state.is_new and self._settings.control_plane_pods and not is_described:
+            await cluster.apply(SERVICE_WITHOUT_COREDNS)  # Every Pod's resolv.conf names its address.
 
     def _make_cluster(self, state: AnyState) -> SimCluster:
         epoch = wall_now() - timedelta(seconds=BOOT_SECONDS) - (self._exercise.age if self._exercise else timedelta())

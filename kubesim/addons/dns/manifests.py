@@ -55,6 +55,33 @@ CONTAINER: Object = {
     },
 }
 
+SERVICE_MANIFEST: Object = {
+    "apiVersion": "v1",
+    "kind": "Service",
+    "metadata": {
+        "name": SERVICE,
+        "namespace": NAMESPACE,
+        "annotations": {"prometheus.io/port": "9153", "prometheus.io/scrape": "true"},
+        "labels": {**LABELS, "kubernetes.io/cluster-service": "true", "kubernetes.io/name": "CoreDNS"},
+    },
+    "spec": {
+        "selector": LABELS,
+        "clusterIP": ADDRESS,
+        "ports": [
+            {"name": "dns", "port": 53, "protocol": "UDP", "targetPort": 53},
+            {"name": "dns-tcp", "port": 53, "protocol": "TCP", "targetPort": 53},
+            {"name": "metrics", "port": 9153, "protocol": "TCP", "targetPort": 9153},
+        ],
+    },
+}
+
+# The same Service for a cluster without the addon. Enabling the addon replaces it with the manifest above.
+NOTE = "This Service has no endpoints because the simulator resolves names itself. Run `kubesim addons enable dns`."
+SERVICE_WITHOUT_COREDNS: Object = {
+    **SERVICE_MANIFEST,
+    "metadata": {**SERVICE_MANIFEST["metadata"], "annotations": {"kubesim.dev/note": NOTE}},
+}
+
 MANIFESTS: tuple[Object, ...] = (
     {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": NAME, "namespace": NAMESPACE}},
     {
@@ -130,23 +157,5 @@ MANIFESTS: tuple[Object, ...] = (
             },
         },
     },
-    {
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": {
-            "name": SERVICE,
-            "namespace": NAMESPACE,
-            "annotations": {"prometheus.io/port": "9153", "prometheus.io/scrape": "true"},
-            "labels": {**LABELS, "kubernetes.io/cluster-service": "true", "kubernetes.io/name": "CoreDNS"},
-        },
-        "spec": {
-            "selector": LABELS,
-            "clusterIP": ADDRESS,
-            "ports": [
-                {"name": "dns", "port": 53, "protocol": "UDP", "targetPort": 53},
-                {"name": "dns-tcp", "port": 53, "protocol": "TCP", "targetPort": 53},
-                {"name": "metrics", "port": 9153, "protocol": "TCP", "targetPort": 9153},
-            ],
-        },
-    },
+    SERVICE_MANIFEST,
 )
