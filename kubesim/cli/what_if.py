@@ -32,7 +32,8 @@ def what_if() -> None:
     """Ask what would happen to a cluster: the change is played on a copy of it in virtual time.
 
     The cluster is a scenario or an imported folder (--on), a profile that runs (-p), or a live cluster (--context).
-    The cluster itself is not changed. Exit code 0 if everything finds its place, 1 if something does not.
+    The cluster itself is not changed. Exit code 0 if every Pod is placed; 1 if one is not, if Pods were not running
+    before the change, or if there are no Pods to evaluate.
 
     \b
     Example:
@@ -197,7 +198,7 @@ def fit(file: Path, replicas: int | None, *, as_many: bool, copy: Copy, output: 
     """
     import msgspec
 
-    from kubesim.cli.what_if_table import print_capacity
+    from kubesim.cli.what_if_table import print_capacity, print_not_running
     from kubesim.importing import ImportingError, read_objects
     from kubesim.what_if import fit as question
 
@@ -213,6 +214,7 @@ def fit(file: Path, replicas: int | None, *, as_many: bool, copy: Copy, output: 
     else:
         for each in found:
             print_capacity(each)
+        print_not_running(found[0].not_running)
     return 0 if all(each.ok for each in found) else FAILED
 
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import click
 
 from kubesim.cli.service_options import print_table
-from kubesim.what_if import Answer, Capacity, Move
+from kubesim.what_if import Answer, Capacity, Move, NotRunning
 
 NONE = "-"
 HEADS = ("POD", "FROM", "SUCCESSOR", "TO", "STATE", "AFTER")
@@ -28,7 +30,20 @@ def print_answer(answer: Answer) -> None:
         click.echo(f"\nrefused: {each.pod} (went through {end})\n  {each.message}")
     for note in answer.notes:
         click.echo(f"\n{note}")
+    print_not_running(answer.not_running)
     click.echo(f"\n{summary(answer)}")
+
+
+def print_not_running(found: Sequence[NotRunning]) -> None:
+    """Prints the Pods that were not running before the change, grouped by reason."""
+    names_by_reason: dict[str, list[str]] = {}
+    for each in found:
+        reason = f"{each.state}: {each.why}" if each.why else each.state
+        names_by_reason.setdefault(reason, []).append(each.pod or f"Pods of {each.owner}")
+    if found:
+        click.echo("\nThese Pods were not running before the change, so the result does not hold for them:")
+    for reason, names in names_by_reason.items():
+        click.echo(f"  {', '.join(names)}\n    {reason}")
 
 
 def row(move: Move) -> tuple[str, ...]:
@@ -40,6 +55,12 @@ def row(move: Move) -> tuple[str, ...]:
 
 def summary(answer: Answer) -> str:
     """The last line."""
+    if answer.not_running:
+        return f"{answer.question}: inconclusive, because some Pods were not running before the change"
+    if answer.no_pods:
+        return f"{answer.question}: inconclusive, because the application has no Pods; check that it is deployed"
+    if not answer.moves and not answer.blocked:
+        return f"{answer.question}: no Pod has to move"
     good = sum(move.is_good for move in answer.moves)
     told = f"{answer.question}: {good} of {len(answer.moves)} Pods come out well"
     if any(move.seconds is not None for move in answer.moves):

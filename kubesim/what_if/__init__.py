@@ -1,6 +1,6 @@
 """Answers what-if questions on a copy of a cluster in virtual time: drain, crash, scale, and what still fits."""
 
-from kubesim.what_if.answer import Answer, Blocked, Capacity, Move
+from kubesim.what_if.answer import Answer, Blocked, Capacity, Move, NotRunning
 from kubesim.what_if.capacity import fit
 from kubesim.what_if.questions import Question, WhatIfError, ask, crash, drain, scale
 
@@ -9,6 +9,7 @@ __all__ = [
     "Blocked",
     "Capacity",
     "Move",
+    "NotRunning",
     "Question",
     "WhatIfError",
     "ask",

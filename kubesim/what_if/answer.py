@@ -13,7 +13,7 @@ class Move(msgspec.Struct, frozen=True):
     node: str = ""  # Where it ran before.
     successor: str = ""
     to_node: str = ""
-    state: str = ""  # Of the successor: Ready, Running, Pending; without one: gone, Terminating.
+    state: str = ""  # Of the successor: Ready, Running, Pending; without one: gone, Terminating, Unknown.
     seconds: float | None = None  # From the question to Ready.
     why: str = ""
 
@@ -31,6 +31,15 @@ class Blocked(msgspec.Struct, frozen=True):
     seconds: float | None
 
 
+class NotRunning(msgspec.Struct, frozen=True):
+    """A Pod that was not Ready before the change. `pod` is empty if its owner could not create it."""
+
+    owner: str
+    pod: str
+    state: str
+    why: str
+
+
 class Answer(msgspec.Struct, frozen=True):
     """What the copy did."""
 
@@ -38,6 +47,8 @@ class Answer(msgspec.Struct, frozen=True):
     moves: tuple[Move, ...]
     blocked: tuple[Blocked, ...] = ()
     notes: tuple[str, ...] = ()
+    not_running: tuple[NotRunning, ...] = ()
+    no_pods: bool = False  # The application had no Pods, so the change says nothing about it.
 
     @property
     def seconds(self) -> float:
@@ -46,7 +57,9 @@ class Answer(msgspec.Struct, frozen=True):
 
     @property
     def ok(self) -> bool:
-        """Whether everything found its place."""
+        """Whether the application was running, and every affected Pod was placed."""
+        if self.not_running or self.no_pods:
+            return False
         return all(move.is_good for move in self.moves) and all(each.seconds is not None for each in self.blocked)
 
 
@@ -58,8 +71,9 @@ class Capacity(msgspec.Struct, frozen=True):
     fitting: int
     by_node: dict[str, int]
     limit: str  # Why the next one does not fit; "" if none was tried.
+    not_running: tuple[NotRunning, ...] = ()
 
     @property
     def ok(self) -> bool:
-        """Whether all that were wanted fit."""
-        return self.wanted is None or self.fitting >= self.wanted
+        """Whether the cluster's Pods were running, and the requested instances fit: at least one."""
+        return not self.not_running and self.fitting >= (self.wanted or 1)

@@ -20,6 +20,7 @@ from kubesim.cluster import SimCluster
 from kubesim.history.recording import condition
 from kubesim.importing.objects import resource_of
 from kubesim.what_if.answer import Capacity
+from kubesim.what_if.baseline import pods_not_running
 from kubesim.what_if.questions import WhatIfError
 
 INSTANCES_MAX = 20_000
@@ -44,6 +45,7 @@ async def fit(cluster: SimCluster, objects: Sequence[Object], replicas: int | No
     wanted = [each for each in map(wanted_of, objects) if each is not None]
     if not wanted:
         raise WhatIfError("the file holds nothing that could be placed: no Pod, and nothing with a template of one")
+    not_running = pods_not_running(cluster)
     try:
         for obj in objects:
             if wanted_of(obj) is None:
@@ -53,10 +55,11 @@ async def fit(cluster: SimCluster, objects: Sequence[Object], replicas: int | No
             await cluster.client.create(PRIORITY_CLASSES, await meek_class(cluster, each, number))
     except (ApiError, KubectlError) as error:
         raise WhatIfError(str(error)) from None
-    return [
+    found = [
         await place(cluster, each, number, None if as_many else replicas or each.replicas)
         for number, each in enumerate(wanted, 1)
     ]
+    return [msgspec.structs.replace(capacity, not_running=not_running) for capacity in found]
 
 
 async def meek_class(cluster: SimCluster, wanted: Wanted, number: int) -> Object:

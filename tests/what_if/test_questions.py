@@ -127,7 +127,7 @@ async def test_a_crash_takes_its_time(tmp_path: Path, sim: Any) -> None:
     assert 340 < web.seconds < 360
     assert (web.state, moves["StatefulSet"].state) == ("Ready", "Terminating")
     assert "until then it is not replaced" in moves["StatefulSet"].why
-    assert answer.notes == ("1 Pods stay on what is dead: DaemonSets tolerate it, others longer than this",)
+    assert answer.notes == ("1 DaemonSet or static Pods stay on the failed nodes",)
 
 
 async def test_another_size_finds_places_or_does_not(tmp_path: Path, sim: Any) -> None:
