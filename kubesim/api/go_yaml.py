@@ -12,15 +12,14 @@ from __future__ import annotations
 import base64
 import math
 import re
-from itertools import accumulate
-from typing import Any
+from collections.abc import Iterator
+from itertools import islice
+from typing import Any, ClassVar
 
 import yaml
+from yaml.constructor import SafeConstructor
 
-try:
-    from yaml import CSafeLoader as SafeLoader
-except ImportError:  # PyYAML without libyaml, as in a browser: ten times as slow.
-    from yaml import SafeLoader  # type: ignore[assignment]
+from kubesim.api.yaml_nodes import TOO_DEEP, check_go_syntax, compose_all, decode
 
 TAG = "tag:yaml.org,2002:"
 NULL_TAG = f"{TAG}null"
@@ -38,9 +37,6 @@ OCTAL = re.compile(r"^([-+]?)0(?=[0-7])")
 FLOAT_WITHOUT_EXPONENT_MAX = 1e21  # From here on Go's JSON writes one.
 ALIASED_PER_WRITTEN_MAX, ALIASED_ALWAYS, ALIASED_MAX = 99, 1000, 400_000  # In values; the figures are Go's.
 LETTERS_PER_VALUE = 100  # A long text counts as many values.
-DEPTH_MAX = 10_000
-TOO_DEEP = "exceeded max depth"
-BRACKET, DASHES = re.compile(r"[\[\]{}]"), re.compile(rf"^ *(?:[-?:] +){{{DEPTH_MAX}}}", re.MULTILINE)
 
 
 def resolvers(scalars: dict[str, str]) -> dict[str | None, list[tuple[str, re.Pattern[str]]]]:
@@ -48,17 +44,31 @@ def resolvers(scalars: dict[str, str]) -> dict[str | None, list[tuple[str, re.Pa
     return {None: [(TAG + name, re.compile(f"(?:{pattern})$")) for name, pattern in scalars.items()]}
 
 
-class Loader(SafeLoader):
-    """Loads only what JSON has. Of a duplicate key the last value counts."""
+class Loader(SafeConstructor):
+    """Loads only what JSON has, as kubectl does. Of a duplicate key the last value counts."""
 
     yaml_implicit_resolvers = resolvers(SCALARS)
-    yaml_constructors = {}  # noqa: RUF012 (that is how PyYAML wants it)
+    yaml_constructors: ClassVar[dict[str | None, Any]] = {}
+    follows_go_syntax = True  # Go rejects some valid YAML; see `check_go_syntax`.
 
     def __init__(self, stream: str | bytes) -> None:
-        text = stream if isinstance(stream, str) else stream.decode(errors="replace")
-        check_depth(text)
-        super().__init__(stream)
-        self._may_have_aliases = "&" in text and "*" in text
+        super().__init__()
+        self._text = decode(stream)
+        self._may_have_aliases = "&" in self._text and "*" in self._text
+
+    def documents(self) -> Iterator[yaml.Node]:
+        """The root node of each document."""
+        for root in compose_all(self._text, self.yaml_implicit_resolvers):
+            if self.follows_go_syntax:
+                check_go_syntax(root, self._text)
+            yield root
+
+    def single_document(self) -> yaml.Node | None:
+        """The root node of the only document, or None if the text is empty."""
+        roots = list(islice(self.documents(), 2))
+        if len(roots) > 1:
+            raise problem("expected a single document in the stream, but found another document", roots[1])
+        return roots[0] if roots else None
 
     def construct_document(self, node: yaml.Node) -> Any:
         """The data of one document."""
@@ -101,9 +111,10 @@ class Loader(SafeLoader):
 
 
 class StrictLoader(Loader):
-    """For kubesim's own files: `y` and `n` are text, and a duplicate key is an error."""
+    """For kubesim's own files: `y` and `n` are text, `[Why?]` needs no quotes, and a duplicate key is an error."""
 
     yaml_implicit_resolvers = resolvers(SCALARS | {"bool": BOOLEANS})
+    follows_go_syntax = False
 
     def construct_mapping(self, node: yaml.MappingNode, deep: bool = False) -> dict[Any, Any]:
         """An object of JSON."""
@@ -121,18 +132,17 @@ class Dumper(yaml.SafeDumper):
     yaml_implicit_resolvers = yaml.SafeDumper.yaml_implicit_resolvers | resolvers(SCALARS)
 
 
-def check_depth(text: str) -> None:
-    """Refuses nesting that would overflow the stack of PyYAML's C code, which ends the process."""
-    if len(text) < DEPTH_MAX:
-        return
-    depths = accumulate(1 if bracket in "[{" else -1 for bracket in BRACKET.findall(text))
-    if max(depths, default=0) < DEPTH_MAX and not DASHES.search(text):
-        return
-    depth = 0  # They may all stand in quotes: only the parser knows, and it does not recurse.
-    for event in yaml.parse(text, Loader=SafeLoader):
-        depth += isinstance(event, yaml.CollectionStartEvent) - isinstance(event, yaml.CollectionEndEvent)
-        if depth >= DEPTH_MAX:
-            raise yaml.constructor.ConstructorError(None, None, TOO_DEEP, event.start_mark)  # type: ignore[arg-type]
+def load(stream: str | bytes, loader: type[Loader] = Loader) -> Any:
+    """The data of a text that has at most one document."""
+    reader = loader(stream)
+    root = reader.single_document()
+    return None if root is None else reader.construct_document(root)
+
+
+def load_all(stream: str | bytes, loader: type[Loader] = Loader) -> Iterator[Any]:
+    """The data of each document."""
+    reader = loader(stream)
+    return map(reader.construct_document, reader.documents())
 
 
 def check_aliases(root: yaml.Node) -> None:
@@ -173,5 +183,5 @@ for _name, _construct in {
     "float": Loader.construct_number,
     "binary": lambda _, node: base64.b64decode(node.value).decode(errors="replace"),
 }.items():
-    Loader.add_constructor(TAG + _name, _construct)
-Loader.add_constructor(None, Loader.construct_untagged)
+    Loader.yaml_constructors[TAG + _name] = _construct
+Loader.yaml_constructors[None] = Loader.construct_untagged

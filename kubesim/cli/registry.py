@@ -77,11 +77,11 @@ def publish(image: str, size: str | None, behavior: str | None, profile_name: st
     if behavior is not None and behavior.endswith((".yaml", ".yml", ".json")):
         import yaml
 
+        from kubesim.api import go_yaml
         from kubesim.api.files import read_file
-        from kubesim.api.go_yaml import StrictLoader
 
         try:
-            change["behavior"] = yaml.load(read_file(Path(behavior)), StrictLoader)
+            change["behavior"] = go_yaml.load(read_file(Path(behavior)), go_yaml.StrictLoader)
         except (OSError, yaml.YAMLError) as error:
             raise ServiceError(f"--behavior: cannot read {behavior}: {' '.join(str(error).split())}") from None
     elif behavior is not None:

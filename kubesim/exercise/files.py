@@ -9,7 +9,7 @@ from typing import Any
 
 import yaml
 
-from kubesim.api.go_yaml import Loader
+from kubesim.api import go_yaml
 from kubesim.exercise.schema import File, Value
 from kubesim.scenario.check import World, parse_check, value_at
 from kubesim.scenario.comparisons import Where
@@ -90,7 +90,7 @@ def quoted(name: str, text: str) -> str:
 def judge_objects(fields: Mapping[str, Any], name: str, text: str, world: World) -> tuple[bool, str]:
     """Whether one of the objects in a manifest has the fields."""
     try:
-        objects: list[Any] = list(yaml.load_all(text, Loader))
+        objects: list[Any] = list(go_yaml.load_all(text))
     except (yaml.YAMLError, ValueError) as error:
         mark = getattr(error, "problem_mark", None)
         return False, f"{name} is no YAML{f', see line {min(mark.line + 1, len(text.splitlines()))}' if mark else ''}"

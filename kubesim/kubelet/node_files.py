@@ -14,8 +14,8 @@ from typing import Any
 
 import yaml
 
+from kubesim.api import go_yaml
 from kubesim.api.errors import ApiError
-from kubesim.api.go_yaml import StrictLoader
 from kubesim.api.resources import PODS
 from kubesim.api.schema import Schema
 from kubesim.api.stored import Object
@@ -80,7 +80,7 @@ def static_manifests(node: NodeConfig, runtime: ContainerRuntime) -> list[Mappin
 
 def pod_in(content: bytes) -> Object:
     """The Pod of a manifest, checked as far as a kubelet relies on it."""
-    pod = yaml.load(content, StrictLoader)
+    pod = go_yaml.load(content, go_yaml.StrictLoader)
     if not isinstance(pod, dict) or (pod.get("apiVersion"), pod.get("kind")) != ("v1", "Pod"):
         raise ValueError("couldn't parse as pod, please check config file")
     Schema.load().check(PODS, pod, "Ignore")

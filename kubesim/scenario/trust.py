@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 
 import yaml
 
+from kubesim.api import go_yaml
 from kubesim.api.files import read_file
-from kubesim.api.go_yaml import StrictLoader
 from kubesim.client.kubectl import KubectlError, parse_command
 from kubesim.scenario.expansion import expanded
 from kubesim.scenario.load import ScenarioError, read_document
@@ -63,7 +63,7 @@ def _named(line: object) -> tuple[str, ...]:
 
 def _code(configuration: Path) -> list[str]:
     try:
-        read = yaml.load(read_file(configuration).decode(), StrictLoader)
+        read = go_yaml.load(read_file(configuration).decode(), go_yaml.StrictLoader)
     except (OSError, ValueError, yaml.YAMLError):
         return []  # It will be refused.
     names = [*_values(read, "name"), *_values(read, "urlPrefix")]

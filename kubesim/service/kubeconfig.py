@@ -22,7 +22,8 @@ from typing import NamedTuple
 import yaml
 
 from kubesim.api.files import read_file
-from kubesim.api.go_yaml import check_aliases, check_depth
+from kubesim.api.go_yaml import check_aliases
+from kubesim.api.yaml_nodes import check_depth
 from kubesim.service.errors import ServiceError
 from kubesim.service.profile import write_atomically
 from kubesim.service.yaml_edit import edited

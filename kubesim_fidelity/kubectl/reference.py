@@ -75,6 +75,9 @@ A **step** returns lines, and differs so that time belongs to the scenario and a
 Help texts are our own. `proxy`, `plugin`, `kuberc` and `alpha` are not built, nor are the flags named as *not built*
 below; each is refused by name. Other differences stand with their verbs.
 
+Manifests are parsed as kubectl parses them, on the command line and in the browser version. Like kubectl, kubesim
+rejects an unquoted `?` inside `[ ]` or `{{ }}`: write `[wget, "http://web/?q=1"]`.
+
 Of {recorded} commands recorded on a real control plane, {same} are answered word for word
 (`kubesim fidelity kubectl --builtin tests/golden/kubectl/transcripts.json.gz`). They were recorded with kubectl 1.32;
 where that and v1.36 disagree, ours follows v1.36.

@@ -7,10 +7,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 
+from kubesim.api import go_yaml
 from kubesim.api.files import FILE_BYTES_MAX, read_stream
-from kubesim.api.go_yaml import Loader
 
 LAUGHS = "a0: &a0 [x]\n" + "".join(f"a{n + 1}: &a{n + 1} [{f'*a{n},' * 9}]\n" for n in range(9))
 MERGES = "a0: &a0 {x: 1}\n" + "".join(f"a{n + 1}: &a{n + 1} {{<<: [{f'*a{n},' * 9}]}}\n" for n in range(9))
@@ -74,7 +73,7 @@ def test_aliases_and_brackets_as_people_use_them_are_read() -> None:
     """Teaches: three hundred services may share a hundred variables."""
     shared = ", ".join(f"V{number}: x" for number in range(100))
     text = f"x: &x {{{shared}}}\nart: '{'[' * 20_000}'\n" + "".join(f"s{n}: {{<<: *x}}\n" for n in range(300))
-    assert yaml.load(text, Loader)["s299"]["V99"] == "x"
+    assert go_yaml.load(text)["s299"]["V99"] == "x"
 
 
 def test_a_published_port_that_cannot_be_is_refused(refusal: Any, tmp_path: Path) -> None:

@@ -6,17 +6,16 @@ import json
 from pathlib import Path
 
 import pytest
-import yaml
 from jsonschema import Draft7Validator
 
-from kubesim.api.go_yaml import Loader
+from kubesim.api import go_yaml
 from tests.cli.conftest import SCENARIO, Call
 
 ROOT = Path(__file__).parents[2]
 
 
 def complaints(schema: str, text: str) -> list[str]:
-    found = Draft7Validator(json.loads(schema)).iter_errors(yaml.load(text, Loader))
+    found = Draft7Validator(json.loads(schema)).iter_errors(go_yaml.load(text))
     return [error.json_path for error in found]
 
 

@@ -13,9 +13,9 @@ import msgspec
 import orjson
 import yaml
 
+from kubesim.api import go_yaml, yaml_nodes
 from kubesim.api.errors import BadRequestError, RequestEntityTooLargeError, UnsupportedMediaTypeError
 from kubesim.api.go_json import NESTING_MAX, may_nest_too_deep, nests_too_deep, syntax_error
-from kubesim.api.go_yaml import Dumper, Loader
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import (
@@ -341,7 +341,7 @@ def as_asked(answer: Answer, headers: Mapping[str, str], pretty: str) -> Answer:
 
 def as_yaml(body: bytes) -> bytes:
     """An answer for those who asked for YAML."""
-    text: str = yaml.dump(orjson.loads(body), Dumper=Dumper, sort_keys=True, allow_unicode=True)
+    text: str = yaml.dump(orjson.loads(body), Dumper=go_yaml.Dumper, sort_keys=True, allow_unicode=True)
     return text.encode()
 
 
@@ -397,7 +397,7 @@ def _read_yaml(body: bytes, prefix: str = "") -> Any:
             return orjson.loads(body)
     try:
         _check_yaml(body)
-        return yaml.load(body, Loader=Loader)
+        return go_yaml.load(body)
     except (yaml.YAMLError, UnicodeError, ValueError, TypeError) as error:
         words = TOO_DEEP if _nests_too_deep(body, error) else error
         raise BadRequestError(f"{prefix}error converting YAML to JSON: yaml: {words}") from None
@@ -413,7 +413,7 @@ def _nests_too_deep(body: bytes, error: Exception) -> bool:
 def _check_yaml(body: bytes) -> None:
     """Refuses what could take for ever: aliases that multiply, and nesting without end."""
     depth = 0
-    for event in yaml.parse(body, Loader=Loader):
+    for event in yaml_nodes.events(body):
         if isinstance(event, yaml.AliasEvent):
             raise BadRequestError("error converting YAML to JSON: yaml: aliases are not supported")
         if isinstance(event, yaml.CollectionStartEvent):
@@ -485,7 +485,7 @@ def _in_yaml(body: bytes, validation: str) -> tuple[str, ...]:
 
 def _keys(body: bytes) -> Iterator[tuple[int, str]]:
     """Lines with a key that its map has already."""
-    waiting = [yaml.compose(body, Loader=Loader)]
+    waiting = [go_yaml.Loader(body).single_document()]
     while waiting:
         node = waiting.pop()
         if isinstance(node, yaml.SequenceNode):

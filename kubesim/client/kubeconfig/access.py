@@ -17,7 +17,6 @@ from urllib.parse import urlsplit
 
 import msgspec
 import orjson
-import yaml
 
 from kubesim.api import go_yaml
 from kubesim.api.files import read_file
@@ -227,7 +226,7 @@ def plugin_config(entry: Entry, cluster: str) -> Any:
     extensions = entry.fields.get("extensions") or ()
     if not any(isinstance(each, dict) and each.get("name") == PLUGIN_EXTENSION for each in extensions):
         return None
-    content = yaml.load(entry.file.read_text(encoding="utf-8"), Loader=go_yaml.Loader)
+    content = go_yaml.load(entry.file.read_text(encoding="utf-8"))
     fields = next(each["cluster"] for each in content["clusters"] if str(each["name"]) == cluster)
     return next(each.get("extension") for each in fields["extensions"] if each.get("name") == PLUGIN_EXTENSION)
 

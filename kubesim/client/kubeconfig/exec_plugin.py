@@ -18,7 +18,7 @@ import msgspec
 import orjson
 import yaml
 
-from kubesim.api.go_yaml import Loader
+from kubesim.api import go_yaml
 from kubesim.api.stored import Object
 from kubesim.client.kubeconfig.access import Access, ExecConfig
 from kubesim.client.kubeconfig.loading import KubeconfigError
@@ -102,7 +102,7 @@ def parse(printed: bytes, config: ExecConfig) -> Issued:
     """An ExecCredential."""
     problem = f"exec plugin {config.command}"
     try:
-        answer = orjson.loads(printed) if printed.lstrip().startswith(b"{") else yaml.load(printed, Loader)
+        answer = orjson.loads(printed) if printed.lstrip().startswith(b"{") else go_yaml.load(printed)
     except (ValueError, yaml.YAMLError):
         raise KubeconfigError(f"{problem}: what it printed is neither JSON nor YAML") from None
     if not isinstance(answer, dict) or answer.get("kind") != "ExecCredential":

@@ -11,13 +11,13 @@ Upstream: k8s.io/client-go/tools/clientcmd/loader.go.
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import yaml
 
+from kubesim.api import go_yaml
 from kubesim.api.files import read_file
 
 SECTIONS = {"clusters": "cluster", "users": "user", "contexts": "context"}
@@ -26,13 +26,10 @@ FILE_BYTES_MAX = 16 << 20
 Fields = dict[str, Any]
 
 
-class Texts(getattr(yaml, "CBaseLoader", yaml.BaseLoader)):  # type: ignore[misc]  # A browser has no libyaml.
-    """Reads every scalar as text, but nothing as nothing."""
+class TextLoader(go_yaml.Loader):
+    """Reads every scalar except null as a string, so that a context may be named `1.10` or `no`."""
 
-
-NOTHING = "tag:yaml.org,2002:null"
-Texts.add_implicit_resolver(NOTHING, re.compile(r"(?:~|null|Null|NULL|)$"), ["~", "n", "N", ""])
-Texts.add_constructor(NOTHING, lambda *_: None)
+    yaml_implicit_resolvers = go_yaml.resolvers({"null": go_yaml.SCALARS["null"]})
 
 
 class Entry(NamedTuple):
@@ -88,7 +85,7 @@ def read(file: Path, *, must_exist: bool) -> Fields | None:
     try:
         if file.stat().st_size > FILE_BYTES_MAX:
             raise KubeconfigError(f"{file} is no kubeconfig: it is larger than 16 MB")
-        content = yaml.load(read_file(file).decode(), Loader=Texts)
+        content = go_yaml.load(read_file(file).decode(), TextLoader)
     except FileNotFoundError:
         if must_exist:
             raise KubeconfigError(f"the kubeconfig {file} does not exist") from None

@@ -16,8 +16,8 @@ from typing import Any, NamedTuple
 import orjson
 import yaml
 
+from kubesim.api import go_yaml
 from kubesim.api.go_json import syntax_error
-from kubesim.api.go_yaml import Loader
 from kubesim.api.stored import Object
 from kubesim.client.kubectl.errors import KubectlError, PlainError, aggregate, words_of
 from kubesim.client.kubectl.manifests import Manifest, encoding_of, json_pieces, read_manifests
@@ -141,9 +141,10 @@ def _no_json(text: str) -> str:
 def from_yaml(text: str) -> Any:
     """One document; ValueError in the words of Go's reader, which counts the lines of parser errors from 0."""
     try:
-        return next(yaml.load_all(text, Loader), None)
+        return next(go_yaml.load_all(text), None)
     except yaml.MarkedYAMLError as error:
-        line = error.problem_mark.line if error.problem_mark else 0
+        is_syntax = not isinstance(error, yaml.composer.ComposerError)  # Go reports no line for an unknown anchor.
+        line = error.problem_mark.line if error.problem_mark and is_syntax else 0
         where = f"line {line + (not isinstance(error, yaml.parser.ParserError))}: " if line else ""
         raise ValueError(f"yaml: {where}{error.problem}") from None
     except (yaml.YAMLError, RecursionError) as error:

@@ -10,8 +10,8 @@ from base64 import b64encode
 
 import yaml
 
+from kubesim.api import go_yaml
 from kubesim.api.front import OWN_CERTIFICATE, Login
-from kubesim.api.go_yaml import Loader
 from kubesim.api.stored import Object
 from kubesim.client.kubectl.command import Command
 from kubesim.client.kubectl.errors import KubectlError, PlainError
@@ -42,7 +42,7 @@ def read_config(terminal: Terminal, paths: list[str]) -> Object:
     config: Object = {"apiVersion": "v1", "kind": "Config", "clusters": [], "contexts": [], "users": []}
     for path in paths:
         try:
-            content = yaml.load(terminal.read_file(path), Loader) or {}
+            content = go_yaml.load(terminal.read_file(path)) or {}
             for section in ("clusters", "contexts", "users"):
                 known = [entry["name"] for entry in config[section]]
                 config[section] += [entry for entry in content.get(section) or () if entry["name"] not in known]

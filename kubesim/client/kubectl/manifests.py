@@ -30,6 +30,7 @@ USUAL_MISTAKES = (
     (re.compile(r"[{,]\s*[\w.]+\[[^\]]*\][^\s:]*:"), "a key with [ ] inside { } needs quotes"),
     (re.compile(r"(?<!\$)[{\[][^\"']*\$\{"), "a text with ${ } inside { } or [ ] needs quotes"),
 )
+QUESTION_MARK = "an unquoted ? is not allowed inside { } or [ ]; put the value in quotes"
 NO_BREAK_SPACE = re.compile(r"^[ -]*([\w./-]+:)?\xa0", re.MULTILINE)
 JSON = json.JSONDecoder()
 # JSON writes a character beyond the first 65,536 as two escapes, YAML as one.
@@ -119,8 +120,8 @@ def compose(text: str, source: str, loader: type[Loader] = StrictLoader) -> tupl
     try:
         for piece in json_pieces(text):
             reader = loader(piece)
-            while reader.check_node():
-                if (node := reader.get_node()) is not None and node.tag != NULL_TAG:
+            for node in reader.documents():
+                if node.tag != NULL_TAG:
                     nodes.append(node)
                     contents.append(reader.construct_document(node))
     except (yaml.YAMLError, ValueError) as error:
@@ -128,6 +129,8 @@ def compose(text: str, source: str, loader: type[Loader] = StrictLoader) -> tupl
         line = f", line {mark.line + 1}" if mark else ""
         problem = getattr(error, "problem", None) or str(error)
         written = "".join(text.split("\n")[mark.line : mark.line + 1]) if mark else ""
+        if problem.startswith("did not find expected ','") and "?" in written and loader.follows_go_syntax:
+            problem = QUESTION_MARK
         problem = next((cause for sign, cause in USUAL_MISTAKES if sign.search(written)), problem)
         if mark and (hidden := NO_BREAK_SPACE.search("\n".join(text.split("\n")[: mark.line + 1]))):
             line = f", line {len(text[: hidden.end()].splitlines())}"

@@ -10,8 +10,8 @@ from typing import Any
 
 import yaml
 
+from kubesim.api import go_yaml
 from kubesim.api.files import read_file
-from kubesim.api.go_yaml import StrictLoader
 from kubesim.client.kubeconfig import Access
 from kubesim.realcluster import safety
 from kubesim.realcluster.drivers.driver import KUBELET, LINK, NODE, Driver, Templates
@@ -93,7 +93,7 @@ FIELDS = ("node", "context")
 def read_templates(path: Path) -> Templates:
     """The file's commands; RealClusterError in one sentence."""
     try:
-        content = yaml.load(read_file(path).decode(), StrictLoader)
+        content = go_yaml.load(read_file(path).decode(), go_yaml.StrictLoader)
     except (OSError, UnicodeDecodeError) as error:
         raise RealClusterError(f"the driver file {path} cannot be read ({getattr(error, 'strerror', error)})") from None
     except yaml.YAMLError as error:

@@ -15,8 +15,8 @@ from typing import Any
 
 import yaml
 
+from kubesim.api import go_yaml
 from kubesim.api.files import read_file
-from kubesim.api.go_yaml import StrictLoader
 from kubesim.api.views.core_affinity import TopologySpreadConstraint
 from kubesim.scheduler.config.checks import (
     Check,
@@ -58,7 +58,7 @@ def read_configuration(path: Path) -> SchedulerConfiguration:
     except UnicodeDecodeError as error:
         raise ConfigurationError([f"{path} cannot be read: {error}"]) from None
     try:
-        document = yaml.load(text, StrictLoader)
+        document = go_yaml.load(text, go_yaml.StrictLoader)
     except (yaml.YAMLError, ValueError) as error:
         raise ConfigurationError([f"{path} is no YAML: {' '.join(str(error).split())}"]) from None
     try:

@@ -11,12 +11,11 @@ from threading import Thread
 from typing import Any
 
 import pytest
-import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kubesim.api import go_yaml
 from kubesim.api.certificates import make_certificate
-from kubesim.api.go_yaml import Loader
 from kubesim.api.tokens import Trust, virtual_trust
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH
 from kubesim.client.kubectl import Kubectl, KubectlError, parse_command, process
@@ -223,4 +222,4 @@ def test_apply_sets_its_own_removes_its_former_and_leaves_the_rest(
 @given(st.dictionaries(st.text("ay1_.-", min_size=1), st.text("yn~01e.:-#'\" \n\tü")))
 def test_what_is_printed_as_yaml_is_read_back_the_same(data: dict[str, str]) -> None:
     """Teaches: `get -o yaml | apply -f -` changes nothing."""
-    assert yaml.load(to_yaml(data), Loader) == data
+    assert go_yaml.load(to_yaml(data)) == data

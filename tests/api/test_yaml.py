@@ -1,0 +1,78 @@
+"""YAML means the same to kubectl, to kubesim's command line, and to the browser version, which has no libyaml.
+
+kubectl_yaml.jsonl has the answers of kubectl v1.36 to `kubectl label --local -f - a=b -o json`, with each text in
+MANIFEST.
+"""
+
+import json
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from kubesim.api import go_yaml, yaml_nodes
+from kubesim.client.kubectl.documents import from_yaml
+from kubesim.client.kubectl.manifests import ManifestError, parse_manifests
+
+MANIFEST = "apiVersion: example.com/v1\nkind: Sample\nmetadata: {name: a}\nspec:\n  value: %s\n"
+RECORDED = [json.loads(line) for line in Path(__file__).with_name("kubectl_yaml.jsonl").read_text().splitlines()]
+DOCUMENTS = [
+    'k: [a, b c]\nj: {m: n, o: "p"}\n',
+    "k:\n  - a\n  - m: 1\n    n: 2\nj: |\n  one\n  two\nz: end\n",
+    "k: >-\n  a\n\n  b\nj: 'q r'\n",
+    "k: &x {a: 1}\nj:\n  <<: *x\n  b: two\n    words\n",
+    '- [a: b, {c: d}]\n- "e\n  f"\n',
+]
+PIECES = [*" \t\n-:?,[]{}#\"'\\|>!%@~\xa0\ufeff", ": ", "- ", "\r\n", "\\/", "|-", "&x ", "*x", "!t ", "---", "..."]
+
+
+@pytest.fixture(params=["command line", "browser"])
+def host(request, monkeypatch):
+    if request.param == "browser":
+        monkeypatch.setattr(yaml_nodes, "FastParser", None)
+
+
+def outcome(text):
+    try:
+        return {"value": from_yaml(text)}
+    except ValueError as error:
+        return {"error": str(error)}
+
+
+@pytest.mark.usefixtures("host")
+@pytest.mark.parametrize("case", RECORDED, ids=lambda case: repr(case["text"]))
+def test_a_manifest_gives_the_value_or_the_error_that_kubectl_gives(case):
+    found = outcome(MANIFEST % case["text"])
+    if "error" in case:
+        assert found == {"error": case["error"]}
+    else:
+        assert found["value"]["spec"]["value"] == case["value"]
+
+
+@settings(max_examples=500, derandomize=True, deadline=None)
+@given(st.sampled_from(DOCUMENTS), st.lists(st.tuples(st.integers(0, 50), st.sampled_from(PIECES)), max_size=3))
+def test_a_damaged_document_has_the_same_outcome_with_and_without_libyaml(text, insertions):
+    for position, piece in insertions:
+        text = text[:position] + piece + text[position:]
+    with patch.object(yaml_nodes, "FastParser", None):
+        in_browser = outcome(text)
+    assert outcome(text) == in_browser
+
+
+@pytest.mark.usefixtures("host")
+def test_scenarios_and_exercises_may_have_an_unquoted_question_mark():
+    """kubectl never reads these files, and stored ones have such lines."""
+    assert go_yaml.load("hints: [Look., Which port?]", go_yaml.StrictLoader) == {"hints": ["Look.", "Which port?"]}
+
+
+@pytest.mark.usefixtures("host")
+def test_a_manifest_of_a_scenario_is_rejected_with_advice():
+    with pytest.raises(ManifestError, match=r"pod.yaml, line 5: .*an unquoted \? .* put the value in quotes"):
+        parse_manifests(MANIFEST % "[wget, http://web/search?q=1]", "pod.yaml")
+
+
+@pytest.mark.usefixtures("host")
+def test_json_may_escape_a_slash():
+    assert from_yaml('{"url": "http:\\/\\/web"}') == {"url": "http://web"}
