@@ -18,7 +18,8 @@ def replay_test(file: Path, until: float | None, pdb: bool) -> None:
     """Play the run that is in FILE again, and narrate all of it.
 
     A test that is decorated with `simulate` writes such a file when it fails (docs/testing.md). Run this where the test
-    ran, in the project's folder. It exits with 1 if the test still fails.
+    ran, in the project's directory. If the recorded failure is not reached, the command says so and searches again.
+    It exits with 1 if the test still fails.
 
     \b
     Example:

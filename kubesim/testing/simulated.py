@@ -34,7 +34,7 @@ from kubesim.testing.custom_kind import CustomKind, crd
 from kubesim.testing.drawn import Drawn, drawn_between, with_periodic
 from kubesim.testing.ending import compare
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
-from kubesim.testing.failure_file import FailureFile, asked_for, asked_until
+from kubesim.testing.failure_file import FailureFile, asked_for, asked_until, not_reproduced
 from kubesim.testing.fault import AGAIN, DRAWS, GROWN, OTHER_AWAY, OTHER_SLOW, Fault, Faults, Seen
 from kubesim.testing.faults import GROWING_SECONDS, Exploration, detours, everything
 from kubesim.testing.play import LIFE, Baseline, Play, Run, Subject, simpler_lives
@@ -119,33 +119,60 @@ def operator_of(given: Callable[..., Any] | str | Sequence[str]) -> Callable[...
 def carry_out(name: str, search: Search, strategies: dict[str, Any], examples: int) -> None:
     """Searches, or plays the one run that `kubesim replay-test` asks for; fails the test or says what it covered."""
     __tracebackhide__ = True
-    if (again := asked_for(name)) is not None:
-        failure: Failure | None = search.play(again.faults, again.arguments)
-        told = [line for line in failure.run.story.lines() if line.seconds <= asked_until()] if failure else []
-        print("\n".join(map(as_text, told)))
-    else:
-        with collecting_rarely():
-            failure = search.find(drawn_from(strategies, examples))
-    if failure is not None and failure.reason:
+    if (recorded := asked_for(name)) is not None:
+        replay(recorded, search, strategies, examples)
+        return
+    with collecting_rarely():
+        failure = search.find(drawn_from(strategies, examples))
+    if failure is not None:
         fail(report(name, failure, search.runs), reason_of(failure))
-    if again is None:
-        coverage, tell = search.coverage(name), COVERED.get(None)
-        if tell is not None or coverage.families or coverage.questions:
-            (tell or print)(coverage)
+    coverage, tell = search.coverage(name), COVERED.get(None)
+    if tell is not None or coverage.families or coverage.questions:
+        (tell or print)(coverage)
 
 
-def report(name: str, failure: Failure, runs: int) -> str:
+def replay(recorded: FailureFile, search: Search, strategies: dict[str, Any], examples: int) -> None:
+    """Replays a failure file. If that run passes, a new search decides whether the operator is fixed.
+
+    A passing run alone proves little: after a change to kubesim or the operator the same faults can miss the bug.
+    """
+    __tracebackhide__ = True
+    replayed = search.play(recorded.faults, recorded.arguments)
+    print("\n".join(as_text(line) for line in replayed.run.story.lines() if line.seconds <= asked_until()))
+    outcome = replayed.run.failure or replayed.run.difference
+    if outcome and describe(outcome) == recorded.reason:
+        replayed = replayed._replace(reason=outcome)  # A search may only ask about it, but the file calls it a failure.
+    if replayed.reason:
+        fail(report(recorded.test, replayed, search.runs), reason_of(replayed))
+    notice = not_reproduced(recorded, [step for _, step in replayed.run.steps])
+    search = search.with_new_budget()
+    with collecting_rarely():
+        failure = search.find(drawn_from(strategies, examples))
+    if failure is not None:
+        found = report(recorded.test, failure, search.runs, file_suffix="-new")
+        fail(f"{notice}\nThe test still fails. A new search found:\n{found}", reason_of(failure))
+    print(notice)
+    print(f"A new search of {search.runs} runs found no failure either.")
+    print("If you have not fixed the operator, search again with a higher `seconds` or `runs`.")
+
+
+def describe(reason: BaseException | str) -> str:
+    """The reason of a failure as reports and failure files state it."""
+    if isinstance(reason, str):
+        return f"it ends otherwise than without faults:\n{reason}"
+    text = str(reason) or type(reason).__name__
+    return text if isinstance(reason, AssertionError) else f"{type(reason).__name__}: {text}"
+
+
+def report(name: str, failure: Failure, runs: int, file_suffix: str = "") -> str:
     """What was wrong, with which faults, what happened last, and how to see it again."""
-    reason = failure.reason
-    is_end = isinstance(reason, str)
-    what = f"it ends otherwise than without faults:\n{reason}" if is_end else str(reason) or type(reason).__name__
-    if not is_end and not isinstance(reason, AssertionError):
-        what = f"{type(reason).__name__}: {what}"
+    what = describe(failure.reason)
     lines = [what, f"with {' and '.join(map(str, failure.faults)) or 'no fault at all'}, found in run {runs}"]
     lines += [f"  {key} = {value!r}" for key, value in failure.arguments.items() if key != LIFE]
     lines += ["steps:", *(f"  {number}. {step}" for number, (_, step) in enumerate(failure.run.steps, 1))]
     lines += ["what happened last:", *map(as_text, last_lines(failure.run.story.lines()))]
-    file = FailureFile(test=name, faults=failure.faults, arguments=dict(failure.arguments), reason=what).write()
+    recorded = FailureFile(test=name, faults=failure.faults, arguments=dict(failure.arguments), reason=what)
+    file = recorded.write(file_suffix)
     if file is not None:
         lines.append(f"play it again: kubesim replay-test {file}")
     return "\n".join(lines)
@@ -233,12 +260,17 @@ class Search:
     def __init__(self, subject: Subject, exploration: Exploration | None, seconds: float, runs: int | None) -> None:
         self._subject = subject
         self._exploration = exploration
+        self._seconds = seconds
         self._ends_at = computing_seconds() + seconds
         self._runs_max = runs
         self._baselines: dict[str, Baseline] = {}  # By arguments.
         self._tried: list[tuple[Seen, list[Faults]]] = []  # For each example.
         self._questions: dict[str, str] = {}  # By what they are about.
         self.runs = 0
+
+    def with_new_budget(self) -> Search:
+        """The same search, with none of its time or runs used."""
+        return Search(self._subject, self._exploration, self._seconds, self._runs_max)
 
     def find(self, examples: Sequence[Arguments]) -> Failure | None:
         """The smallest failure that was found, or None."""

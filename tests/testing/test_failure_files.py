@@ -1,0 +1,79 @@
+"""Failure files of an earlier release: a replay passes only if the operator is fixed."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kubesim.testing import crd, simulate
+from kubesim.testing.failure_file import REPLAY, read_failure
+from tests.testing import mistakes
+from tests.testing.operators import DEFINITION
+
+STORED = Path(__file__).parents[1] / "golden" / "stored" / "failure-files"
+NOT_REACHED = "The recorded failure was not reached"
+
+
+@pytest.fixture
+def replay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
+    """Replays a file against an operator, as `kubesim replay-test` does."""
+    monkeypatch.chdir(tmp_path)
+
+    def run(file: Path, operator: Any, runs: int) -> None:
+        @simulate(operator=operator, explore="all", runs=runs, kinds=[crd(DEFINITION)])
+        async def test(cluster: Any) -> None:
+            """Uses the default life cycle."""
+
+        monkeypatch.setenv(REPLAY, str(file))
+        monkeypatch.setenv("PYTEST_CURRENT_TEST", f"{read_failure(file).test} (call)")
+        test()
+
+    return run
+
+
+def test_a_recorded_failure_is_reproduced_even_if_a_search_would_only_ask(replay: Any) -> None:
+    """Teaches: the same difference as in the file is a failure."""
+    with pytest.raises(AssertionError, match="port is 8002 instead of 8001") as failed:
+        replay(STORED / "NumbersFromMemory.json", mistakes.NumbersFromMemory, runs=3)
+    assert NOT_REACHED not in str(failed.value)
+
+
+def test_a_replay_that_misses_the_bug_searches_again(replay: Any) -> None:
+    """Teaches: the faulty operator still fails, and the new file reproduces that directly."""
+    with pytest.raises(AssertionError, match=f"(?s){NOT_REACHED}.*A new search found.*without a pause"):
+        replay(STORED / "RetriesAtOnce.json", mistakes.RetriesAtOnce, runs=150)
+    with pytest.raises(AssertionError, match=r"^retries-at-once tries again without a pause"):
+        replay(Path(".kubesim/test_gen.py-test_RetriesAtOnce-new.json"), mistakes.RetriesAtOnce, runs=3)
+
+
+@pytest.mark.parametrize(
+    ("name", "fixed"), [("NumbersFromMemory", mistakes.NumbersFromState), ("RetriesAtOnce", mistakes.RetriesLater)]
+)
+def test_a_fixed_operator_passes(replay: Any, name: str, fixed: Any, capsys: pytest.CaptureFixture[str]) -> None:
+    """Teaches: the output says that neither the replay nor a new search failed."""
+    replay(STORED / f"{name}.json", fixed, runs=3)
+    output = capsys.readouterr().out
+    assert NOT_REACHED in output
+    assert "found no failure either" in output
+    assert "not injected" not in output
+
+
+def with_fault(fault: dict[str, Any]) -> Path:
+    file = Path("changed.json")
+    file.write_text(json.dumps({**json.loads((STORED / "RetriesAtOnce.json").read_text()), "faults": [fault]}))
+    return file
+
+
+def test_a_fault_that_is_not_injected_is_named(replay: Any, capsys: pytest.CaptureFixture[str]) -> None:
+    """Teaches: a fault at a write that the operator no longer makes tests nothing."""
+    replay(with_fault({"verb": "refuse", "number": 999}), mistakes.RetriesLater, runs=3)
+    assert "was not injected, because the run did not reach it: refuse write 999" in capsys.readouterr().out
+
+
+def test_an_unknown_fault_is_refused(replay: Any) -> None:
+    """Teaches: a file of a later release is not replayed without its fault."""
+    with pytest.raises(ValueError, match='has no fault "flood"; search again'):
+        replay(with_fault({"verb": "flood"}), mistakes.RetriesLater, runs=3)
