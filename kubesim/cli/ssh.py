@@ -21,6 +21,7 @@ from kubesim.service.control.client import PREFIX, admin_context, ask
 from kubesim.service.profile import Profile, existing
 
 READ_BYTES = 64 << 10
+PAUSED = "The clock is paused: a command that takes time waits until you run `kubesim step` or `kubesim resume`."
 
 
 @click.command(
@@ -55,6 +56,8 @@ def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Pat
     node = node or next(iter(profile.settings().nodes), "node-1")
     path = f"nodes/{quote(node, safe='')}/ssh"
     ask(profile, "GET", path)  # Says what is wrong.
+    if ask(profile, "GET", "clock")["mode"] == "paused":
+        click.echo(PAUSED, err=True)
     is_terminal = not command and sys.stdin.isatty()
     words = ["sh", "-c", " ".join(command)] if command else ["bash"]
     query = [*(("command", word) for word in words), *([("tty", "true")] if is_terminal else [])]

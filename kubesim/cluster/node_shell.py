@@ -20,7 +20,7 @@ import msgspec
 from kubesim.api.session import Session
 from kubesim.cluster.sim_cluster import SimCluster
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.program import Program, Sleep
+from kubesim.containers.program import Await, Program, Sleep
 from kubesim.containers.shell import Interpreter
 from kubesim.containers.shell.files import Files, Volume
 from kubesim.containers.shell.shell import Shell
@@ -36,7 +36,6 @@ from kubesim.runtime.streaming import end, exit_status
 from kubesim.sim import Tasks
 
 LOOK_SECONDS = 1.0  # Stands for inotify, by which a real kubelet hears of a changed manifest.
-STOP_POLL_SECONDS = 0.05
 DATABASE = "member/snap/db"  # In etcd's data directory.
 ETCD_FLAGS = ["endpoints=", "cacert=", "cert=", "key=", "data-dir=", "write-out=", "bump-revision=", "mark-compacted"]
 ETCD_ONLY = (
@@ -97,9 +96,8 @@ def systemctl(cluster: SimCluster, node: NodeConfig, tasks: Tasks, shell: Shell,
     if verb not in ("start", "stop", "restart", "enable") or len(units) != 1 or units[0] not in NAMES:
         return (yield from systemctl_of(cluster.runtimes[node.name].journal)(shell, words))
     if verb in ("stop", "restart") and cluster.running(process) is not None:
-        stopping = tasks.spawn(cluster.faults.stop(process), "stop")
-        while not stopping.done():
-            yield Sleep(STOP_POLL_SECONDS)
+        # Polling would take virtual time, which does not pass in a paused cluster.
+        yield Await(lambda: tasks.spawn(cluster.faults.stop(process), "stop"))
     starts = verb in ("start", "restart") or (verb == "enable" and "--now" in words)
     if starts and cluster.running(process) is None:
         cluster.faults.restart(process)

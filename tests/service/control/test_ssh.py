@@ -125,6 +125,15 @@ async def test_systemctl_switches_the_kubelet(cluster: SimCluster) -> None:
     assert (await ssh(cluster, script)).split() == ["inactive", "inactive", "active", "active"]
 
 
+async def test_systemctl_takes_no_virtual_time(cluster: SimCluster) -> None:
+    """Teaches: the kubelet can be stopped and started while the clock is paused."""
+    before_ns = cluster.sim.clock.now_ns()
+    script = "systemctl restart kubelet; systemctl stop kubelet; systemctl is-active kubelet"
+    assert await ssh(cluster, script) == "inactive\n3"
+    assert cluster.sim.clock.now_ns() == before_ns
+    await ssh(cluster, "systemctl start kubelet")
+
+
 async def test_the_kubelet_runs_what_lies_in_its_folder(cluster: SimCluster) -> None:
     """Teaches: a static Pod is changed in its file, and a file that is no Pod is only logged."""
     file = "/etc/kubernetes/manifests/a.yaml"
