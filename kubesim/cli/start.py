@@ -207,6 +207,11 @@ def odd(_: click.Context, __: click.Parameter, members: int | None) -> int | Non
     type=click.IntRange(1, 5),
     help="How many apiservers answer behind the port (default 1). Faults can strike each.",
 )
+@click.option(
+    "--rate-limits/--no-rate-limits",
+    default=None,
+    help="Limit each controller to 20 requests a second and the scheduler to 50, as in a real cluster (default: no).",
+)
 @etcd_port_option
 @etcd_servers_options
 @click.option(

@@ -17,7 +17,12 @@ from collections import deque
 from collections.abc import Hashable
 from typing import Generic, NamedTuple, TypeVar
 
-from kubesim.client.rate_limit import RateLimiter, default_controller_rate_limiter
+from kubesim.client.rate_limit import (
+    BASE_DELAY_SECONDS,
+    BucketRateLimiter,
+    RateLimiter,
+    default_controller_rate_limiter,
+)
 from kubesim.sim import CAUSES, NANOSECONDS_PER_SECOND, Cause, Simulation, merge_causes
 
 BOUNDS_SECONDS = tuple(10.0**exponent for exponent in range(-8, 2))  # 10 ns to 10 s.
@@ -63,6 +68,7 @@ class WorkQueue(Generic[Key]):
         self.waits, self.works = Durations(), Durations()  # Of keys in the queue, and in the hands of workers.
         self._loop = sim.loop
         self._rate_limiter = rate_limiter or default_controller_rate_limiter(sim.clock)
+        self._immediate_requeues = BucketRateLimiter(sim.clock)
         # A key is in `_queue` if and only if it is in `_dirty` and not in `_processing`.
         self._queue: deque[tuple[Key, int]] = deque()  # With the time since when.
         self._dirty: dict[Key, None] = {}
@@ -76,10 +82,15 @@ class WorkQueue(Generic[Key]):
         self._add(key, CAUSES.get())
 
     def add_after(self, key: Key, delay_seconds: float) -> None:
-        """Adds `key` later. Of several delays of one key the earliest wins."""
-        if delay_seconds <= 0:
-            self.add(key)
-            return
+        """Adds `key` later. Of several delays of one key the earliest wins.
+
+        Without a delay, a key that is being processed still waits a little: its worker could otherwise stop the clock.
+        """
+        if delay_seconds * NANOSECONDS_PER_SECOND < 1:
+            if key not in self._processing:
+                self.add(key)
+                return
+            delay_seconds = max(BASE_DELAY_SECONDS, self._immediate_requeues.when(key))
         if self.is_shut_down:
             return
         causes = CAUSES.get()

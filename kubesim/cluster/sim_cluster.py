@@ -37,6 +37,8 @@ from kubesim.client.gate import Gate
 from kubesim.client.in_process import InProcessTransport
 from kubesim.client.informer import Informer, Informers, Selection
 from kubesim.client.kubectl import Kubectl
+from kubesim.client.loop_detector import LoopDetector
+from kubesim.client.throttle import CONTROLLER_RATE_LIMIT, SCHEDULER_RATE_LIMIT, RateLimit, ThrottledTransport
 from kubesim.cluster.looking import Looking
 from kubesim.cluster.waiting import STALLED_SECONDS, Waiting
 from kubesim.controllers import ALL_CONTROLLERS, ALLOCATING_CONTROLLERS, ControllerManager
@@ -69,6 +71,7 @@ class SimCluster(Looking):
     0. `writes_policy`: the bootstrap roles are objects that can be read and changed. `trust` is what tokens and
     certificates are signed with, `proxy` how every kube-proxy is configured. `chance` draws instead of the seed's
     streams. `etcd_members` is 1, 3 or 5; `etcd` makes one that is elsewhere. Several `apiservers` have a machine each.
+    `rate_limits` applies the client-side rate limits of the real controllers and scheduler to all their requests.
     """
 
     def __init__(
@@ -88,12 +91,14 @@ class SimCluster(Looking):
         etcd_members: int = 1,
         etcd: Callable[[Simulation, str], Etcd] | None = None,
         apiservers: int = 1,
+        rate_limits: bool = False,
     ) -> None:
         self.sim = Simulation(seed, epoch=epoch, chance=chance)
         self.faults = self.sim.faults
         self._behavior = behavior
         self._without = tuple(without)
         self._writes_policy = writes_policy
+        self._rate_limits = rate_limits
         self.trust = trust or virtual_trust(seed)
         elects = "leader-election" not in without
         self.scheduler_configuration = scheduler or SchedulerConfiguration(leader_elect=elects)
@@ -244,7 +249,8 @@ class SimCluster(Looking):
 
     def client_for(self, name: str, credential: ClientCertificate, *, field_manager: str = "") -> Client:
         """A client of its own for a component or a test; `name` is its user agent and its endpoint."""
-        client = Client(self._apiservers.transport(name), name, credential, field_manager=field_manager)
+        limit = SCHEDULER_RATE_LIMIT if self._rate_limits and name == "scheduler" else None
+        client = Client(self._apiservers.transport(name, limit), name, credential, field_manager=field_manager)
         client.make_front = partial(self._apiservers.front, client.transport, credential)
         return client
 
@@ -357,7 +363,8 @@ class SimCluster(Looking):
         credential = ClientCertificate("system:kube-controller-manager")
         if name and name not in MANAGERS_OWN:
             credential = ClientCertificate(f"system:serviceaccount:kube-system:{SHARED_ACCOUNTS.get(name, name)}")
-        transport = self._apiservers.transport("controller-manager")
+        limit = CONTROLLER_RATE_LIMIT if self._rate_limits and name else None
+        transport = self._apiservers.transport("controller-manager", limit)
         return Client(transport, name or "controller-manager", credential, field_manager="kube-controller-manager")
 
     def _build_node(self, node: NodeConfig) -> None:
@@ -458,6 +465,7 @@ class ApiServers(Entrance):
         super().__init__(APISERVER)
         self._sim = sim
         self._gate = gate
+        self._loop_detector = LoopDetector(sim.clock)
         self._entrances = (
             [Entrance(f"{APISERVER}/{APISERVER}-{number}") for number in range(count)] if count > 1 else []
         )
@@ -471,9 +479,9 @@ class ApiServers(Entrance):
         """Those that run."""
         return [each.server for each in self._entrances or [self] if each.server is not None]
 
-    def transport(self, source: str) -> Transport:
-        """The way from the endpoint `source`."""
-        way = self._way(source)
+    def transport(self, source: str, limit: RateLimit | None = None) -> Transport:
+        """The transport for one client at the endpoint `source`."""
+        way = ThrottledTransport(self._sim, self._way(source), self._loop_detector, limit)
         return self.between[source](way) if source in self.between else way
 
     def front(self, transport: Transport, credential: ClientCertificate, login: Login) -> Front:

@@ -3,7 +3,7 @@
 A cluster may have several kube-controller-managers: the one that holds the Lease kube-system/kube-controller-manager
 works, the others wait until it expires. The controllers share one set of caches, but each uses a service account of its
 own, with its own permissions.
-Left out: the flags that choose and tune controllers, and the limit of 20 requests a second per client.
+Left out: the flags that choose and tune controllers.
 Upstream: cmd/kube-controller-manager/app.
 """
 

@@ -18,6 +18,7 @@ from kubesim.api.selectors import Selector
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import LabelSelector, PodTemplateSpec, ReplicaSet, ReplicaSetSpec, ReplicationController, deref
 from kubesim.controllers.controller import ControllerContext
+from kubesim.controllers.oversized import creations_allowed, wait_if_oversized
 from kubesim.controllers.ownership import (
     ORPHANS,
     Claimer,
@@ -58,7 +59,9 @@ class ReplicaSetController(PodOwnerController):
         active, terminating = await self._claim(owner)
         error = await self._manage(owner, active) if may_act else None
         await self._write_status(owner, active, terminating, error)
-        await self.take_time(len(active), hurries=len(active) != self._replicas_of(owner))
+        desired = self._replicas_of(owner)
+        await self.take_time(len(active), hurries=len(active) != desired)
+        await wait_if_oversized(desired, len(active))
         if error is not None:
             raise error
 
@@ -183,7 +186,7 @@ def plan_replicas(
     """Compares `active` with the `desired` number; `related` is called only if Pods are to be deleted."""
     surplus = len(active) - desired
     if surplus < 0:
-        return ReplicaPlan(create=min(-surplus, BURST_REPLICAS))
+        return ReplicaPlan(create=min(-surplus, BURST_REPLICAS, creations_allowed(desired, len(active))))
     if surplus > 0:
         return ReplicaPlan(delete=pods_to_delete(active, min(surplus, BURST_REPLICAS), related(), now))
     return ReplicaPlan()

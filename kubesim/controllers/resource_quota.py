@@ -113,8 +113,12 @@ class ResourceQuotaController(Controller):
 
     def _replenish(self, evaluator: Evaluator, namespace: str, delay_seconds: float = 0.0) -> None:
         for quota in self._quotas.list(namespace):
-            if evaluator.matching(quota.view(ResourceQuota).status.hard or ()):
+            if not evaluator.matching(quota.view(ResourceQuota).status.hard or ()):
+                continue
+            if delay_seconds:
                 self.queue.add_after(quota.key, delay_seconds)
+            else:
+                self.enqueue(quota)
 
     def _quota_updated(self, old: Stored, new: Stored) -> None:
         before, after = old.view(ResourceQuota), new.view(ResourceQuota)

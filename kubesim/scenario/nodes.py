@@ -55,6 +55,7 @@ def cluster_of(scenario: Scenario, seed: int, folder: Path, **more: Any) -> SimC
         "folder": folder,
         "etcd_members": spec.etcd_members,
         "apiservers": spec.apiservers,
+        "rate_limits": spec.rate_limits,
     }
     nodes = more.pop("nodes") if "nodes" in more else nodes_of(scenario, folder)
     cluster = SimCluster(nodes, seed=seed, **{**described, **more})

@@ -97,6 +97,11 @@ class ClusterSpec(Model):
         le=5,
         description="How many apiservers there are; with more than one, each has a machine (apiserver-0 …).",
     )
+    rate_limits: bool = Field(
+        default=False,
+        description="Apply the real client-side rate limits: 20 requests a second (burst 30) for each controller, "
+        "50 (burst 100) for the scheduler.",
+    )
     kubelet: KubeletSettings | None = Field(
         default=None, description="How the kubelets of all nodes that say nothing else are configured."
     )

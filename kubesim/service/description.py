@@ -41,6 +41,8 @@ class Description:
         """The cluster, not booted yet; `chosen` goes to SimCluster as it is."""
         settings = self._settings
         chosen |= {"nodes": machines_of(settings, self.nodes), "without": settings.without}
+        if settings.rate_limits:  # Otherwise a scenario decides.
+            chosen["rate_limits"] = True
         if self.scenario is not None:
             from kubesim.scenario.nodes import cluster_of
 

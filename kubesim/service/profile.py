@@ -63,6 +63,7 @@ class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
     addons: tuple[str, ...] = ()  # Those that are on.
     etcd_members: int = 1
     apiservers: int = 1
+    rate_limits: bool = False  # Whether the controllers and the scheduler have their real client-side rate limits.
     durability: str = "crash"  # What an acknowledged write survives: "crash" (of the process) or "power-loss".
     off: tuple[str, ...] = ()  # Nodes whose machine is switched off.
     machines: dict[str, dict[str, Any]] = {}  # By node: what is not as its name alone would have it.

@@ -111,6 +111,8 @@ def is_made_by_a_user(stored: Stored) -> bool:
 def section_of(settings: Settings, loaded: Loaded | None) -> tuple[Object, Files]:
     """What a profile's cluster is made of beside its nodes, and the files that this names."""
     section: Object = {"addons": sorted(settings.addons)} if settings.addons else {}
+    if settings.rate_limits:
+        section["rateLimits"] = True
     if loaded is not None:
         spec = loaded.scenario.spec.cluster
         kubelets = (

@@ -2,7 +2,7 @@
 
 from kubesim.sim.chance import Chance
 from kubesim.sim.clock import Clock, parse_timestamp
-from kubesim.sim.errors import DeadlockError, LivelockError, SimulationError, StalledError
+from kubesim.sim.errors import DeadlockError, LivelockError, PollingError, SimulationError, StalledError
 from kubesim.sim.faults import Faults, UnknownTargetError
 from kubesim.sim.host import Host, Process, State
 from kubesim.sim.loop import NANOSECONDS_PER_SECOND, Mode, SimLoop
@@ -26,6 +26,7 @@ __all__ = [
     "Network",
     "NetworkError",
     "Origin",
+    "PollingError",
     "Process",
     "Record",
     "SimLoop",

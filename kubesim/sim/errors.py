@@ -3,6 +3,7 @@
 SimulationError
 ├── DeadlockError     nothing is ready and no timer is set: every task waits for another
 ├── LivelockError     a million callbacks at one instant: a task retries without letting time pass
+│   └── PollingError  a client repeats one request without letting time pass
 └── StalledError      an expectation waits, and for a long virtual time only heartbeats were written
 """
 
@@ -30,6 +31,18 @@ class LivelockError(SimulationError):
         self.waiting = waiting
         super().__init__(
             f"livelock: a million callbacks ran at virtual second {now_ns / 1e9:.3f}; alive: {shorten(waiting)}"
+        )
+
+
+class PollingError(LivelockError):
+    """A client repeats one request while time stands still."""
+
+    def __init__(self, now_ns: int, client: str, request: str, count: int) -> None:
+        super().__init__(now_ns, (client,))
+        self.args = (
+            f'polling without sleeping: the client "{client}" sent "{request}" {count} times at virtual second '
+            f"{now_ns / 1e9:.3f}. Virtual time passes only while a program waits: add `await asyncio.sleep(1)` or "
+            "`cluster.run_for(1)` to the loop, or use `cluster.run_until(...)`",
         )
 
 

@@ -67,6 +67,20 @@ async def test_a_delay_of_nothing_adds_at_once(sim: Simulation) -> None:
     assert [await queue.get(), await queue.get()] == ["a", "b"]
 
 
+async def test_a_requeue_without_delay_lets_time_pass(sim: Simulation) -> None:
+    """Teaches: a worker that always asks for its key again at once gets it ten times a second in the long run."""
+    queue: WorkQueue[str] = WorkQueue(sim, "test")
+    queue.add("a")
+    times = []
+    for _ in range(201):
+        key = await queue.get()
+        times.append(sim.clock.now())
+        queue.add_after(key, 0)
+        queue.done(key)
+    assert times[:3] == [0, 0.005, 0.01]
+    assert times[-2:] == [9.9, 10]
+
+
 async def test_failures_come_back_at_5_10_20_milliseconds(sim: Simulation) -> None:
     """Teaches: the exponential back-off, on exact virtual time."""
     queue: WorkQueue[str] = WorkQueue(sim, "test")

@@ -58,6 +58,8 @@ class WorkQueueMachine(RuleBasedStateMachine):
         self.serial += 1
         with because(self.serial):
             self.queue.add_after(key, milliseconds / 1000)
+        if milliseconds == 0 and key in self.processing:
+            milliseconds = 5  # A requeue always lets time pass.
         if milliseconds == 0:
             self.model_add(key, {self.serial})
             return

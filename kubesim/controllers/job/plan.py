@@ -23,6 +23,7 @@ from kubesim.controllers.job.indexes import (
 )
 from kubesim.controllers.job.policies import judge_failure
 from kubesim.controllers.job.state import JobState
+from kubesim.controllers.oversized import creations_allowed
 from kubesim.controllers.pods import pods_to_delete
 
 BURST_PODS = 500  # A sync creates or deletes at most this many Pods.
@@ -48,7 +49,7 @@ def plan_pods(state: JobState, now: float) -> JobPlan:
         return JobPlan()
     if state.per_index_limit is None and (wait := state.back_off.remaining(now)) > 0:
         return JobPlan(wait_seconds=wait)
-    missing = min(missing, BURST_PODS)
+    missing = min(missing, BURST_PODS, creations_allowed(wanted, active))
     return indexes_to_create(state, missing, now) if state.indexed else JobPlan(create=[None] * missing)
 
 

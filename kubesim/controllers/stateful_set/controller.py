@@ -7,6 +7,7 @@ Upstream: pkg/controller/statefulset/stateful_set.go and stateful_set_control.go
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Sequence
+from itertools import islice
 from typing import TypeVar
 
 import msgspec
@@ -22,6 +23,7 @@ from kubesim.client.events import EventRecorder
 from kubesim.client.informer import Informer
 from kubesim.controllers import controller_history as history
 from kubesim.controllers.controller import ControllerContext, RetryLaterError
+from kubesim.controllers.oversized import creations_allowed, wait_if_oversized
 from kubesim.controllers.ownership import ORPHANS, Claimer, plan_claims
 from kubesim.controllers.pod_owner import PodOwnerController, slow_start_batches
 from kubesim.controllers.stateful_set import pods as identity
@@ -81,9 +83,10 @@ class StatefulSetController(PodOwnerController):
         status = await self._update_status(owner, sync.status())
         await self._truncate(owner, pods, kept, names)
         await self.take_time(len(pods))
+        await wait_if_oversized(len(sync.ordinals), len(pods))
         if error is not None:
             raise error
-        if sync.minimum > 0 and status["availableReplicas"] != len(sync.replicas):
+        if sync.minimum > 0 and status["availableReplicas"] != len(sync.ordinals):
             self.queue.add_after(key, sync.minimum)
 
     async def _claim(self, owner: Stored, selector: Selector) -> list[Stored]:
@@ -142,7 +145,11 @@ ERRORS = (ApiError, TransportError, RetryLaterError)
 
 
 class StatefulSync:
-    """`replicas` has the Pod or None for every wanted number; `condemned` are surplus Pods, highest number first."""
+    """One sync. `condemned` are surplus Pods, highest ordinal first.
+
+    `replicas` has, by ordinal, the desired Pods that exist, and None for the missing ones that this sync may create.
+    There can be two billion `ordinals`, so nothing iterates over all of them.
+    """
 
     def __init__(
         self, client: Client, recorder: EventRecorder, claims: StatefulClaims, owner: Stored, revisions: Revisions,
@@ -160,10 +167,13 @@ class StatefulSync:
         self.ordered = self.spec.pod_management_policy != "Parallel"
         self.wrote: list[Stored] = []  # Pods that this sync created or deleted, as they are now.
         self.deleted_for_update = 0
-        wanted = identity.ordinals(self.spec)
+        wanted = self.ordinals = identity.ordinals(self.spec)
         numbered = [(identity.ordinal_of(pod.name), pod) for pod in pods]
         known = {number: pod for number, pod in numbered if number in wanted}
-        self.replicas = [(number, known.get(number)) for number in wanted]
+        missing = (number for number in wanted if number not in known)
+        creations = 1 if self.ordered else creations_allowed(len(wanted), len(known))
+        numbers = sorted([*known, *islice(missing, creations)])
+        self.replicas = [(number, known.get(number)) for number in numbers]
         self.condemned = [
             pod for number, pod in sorted(numbered, key=lambda each: -each[0]) if number not in wanted and number >= 0
         ]
@@ -305,7 +315,9 @@ class StatefulSync:
         if strategy.type == "OnDelete":
             return
         partition = (strategy.rolling_update.partition if strategy.rolling_update else None) or 0
-        for _, pod in reversed(self.replicas[partition:]):
+        pods = dict(self.replicas)
+        for number in reversed(self.ordinals[partition:]):
+            pod = pods.get(number)
             if pod is None:
                 return
             if identity.revision_of(pod) != self.revisions.update and not identity.is_leaving(pod):

@@ -1,0 +1,86 @@
+"""Client-side rate limiting, which keeps a busy client from stopping the virtual clock.
+
+By default only the writes of a loop wait (see `loop_detector`). With a `RateLimit`, every request of a client takes a
+token first, as in client-go. A client that repeats one request without ever sleeping gets a `PollingError`.
+Left out: Events and Leases are never limited. Upstream: tryThrottle in k8s.io/client-go/rest/request.go.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import NamedTuple
+
+from kubesim.api.wire import Request, Response, Transport
+from kubesim.client.gate import WRITES
+from kubesim.client.loop_detector import LoopDetector
+from kubesim.client.rate_limit import TokenBucket
+from kubesim.sim import PollingError, Simulation
+from kubesim.sim.network import LIFE
+
+UNLIMITED_RESOURCES = frozenset({"events", "leases"})
+REPEATS_PER_INSTANT_MAX = 25_000
+
+
+class RateLimit(NamedTuple):
+    """The QPS and burst of a client."""
+
+    qps: float
+    burst: int
+
+
+CONTROLLER_RATE_LIMIT = RateLimit(qps=20, burst=30)
+SCHEDULER_RATE_LIMIT = RateLimit(qps=50, burst=100)
+
+
+class ThrottledTransport:
+    """Delays the requests of one client before it passes them to `transport`."""
+
+    def __init__(
+        self, sim: Simulation, transport: Transport, detector: LoopDetector, limit: RateLimit | None = None
+    ) -> None:
+        self.watch = transport.watch
+        self.connect = transport.connect
+        self._loop = sim.loop
+        self._transport = transport
+        self._detector = detector
+        self._bucket = None if limit is None else TokenBucket(sim.clock, limit.qps, limit.burst)
+        self._instant_ns = 0
+        self._repeats: dict[tuple[str, ...], int] = {}  # The requests at `_instant_ns`.
+
+    async def request(self, request: Request) -> Response:
+        """Any verb but watch."""
+        is_write = request.verb in WRITES
+        if is_write and request.resource.plural in UNLIMITED_RESOURCES:
+            return await self._transport.request(request)
+        self._check_polling(request)
+        by_component = LIFE.get() is not None
+        seconds = 0.0
+        if self._bucket is not None and request.resource.plural not in UNLIMITED_RESOURCES:
+            seconds = self._bucket.take()
+        elif is_write and by_component:
+            seconds = self._detector.delay_seconds(request)
+        if seconds > 0:
+            await asyncio.sleep(seconds)
+        response = await self._transport.request(request)
+        if is_write:
+            self._detector.observe(request, response, by_component=by_component)
+            if request.verb == "create":
+                self._repeats.clear()  # A client that creates objects is making progress.
+        return response
+
+    def _check_polling(self, request: Request) -> None:
+        if self._instant_ns != self._loop.now_ns:
+            self._instant_ns = self._loop.now_ns
+            self._repeats.clear()
+        key = (request.verb, request.resource.plural, request.namespace, request.name)
+        count = self._repeats[key] = self._repeats.get(key, 0) + 1
+        if count > REPEATS_PER_INSTANT_MAX:
+            del self._repeats[key]  # The program may clean up with the same request.
+            raise PollingError(self._instant_ns, request.user_agent, describe(request), REPEATS_PER_INSTANT_MAX)
+
+
+def describe(request: Request) -> str:
+    """A request in words: `get pods/web in namespace default`."""
+    path = "/".join(filter(None, (request.resource.plural, request.name, request.subresource)))
+    where = f" in namespace {request.namespace}" if request.namespace else ""
+    return f"{request.verb} {path}{where}"
