@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from functools import partial
 from pathlib import Path
 
@@ -22,7 +23,8 @@ def delete(profile: Profile) -> None:
 
     It is no error if there is no such cluster.
 
-    If it was kubectl's current context, the one before it comes back, or else another cluster of kubesim that runs.
+    If it was kubectl's current context, another running kubesim cluster becomes current, or else no context. A context
+    of any other cluster is never selected.
 
     \b
     Example:
@@ -32,11 +34,13 @@ def delete(profile: Profile) -> None:
     written = profile.readable_settings().kubeconfig
     daemon.stop(profile)
     profile.remove()
-    had_context = bool(written) and kubeconfig.remove(Path(written), profile.name, str(profile.folder))
+    others = sorted(all_profiles(profile.home), key=lambda each: each.name != DEFAULT_NAME)
+    running = {each.name: str(each.folder) for each in others if each.pid() is not None}
+    removal = kubeconfig.remove(Path(written), profile.name, str(profile.folder), running) if written else None
     click.echo(f'"{profile.name}" is deleted')
-    if had_context:
-        # Only a simulated cluster is chosen by us. The former context may be a real one, so it is always named.
-        others = sorted(all_profiles(profile.home), key=lambda each: each.name != DEFAULT_NAME)
-        running = {each.name: str(each.folder) for each in others if each.pid() is not None}
-        context = kubeconfig.current_context(Path(written), running)
-        click.echo(visible(f'kubectl uses context "{context}"') if context else NO_CONTEXT, err=True)
+    if removal is None:
+        return
+    click.echo(visible(f'kubectl uses context "{removal.current}"') if removal.current else NO_CONTEXT, err=True)
+    if removal.previous:
+        command = f"kubectl config use-context {shlex.quote(removal.previous)}"
+        click.echo(visible(f"To select the previous context, run: {command}"), err=True)

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Iterable, Mapping
-from http.cookies import CookieError, SimpleCookie
 
 from kubesim.sim.chance import new_secret
 from kubesim.sim.wall_timers import wall_time
@@ -62,11 +61,9 @@ class Guard:
 
     def is_known(self, headers: Headers) -> bool:
         """Whether a request brings a cookie of ours."""
-        try:
-            cookies = SimpleCookie(headers.get("Cookie", ""))
-        except CookieError:
-            return False
-        return self._cookie in cookies and cookies[self._cookie].value in self._sessions
+        # Other programs on this host set cookies of any form, and http.cookies drops the whole header for one of them.
+        pairs = (pair.strip().partition("=") for pair in headers.get("Cookie", "").split(";"))
+        return any(name == self._cookie and value in self._sessions for name, _, value in pairs)
 
     def is_own(self, method: str, headers: Headers) -> bool:
         """Whether a request comes to this machine by its name, and from no page but ours."""

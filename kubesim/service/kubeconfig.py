@@ -3,8 +3,8 @@
 The file is changed as a tree of YAML nodes, never as Python values, and only the changed places are written anew:
 comments, notation and mode stay. Each of our entries carries an extension with its profile's folder, as minikube's do;
 an entry of our name without it is not ours, and is left alone. That of our context names the context that was current
-before, which `remove` brings back. While it is changed the file is locked the way kubectl locks it, by a file
-PATH.lock, and it is replaced as a whole.
+before. `remove` reports that context and never selects it: it may be a production cluster. While it is changed the
+file is locked the way kubectl locks it, by a file PATH.lock, and it is replaced as a whole.
 
 Upstream: k8s.io/client-go/tools/clientcmd/{config,loader}.go.
 """
@@ -14,7 +14,7 @@ from __future__ import annotations
 import base64
 import os
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from threading import Event
 from typing import NamedTuple
@@ -46,14 +46,24 @@ class Access(NamedTuple):
     key: bytes
 
 
+class Removal(NamedTuple):
+    """The contexts after a removal."""
+
+    current: str  # "" if kubectl has no context now.
+    previous: str  # The context that was current before the removed one, if the user may want to select it.
+
+
 def target(given: Path | None) -> Path:
     """Which file to change: as given, else the first of $KUBECONFIG, else ~/.kube/config."""
     if given is not None:
         return given.expanduser().absolute()
-    for entry in os.environ.get("KUBECONFIG", "").split(os.pathsep):
-        if entry:
-            return Path(entry).expanduser().absolute()
-    return Path.home() / ".kube" / "config"
+    return next(iter(listed_files()), Path.home() / ".kube" / "config")
+
+
+def listed_files() -> list[Path]:
+    """The files of $KUBECONFIG, in order."""
+    entries = os.environ.get("KUBECONFIG", "").split(os.pathsep)
+    return [Path(entry).expanduser().absolute() for entry in entries if entry]
 
 
 def check(path: Path, name: str) -> None:
@@ -87,44 +97,65 @@ def merge(path: Path, access: Access) -> None:
         write(path, root)
 
 
-def remove(path: Path, name: str, owner: str) -> bool:
-    """Removes our entries of that name; returns to the former context if ours is current. True if there were any."""
+def remove(path: Path, name: str, owner: str, running: Mapping[str, str] | None = None) -> Removal | None:
+    """Removes our entries of that name; None if there were none.
+
+    If its context was current, one of the `running` clusters (name → owner) becomes current, or else no context.
+    """
     if not path.exists():
-        return False
+        return None
     with locked(path):
-        root, found = read(path), False
+        root = read(path)
         former = former_of(root, name)
-        for section in SECTIONS:
-            for sequence in sequences(root, section):
-                kept = [
-                    item for item in sequence.value if text_of(item, "name") != name or owner_of(item, section) != owner
-                ]
-                found |= len(kept) < len(sequence.value)
-                sequence.value = kept
-        if found:
-            if text_of(root, "current-context") == name:
-                exists = any(text_of(item, "name") == former for item in items(root, "contexts"))
-                set_text(root, "current-context", former if exists else "")
-            write(path, root)
-            for item in items(root, "contexts"):  # Those of ours that came after it inherit its former one.
-                if (mark := mark_of(item, "contexts")) is not None and text_of(mark, FORMER) == name:
-                    set_text(mark, FORMER, former)
-                    write(path, root)
+        if not drop_entries(root, name, owner):
+            return None
+        current = text_of(root, "current-context")
+        previous = ""
+        if current == name:
+            current = running_context(root, running or {}, former)
+            # kubectl takes the first current-context of all its files. A name without a context makes it fail instead.
+            if current or not is_selected_elsewhere(path):
+                set_text(root, "current-context", current)
+            if former != current and any(text_of(item, "name") == former for item in items(root, "contexts")):
+                previous = former
+        write(path, root)
+        for item in items(root, "contexts"):  # Those of ours that came after it inherit its former one.
+            if (mark := mark_of(item, "contexts")) is not None and text_of(mark, FORMER) == name:
+                set_text(mark, FORMER, former)
+                write(path, root)
+    return Removal(current, previous)
+
+
+def drop_entries(root: yaml.MappingNode, name: str, owner: str) -> bool:
+    """Removes the cluster, user and context of a profile from the tree; True if there were any."""
+    found = False
+    for section in SECTIONS:
+        for sequence in sequences(root, section):
+            kept = [
+                item for item in sequence.value if text_of(item, "name") != name or owner_of(item, section) != owner
+            ]
+            found |= len(kept) < len(sequence.value)
+            sequence.value = kept
     return found
 
 
-def current_context(path: Path, fallbacks: Mapping[str, str]) -> str:
-    """The current context. If there is none, the first of `fallbacks` (name → owner) that the file has becomes it."""
-    if not path.exists():
-        return ""
-    with locked(path):
-        root = read(path)
-        owners = {text_of(item, "name"): owner_of(item, "contexts") for item in items(root, "contexts")}
-        ours = [name for name, owner in fallbacks.items() if owners.get(name) == owner]
-        if ours and not text_of(root, "current-context"):
-            set_text(root, "current-context", ours[0])
-            write(path, root)
-        return text_of(root, "current-context")
+def running_context(root: yaml.MappingNode, running: Mapping[str, str], preferred: str) -> str:
+    """The context of a running kubesim cluster, `preferred` if it is one; "" if the file has none."""
+    owners = {text_of(item, "name"): owner_of(item, "contexts") for item in items(root, "contexts")}
+    ours = [name for name, owner in running.items() if owners.get(name) == owner]
+    return preferred if preferred in ours else next(iter(ours), "")
+
+
+def is_selected_elsewhere(path: Path) -> bool:
+    """Whether a later file of $KUBECONFIG has a current context, which kubectl would use if `path` had none."""
+    files = [file.resolve() for file in listed_files()]
+    if path.resolve() not in files:
+        return False
+    for file in files[files.index(path.resolve()) :]:
+        with suppress(ServiceError):  # kubectl cannot read it either.
+            if file != path.resolve() and text_of(read(file), "current-context"):
+                return True
+    return False
 
 
 # -- our entries ----------------------------------------------------------------------------------------

@@ -28,6 +28,18 @@ def test_a_token_opens_once_and_the_cookie_from_then_on() -> None:
     assert guard.redeem(token) is None
 
 
+@pytest.mark.parametrize(
+    "other", ['prefs={"theme":"dark"}', "theme=dark mode", "version=1", 'a="', "kubesim-4000=x", ""]
+)
+def test_cookies_of_other_programs_are_ignored(other: str) -> None:
+    """Teaches: cookies belong to a host, not to a port."""
+    guard = Guard(4000)
+    ours = cookie_of(guard.redeem(guard.token()) or "")["Cookie"]
+    assert guard.is_known({"Cookie": f"{other}; {ours}"})
+    assert guard.is_known({"Cookie": f"{ours};{other}"})
+    assert not guard.is_known({"Cookie": other})
+
+
 def test_a_token_that_nobody_used_is_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
     """Teaches: it is good for some minutes of real time."""
     guard = Guard(4000)

@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from kubesim.service import ServiceError, kubeconfig
-from kubesim.service.kubeconfig import Access
+from kubesim.service.kubeconfig import Access, Removal
 
 THEIRS = """\
 apiVersion: v1
@@ -78,8 +78,8 @@ def test_what_others_wrote_keeps_its_letters(tmp_path: Path) -> None:
         assert len(merged[section]) == 2  # type: ignore[arg-type]
     assert merged["unknown"] == before["unknown"]
     assert merged["current-context"] == "lesson"
-    assert kubeconfig.remove(path, "lesson", "/profiles/lesson")
-    assert path.read_text() == THEIRS
+    assert kubeconfig.remove(path, "lesson", "/profiles/lesson") == Removal("", "work")
+    assert path.read_text() == THEIRS.replace("current-context: work", "current-context: ''")
 
 
 def test_starting_again_replaces_our_entries(tmp_path: Path) -> None:
@@ -181,17 +181,30 @@ def test_a_lock_of_another_program_is_respected(tmp_path: Path, monkeypatch: pyt
     assert not path.exists()
 
 
-def test_only_a_cluster_of_ours_takes_the_place_of_a_deleted_one(tmp_path: Path) -> None:
-    """Teaches: without a former context, kubectl must not point at the cluster at work unasked."""
+def test_only_a_running_kubesim_cluster_replaces_a_deleted_one(tmp_path: Path) -> None:
+    """Teaches: a repeated command of a lesson must not reach the cluster at work."""
     path = tmp_path / "config"
     path.write_text(THEIRS)
-    kubeconfig.merge(path, access("first", owner="/first"))
-    path.write_text(path.read_text().replace("current-context: first", "current-context: gone"))
+    for name in ("first", "second", "third"):
+        kubeconfig.merge(path, access(name, owner=f"/{name}"))
+    running = {"work": "/work", "first": "/first", "second": "/second"}
+    assert kubeconfig.remove(path, "third", "/third", running) == Removal("second", "")
+    assert kubeconfig.remove(path, "first", "/first", running) == Removal("second", "")
+    assert kubeconfig.remove(path, "second", "/second", running) == Removal("", "work")
+    assert raw(path)["current-context"] == ""
+
+
+def test_kubectl_does_not_fall_back_to_the_context_of_another_file(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Teaches: kubectl takes the first current-context of all files in $KUBECONFIG."""
+    path, work = tmp_path / "config", tmp_path / "work"
+    work.write_text(THEIRS)
+    monkeypatch.setenv("KUBECONFIG", f"{path}{os.pathsep}{work}")
     kubeconfig.merge(path, access())
-    assert kubeconfig.current_context(path, {"first": "/first"}) == "lesson"
-    kubeconfig.remove(path, "lesson", "/profiles/lesson")
-    assert kubeconfig.current_context(path, {"work": "/work"}) == ""
-    assert kubeconfig.current_context(path, {"first": "/first"}) == raw(path)["current-context"] == "first"
+    assert kubeconfig.remove(path, "lesson", "/profiles/lesson") == Removal("", "")
+    assert (raw(path)["current-context"], raw(path)["contexts"]) == ("lesson", [])
+    assert work.read_text() == THEIRS
 
 
 NOTED = "# für die Arbeit\n" + THEIRS.replace("6443\n", "6443  # by VPN\n\n# who\n") + "# the end"
@@ -210,7 +223,7 @@ NOTATIONS = {
 @pytest.mark.parametrize("order", ["ab", "ba"])
 @pytest.mark.parametrize("notation", NOTATIONS)
 def test_after_our_clusters_the_file_is_what_it_was(tmp_path: Path, notation: str, order: str) -> None:
-    """Teaches: comments, notation, mode and the current context are the user's."""
+    """Teaches: comments, notation and mode are the user's; only the current context is cleared."""
     path, content = tmp_path / "config", NOTATIONS[notation].encode()
     path.write_bytes(content)
     path.chmod(0o640)
@@ -219,7 +232,11 @@ def test_after_our_clusters_the_file_is_what_it_was(tmp_path: Path, notation: st
     assert (json.loads if "json" in notation else yaml.safe_load)(path.read_text())["current-context"] == "b"
     for name in order:
         kubeconfig.remove(path, name, "/profiles/lesson")
-    assert (path.read_bytes(), path.stat().st_mode & 0o777) == (content, 0o640)
+    restored = re.sub(
+        rb"""(current-context"?: )(''|"")""", rb'\1"work"' if "json" in notation else rb"\1work", path.read_bytes()
+    )
+    assert restored != path.read_bytes()
+    assert (restored, path.stat().st_mode & 0o777) == (content, 0o640)
 
 
 def test_a_file_that_cannot_be_edited_in_place_keeps_its_meaning(tmp_path: Path) -> None:
