@@ -27,6 +27,9 @@ MERGE_PATCH = "application/merge-patch+json"
 STRATEGIC_MERGE_PATCH = "application/strategic-merge-patch+json"
 APPLY_PATCH = "application/apply-patch+yaml"
 
+# Marks the HTTP requests of a simulated shell, whose user cannot change headers. Such requests get fewer permissions.
+SANDBOX_HEADER = "Kubesim-Sandbox"
+
 
 class ClientCertificate(msgspec.Struct, frozen=True, cache_hash=True):
     """A client certificate: the common name is the user, the organisations are its groups."""

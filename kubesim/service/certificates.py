@@ -20,6 +20,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from kubesim.service.errors import ServiceError
 from kubesim.service.profile import write_atomically
 from kubesim.service.tls import Alerting as Alerting
 from kubesim.service.tls import Files as Files
@@ -58,6 +59,15 @@ def ensure(folder: Path) -> Files:
         if renewed or present is None or needs_renewal(present, now):
             store(make(authority, now), certificate, key)
     return files
+
+
+def issue_admin(folder: Path) -> tuple[bytes, bytes]:
+    """A new certificate and key of an administrator, in PEM. They are not stored."""
+    files = files_of(folder)
+    authority = load(files.authority, files.authority_key)
+    if authority is None:
+        raise ServiceError(f"{files.authority} or its key cannot be read; `kubesim delete` removes the profile")
+    return pem_of(make_admin(authority, wall_now()))
 
 
 def make_authority(now: datetime) -> Pair:
@@ -157,8 +167,14 @@ def load(certificate: Path, key: Path) -> Pair | None:
 
 def store(pair: Pair, certificate: Path, key: Path) -> None:
     """Writes a pair; the files are for their owner only."""
-    encoded = pair.key.private_bytes(
+    certificate_pem, key_pem = pem_of(pair)
+    write_atomically(key, key_pem)
+    write_atomically(certificate, certificate_pem)
+
+
+def pem_of(pair: Pair) -> tuple[bytes, bytes]:
+    """The certificate and the key."""
+    key = pair.key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
-    write_atomically(key, encoded)
-    write_atomically(certificate, pair.certificate.public_bytes(serialization.Encoding.PEM))
+    return pair.certificate.public_bytes(serialization.Encoding.PEM), key

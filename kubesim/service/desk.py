@@ -38,7 +38,9 @@ class Desk:
             (profile.folder / name).read_bytes() for name in ("ca.crt", "admin.crt", "admin.key")
         )
         name, server = profile.name, f"https://127.0.0.1:{profile.settings().port}"
-        access = Access(name, name, name, server, authority=authority, certificate=certificate, key=key)
+        access = Access(
+            name, name, name, server, authority=authority, certificate=certificate, key=key, is_sandboxed=True
+        )
         given = {path: text for path, text in self._handed.items() if text is not None}
         kubectl = Kubectl(Client(HttpTransport(access), "kubectl"))
         self.shell = StudentShell(

@@ -22,16 +22,18 @@ import ssl
 from collections.abc import Coroutine
 from contextvars import Context
 from datetime import datetime, timedelta
+from functools import partial
 
 import orjson
 from aiohttp import web
 
 from kubesim import protobuf
-from kubesim.api.errors import ApiError, UnauthorizedError
+from kubesim.api.errors import ApiError, ForbiddenError, UnauthorizedError
+from kubesim.api.wire import SANDBOX_HEADER, ClientCertificate
 from kubesim.apiserver import ApiServer, Authenticator
 from kubesim.apiserver.http import HttpFront
 from kubesim.apiserver.http.answers import encode
-from kubesim.apiserver.http.api import Answer
+from kubesim.apiserver.http.api import Answer, Ask
 from kubesim.apiserver.http.audit import Sink
 from kubesim.apiserver.http.credentials import credential_of
 from kubesim.apiserver.http.negotiation import JSON_TYPE, PROTOBUF_TYPE
@@ -41,6 +43,7 @@ from kubesim.service.component_metrics import ComponentMetrics
 from kubesim.service.control.control import PREFIX, Control
 from kubesim.service.control.service_tunnel import TUNNEL, serve_tunnel
 from kubesim.service.control.ssh import SHELL, serve_shell
+from kubesim.service.host_webhooks import HostWebhooks
 from kubesim.service.loopback_server import LoopbackServer
 from kubesim.service.request_body import body_of, in_pieces
 from kubesim.service.request_faults import RequestFaults
@@ -58,11 +61,24 @@ ANY_DATE, DELETION = re.compile(b'(?<=")' + DATE), re.compile(b'(?<="deletionTim
 
 
 class HttpsServer:
-    """Serves a cluster and its control with one certificate."""
+    """Serves a cluster and its control with one certificate.
+
+    `webhooks` approves those that operators write. `owner` is the digest of the only client certificate that opens the
+    control endpoint; without it every member of system:masters may.
+    """
 
     def __init__(
-        self, cluster: SimCluster, control: Control, context: ssl.SSLContext, audit: Sink | None = None
+        self,
+        cluster: SimCluster,
+        control: Control,
+        context: ssl.SSLContext,
+        audit: Sink | None = None,
+        *,
+        webhooks: HostWebhooks | None = None,
+        owner: str = "",
     ) -> None:
+        self._webhooks = webhooks
+        self._owner = owner
         self._cluster = cluster
         self._control = control
         self._context = context
@@ -71,7 +87,7 @@ class HttpsServer:
         self._metrics = ComponentMetrics(cluster)
         self._faults = RequestFaults(cluster)
         self._front: HttpFront | None = None
-        self._always = LoopbackServer(cluster.sim.loop, self._answer)
+        self._always = LoopbackServer(cluster.sim.loop, self._guarded(self._answer))
         self._port = 0
         self.control_port = 0
         self._moving: asyncio.Task[None] | None = None
@@ -101,7 +117,13 @@ class HttpsServer:
 
     def _new_front(self, server: ApiServer) -> HttpFront:
         return HttpFront(
-            server, host=HOST, wrap=self._beside, revise=self._revise, audit=self._audit, collectors=(self._metrics,)
+            server,
+            host=HOST,
+            wrap=self._beside,
+            revise=self._revise,
+            intercept=partial(self._intercept, server),
+            audit=self._audit,
+            collectors=(self._metrics,),
         )
 
     def _move(self, server: ApiServer) -> None:
@@ -137,7 +159,33 @@ class HttpsServer:
                 return await self._answer(request)
             return await handle(request)
 
-        return self._faults.wrap(choose)
+        return self._guarded(self._faults.wrap(choose))
+
+    def _guarded(self, handle: Handle) -> Handle:
+        """Hides the control endpoint from a simulated shell and from all but the owner: it reveals goals and hints."""
+
+        async def guarded(request: web.BaseRequest) -> web.StreamResponse:
+            if request.path.startswith(PREFIX) and not self._may_control(request):
+                error = ForbiddenError(
+                    f'path "{request.path}" is only for the kubesim commands of the cluster\'s owner'
+                )
+                return as_json(error.code, error.status())
+            return await handle(request)
+
+        return guarded
+
+    def _may_control(self, request: web.BaseRequest) -> bool:
+        if SANDBOX_HEADER in request.headers:
+            return False
+        if not self._owner:
+            return True
+        credential = credential_of(request)
+        return isinstance(credential, ClientCertificate) and credential.digest == self._owner
+
+    def _intercept(self, server: ApiServer, request: web.BaseRequest, ask: Ask) -> Ask:
+        if self._webhooks is None or SANDBOX_HEADER in request.headers:
+            return ask
+        return partial(self._webhooks.ask_as_operator, server, ask)
 
     async def _answer(self, request: web.BaseRequest) -> web.StreamResponse:
         """Calls the control endpoint; a refusal becomes a Status, as in the Kubernetes API."""

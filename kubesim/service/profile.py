@@ -5,6 +5,7 @@
     HOME/NAME/pid            the running service's process id; the service holds a lock on this file
     HOME/NAME/service.log    its log
     HOME/NAME/story.json     the last that happened in earlier runs
+    HOME/NAME/webhooks.json  the webhooks whose URLs the API server may call on the host's network
     HOME/NAME/browsers.json  the port of the dashboard, and the cookies of the browsers that know it
     HOME/NAME/etcd/          the store: a snapshot and a log, written as the cluster goes
     HOME/NAME/state          the store as the first release kept it, until this one has stopped for the first time
@@ -106,6 +107,7 @@ class Profile:
         self.state_file = self.folder / "state"
         self.story_file = self.folder / "story.json"
         self.browsers_file = self.folder / "browsers.json"
+        self.webhooks_file = self.folder / "webhooks.json"
         self.etcd_folder = self.folder / "etcd"
 
     def exists(self) -> bool:

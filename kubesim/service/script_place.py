@@ -16,11 +16,16 @@ from kubesim.service.profile import Profile
 
 
 def make_place(profile: Profile, name: str, contexts: Sequence[str]) -> Place:
-    """Makes HOME/PROFILE/NAME anew. Its kubeconfig has the cluster under each of the contexts; the first is current."""
+    """Makes HOME/PROFILE/NAME anew. Its kubeconfig has the cluster under each of the contexts; the first is current.
+
+    The kubeconfig has a separate certificate, which opens the whole Kubernetes API but not the control endpoint.
+    """
+    from kubesim.service.certificates import issue_admin  # A browser imports this module and has no cryptography.
+
     place = Place(profile.folder / name)
     shutil.rmtree(place.folder, ignore_errors=True)
     place.make(real_kubectl(), str(profile.folder))
-    parts = [(profile.folder / file).read_bytes() for file in ("ca.crt", "admin.crt", "admin.key")]
+    parts = [(profile.folder / "ca.crt").read_bytes(), *issue_admin(profile.folder)]
     server = f"https://127.0.0.1:{profile.settings().port}"
     for context in reversed(contexts):  # The last one that is written becomes the current one.
         kubeconfig.merge(place.kubeconfig, kubeconfig.Access(context, str(profile.folder), server, *parts))

@@ -43,6 +43,7 @@ from kubesim.service.control.control import Control
 from kubesim.service.description import TAKE_OVER_SECONDS, Description
 from kubesim.service.errors import ServiceError
 from kubesim.service.history_limit import keep_history_short
+from kubesim.service.host_webhooks import IN_AN_EXERCISE, HostWebhooks
 from kubesim.service.https_server import HOST, HttpsServer
 from kubesim.service.log import Log
 from kubesim.service.profile import Profile, Settings
@@ -51,7 +52,7 @@ from kubesim.service.saved_nodes import keep_machines
 from kubesim.service.signing import served_trust
 from kubesim.service.state import State
 from kubesim.service.supervisor import Supervisor
-from kubesim.service.tls import server_context
+from kubesim.service.tls import admin_digest, server_context
 from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop, Tasks, run
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
 
@@ -92,6 +93,7 @@ class Service:
             loop.add_signal_handler(number, self._end, number)
         state = await self._state()
         cluster = self._make_cluster(state)
+        webhooks = self._limit_host_calls(cluster)
         loop.set_exception_handler(Supervisor(cluster.sim, self._log).note)
         self._booting = loop.create_task(self._boot(cluster, state), name="boot")
         try:
@@ -100,13 +102,14 @@ class Service:
             await cluster.stop()
             await state.end(cluster)
             return self._ending.result()
+        webhooks.restore(is_new=state.is_new)
         keep_machines(cluster, self._described.nodes, self._keep)
         cluster.registries.subscribe(self._keep_registry_change)
         loop.pace(self._settings.speed)
         control = await self._make_control(cluster)
         await control.reopen_dashboard()
         etcd = await self._serve_etcd(cluster)
-        front = await self._serve(cluster, control, state.found)
+        front = await self._serve(cluster, control, webhooks, state.found)
         bus = self._bus(cluster, control)
         async with Tasks("service") as tasks:
             self._reach_real_kubelets(cluster, tasks)
@@ -132,6 +135,11 @@ class Service:
         await state.end(cluster)
         await self._keep_story(cluster)
         return ended_by
+
+    def _limit_host_calls(self, cluster: SimCluster) -> HostWebhooks:
+        webhooks = HostWebhooks(cluster, self._profile, self._log.write)
+        cluster.sim.network.host_call_refusal = webhooks.refusal if self._exercise is None else lambda _: IN_AN_EXERCISE
+        return webhooks
 
     def _reach_real_kubelets(self, cluster: SimCluster, tasks: Tasks) -> None:
         async def call(node: str, asked: KubeletCall) -> Session | None:
@@ -241,8 +249,12 @@ class Service:
         bus.start()
         return bus
 
-    async def _serve(self, cluster: SimCluster, control: Control, found: list[str]) -> HttpsServer:
-        server = HttpsServer(cluster, control, server_context(self._profile.folder), self._audit())
+    async def _serve(
+        self, cluster: SimCluster, control: Control, webhooks: HostWebhooks, found: list[str]
+    ) -> HttpsServer:
+        folder = self._profile.folder
+        owner = "" if self._exercise is None else admin_digest(folder)
+        server = HttpsServer(cluster, control, server_context(folder), self._audit(), webhooks=webhooks, owner=owner)
         try:
             port = await server.start(self._settings.port)
         except OSError as error:

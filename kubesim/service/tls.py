@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import ssl
 from pathlib import Path
 from typing import NamedTuple
@@ -21,6 +22,11 @@ class Files(NamedTuple):
 def files_of(folder: Path) -> Files:
     """The files in a profile's folder."""
     return Files(*(folder / f"{name}.{end}" for name in ("ca", "apiserver", "admin") for end in ("crt", "key")))
+
+
+def admin_digest(folder: Path) -> str:
+    """The SHA-256 of the administrator's certificate, as `ClientCertificate.digest` has it."""
+    return hashlib.sha256(ssl.PEM_cert_to_DER_cert(files_of(folder).admin.read_text(encoding="ascii"))).hexdigest()
 
 
 def server_context(folder: Path) -> ssl.SSLContext:

@@ -77,6 +77,8 @@ class Network:
     _observers: dict[Callable[[], None], None] = field(default_factory=dict)
     # True while no rule exists and every host is up: a crossing costs nothing and may be left out. Asked at each step.
     is_free: bool = True
+    # Why the API server may not call the URL of a webhook on the real network; "" if it may.
+    host_call_refusal: Callable[[dict[str, Any]], str] = lambda _webhook: ""
 
     def attach(self, name: str, host: str, handler: Handler | None = None) -> None:
         """Makes an endpoint known; `handler` answers `request`s to it."""

@@ -254,7 +254,7 @@ def test_what_others_keep_in_the_kubeconfig_stays(shell: Shell) -> None:
     assert shell.kubeconfig.stat().st_mode & 0o777 == 0o640
     shell.kubesim("delete")
     after = yaml.load(shell.kubeconfig.read_text(), Loader=yaml.BaseLoader)
-    assert after == before
+    assert after == before | {"current-context": ""}
 
 
 def test_a_service_that_was_killed_leaves_nothing_in_the_way(shell: Shell) -> None:

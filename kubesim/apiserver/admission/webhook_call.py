@@ -2,9 +2,9 @@
 
 Where it goes: an endpoint `webhook/HOST[:PORT]` of the simulated network if there is one, so that a scenario can
 have webhooks in virtual time; else a Pod behind the Service that is named, or, in a cluster that is served, the real
-host of that name. A reference to a Service means the host `NAME.NAMESPACE.svc`. The certificate of a Pod must be signed
-by an authority in the caBundle and name that host; where it is not known which certificate a program has, any caBundle
-will do.
+host of that name, unless `Network.host_call_refusal` refuses. A reference to a Service means the host
+`NAME.NAMESPACE.svc`. The certificate of a Pod must be signed by an authority in the caBundle and name that host; where
+it is not known which certificate a program has, any caBundle will do.
 
 Upstream: k8s.io/apiserver/pkg/util/webhook, pkg/admission/plugin/webhook/request.
 """
@@ -93,8 +93,11 @@ async def _send(
     if config.get("service"):
         async with asyncio.timeout(seconds):
             return _decoded(await _ask_service(sim, *lookups, config, url, orjson.dumps(review)))
+    no_such_host = f"dial tcp: lookup {urlsplit(url).hostname}: no such host"
     if not sim.loop.reaches_outside:
-        raise CallError(f"dial tcp: lookup {urlsplit(url).hostname}: no such host")
+        raise CallError(no_such_host)
+    if refusal := sim.network.host_call_refusal(hook):
+        raise CallError(f"{no_such_host} (kubesim blocks this call to the network of your machine: {refusal})")
     from kubesim.apiserver.admission.webhook_https import post  # Nothing of a virtual run needs TLS.
 
     return _decoded(

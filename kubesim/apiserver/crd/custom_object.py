@@ -385,6 +385,11 @@ def converter_of(server: Host, definition: Object) -> Converter | None:
     return Converter(server, definition) if conversion.get("strategy") == WEBHOOK else None
 
 
+def conversion_hook(webhook: Object) -> Object:
+    """`spec.conversion.webhook` of a definition in the form of an admission webhook."""
+    return {"clientConfig": webhook["clientConfig"], "timeoutSeconds": TIMEOUT_SECONDS}
+
+
 class Converter:
     """The webhook of one definition."""
 
@@ -393,7 +398,7 @@ class Converter:
         webhook: Object = definition["spec"]["conversion"]["webhook"]
         accepted = webhook.get("conversionReviewVersions") or VERSIONS
         self._api_version = f"{GROUP}/{next((one for one in VERSIONS if one in accepted), VERSIONS[0])}"
-        self._hook = {"clientConfig": webhook["clientConfig"], "timeoutSeconds": TIMEOUT_SECONDS}
+        self._hook = conversion_hook(webhook)
 
     async def handle(self, handle: Handler, registry: Registry, context: RequestContext) -> Response:
         """Answers a request in the version that it speaks; `registry` is that of the storage version."""

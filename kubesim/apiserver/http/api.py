@@ -67,6 +67,9 @@ WARN_DEPRECATED = {
 CAUSES_MAX = 16
 READ_BYTES_MAX = 32 * 1024 * 1024  # Who sends more than this is hung up on.
 
+Ask = Callable[[Request], Awaitable[Response]]
+Intercept = Callable[["web.BaseRequest", Ask], Ask]  # Wraps the call to the server for one HTTP request.
+
 
 class Answer(NamedTuple):
     """What goes back."""
@@ -90,7 +93,7 @@ class Call(NamedTuple):
 class Api:
     """Everything about resources but watching them. `handle` is the way to the server, if it is not asked directly."""
 
-    def __init__(self, server: ApiServer, handle: Callable[[Request], Awaitable[Response]] | None = None) -> None:
+    def __init__(self, server: ApiServer, handle: Ask | None = None) -> None:
         self._server = server
         self._handle = handle
         self._pages = PageTokens()
@@ -103,11 +106,11 @@ class Api:
             self._server.authorize(self._server.authenticate(credential), call.request)
         return with_body(call, await read(http), content_type, query)
 
-    async def answer(self, call: Call) -> Answer:
-        """Asks the server, and puts what it says into the form asked for."""
+    async def answer(self, call: Call, ask: Ask | None = None) -> Answer:
+        """Asks the server, through `ask` if it is given, and puts what it says into the form asked for."""
         request = call.request
         self._pages.check(request.options)
-        response = await self.ask(request)
+        response = await (ask or self.ask)(request)
         self._pages.note(response)
         if request.resource.stored_as and call.form.as_ != TABLE and request.subresource != "scale":
             response = in_version(request.resource, response)

@@ -19,6 +19,7 @@ from aiohttp import ClientConnectionResetError, web
 from aiohttp.http_exceptions import HttpProcessingError
 from prometheus_client.registry import Collector
 
+from kubesim.apiserver.http.api import Intercept
 from kubesim.apiserver.http.audit import Sink
 from kubesim.apiserver.http.credentials import Credentials, CredentialSource
 from kubesim.apiserver.http.handler import RequestHandler
@@ -41,7 +42,8 @@ class HttpFront:
     """Serves one ApiServer. `credentials` finds who sent a request; by default certificate or token.
 
     `wrap` puts something before the handler of every request: what is served beside the API. `revise` may change an
-    answer before it is sent. `audit` takes the lines of the audit log. `collectors` add to /metrics.
+    answer before it is sent, and `intercept` sees the decoded request and response. `audit` takes the lines of the
+    audit log. `collectors` add to /metrics.
     """
 
     def __init__(
@@ -52,6 +54,7 @@ class HttpFront:
         host: str = LOOPBACK,
         wrap: Callable[[Handle], Handle] | None = None,
         revise: Revise = as_it_is,
+        intercept: Intercept | None = None,
         audit: Sink | None = None,
         collectors: Sequence[Collector] = (),
     ) -> None:
@@ -61,6 +64,7 @@ class HttpFront:
         self._audit = audit
         self._collectors = collectors
         self._revise = revise
+        self._intercept = intercept
         self._wrap = wrap or (lambda handle: handle)
         self._timers: WallTimers | None = None
         self._handler: RequestHandler | None = None
@@ -76,7 +80,7 @@ class HttpFront:
         metrics = Metrics(self._server, wall_time, self._collectors)
         self._server.measure = metrics.measured
         self._handler = handler = RequestHandler(
-            self._server, self._credentials, timers, metrics, self._audit, self._revise
+            self._server, self._credentials, timers, metrics, self._audit, self._revise, self._intercept
         )
         handle = self._wrap(handler.handle)
         idle = IdleConnections(timers, lambda: connections.connections)

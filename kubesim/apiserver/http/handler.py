@@ -22,7 +22,7 @@ from kubesim.api.errors import (
 from kubesim.api.wire import Credential, Request
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.http.answers import encode
-from kubesim.apiserver.http.api import Answer, Api, as_asked, deprecations, queries, read
+from kubesim.apiserver.http.api import Answer, Api, Intercept, as_asked, deprecations, queries, read
 from kubesim.apiserver.http.audit import AuditLog, Sink
 from kubesim.apiserver.http.bulk import PIECES_PER_TURN, Bulk
 from kubesim.apiserver.http.connections import Connections
@@ -57,11 +57,13 @@ class RequestHandler:
         metrics: Metrics,
         audit: Sink | None = None,
         revise: Revise = as_it_is,
+        intercept: Intercept | None = None,
     ) -> None:
         self._server = server
         self._credentials = credentials
         self._timers = timers
         self._revise = revise
+        self._intercept = intercept
         self._pages = Pages(server, metrics)
         self._api = Api(server)
         self._patience = Patience(server.sim.loop, timers)
@@ -172,9 +174,10 @@ class RequestHandler:
             return await self._streams.watch(request, call, audit_id)
         if call.request.verb == "list" and self._is_large(call.request):
             await self._bulk.turn(LARGE_LIST_PIECES)  # A selector or a later page looks at every object.
+        ask = None if self._intercept is None else self._intercept(request, self._api.ask)
         try:
             with self._patience.answering():
-                return await self._api.answer(call)
+                return await self._api.answer(call, ask)
         except ApiError as error:
             # What a handler refuses is warned of too; who may not come in at all never reaches one.
             warnings = () if isinstance(error, ForbiddenError) else deprecations(call.request)

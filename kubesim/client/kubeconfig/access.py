@@ -72,6 +72,7 @@ class Access(msgspec.Struct, frozen=True):
     impersonation: Impersonation | None = None
     profile: str = ""  # The folder of the profile, if `kubesim start` wrote this context.
     provider: str = ""  # The program that wrote this context, if an extension names it (minikube does).
+    is_sandboxed: bool = False  # The client is a simulated shell: every request says so in SANDBOX_HEADER.
 
     @property
     def address(self) -> str:

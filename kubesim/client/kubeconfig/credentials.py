@@ -13,6 +13,7 @@ from ipaddress import ip_address, ip_network
 from urllib.parse import quote, urlsplit
 
 from kubesim.api.http_requests import Query
+from kubesim.api.wire import SANDBOX_HEADER
 from kubesim.client.kubeconfig.access import Access, Impersonation
 from kubesim.client.kubeconfig.exec_plugin import ExecPlugin, Issued
 from kubesim.client.kubeconfig.loading import KubeconfigError
@@ -42,6 +43,8 @@ class Credentials:
     async def headers(self) -> list[tuple[str, str]]:
         """The authentication and impersonation headers of a request."""
         headers = impersonation_headers(self._access.impersonation)
+        if self._access.is_sandboxed:
+            headers.append((SANDBOX_HEADER, "true"))
         if self._access.username or self._access.password:
             pair = f"{self._access.username}:{self._access.password}".encode()
             return [("Authorization", f"Basic {base64.b64encode(pair).decode()}"), *headers]

@@ -2,8 +2,8 @@
 
 Each command is one row of `Control.commands`; `client.ask` is how the command line sends it.
 
-Only members of system:masters may. Everything here but `step` and `skip` takes no virtual time, so that it works
-while paused.
+Only members of system:masters may, and `kubesim.service.https_server` narrows that for exercises and simulated shells.
+Everything here but `step` and `skip` takes no virtual time, so that it works while paused.
 """
 
 from __future__ import annotations
