@@ -5,12 +5,15 @@ from __future__ import annotations
 import re
 import zlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
+from contextlib import suppress
 from pathlib import Path
 
 import msgspec
 
+from kubesim.api.consent import RUNS_PYTHON, Consent
 from kubesim.browser.journal import OpeningError
-from kubesim.scenario.trust import reach_of
+from kubesim.exercise import load_exercise
+from kubesim.scenario import ScenarioError, load_scenario
 
 MAIN_FILES = ("exercise.yaml", "scenario.yaml")
 FOR_THE_TEACHER = ("answers.md", "narration.txt")
@@ -53,9 +56,16 @@ def unpack(text: str, place: Path) -> Path:
     main = next((path for name in MAIN_FILES for path in sorted(place.glob(f"*/{name}"))), None)
     if main is None:
         raise OpeningError(f"the folder holds no {' or '.join(MAIN_FILES)}")
-    reach = reach_of(main)
-    if code := [*reach.code, *(name for name in files if name.endswith(".py"))]:
-        raise OpeningError(f"it brings Python of its own ({code[0]}), which a link may not; `kubesim run` plays it")
-    if reach.files:
-        raise OpeningError(f"it reads {reach.files[0]}, which is outside of its folder; put a copy into the folder")
+    if code := [name for name in files if name.endswith(".py")]:
+        refuse(RUNS_PYTHON, code[0])
+    load = load_exercise if main.name == "exercise.yaml" else load_scenario
+    with suppress(ScenarioError):  # It is reported when the cluster is created.
+        load(main, consent=Consent(main.parent, refuse))
     return main
+
+
+def refuse(action: str, subject: str) -> None:
+    """A link may neither run Python nor read other files."""
+    if action == RUNS_PYTHON:
+        raise OpeningError(f"it brings Python of its own ({subject}), which a link may not; `kubesim run` plays it")
+    raise OpeningError(f"it reads {subject}, which is outside of its folder; put a copy into the folder")

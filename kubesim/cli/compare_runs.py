@@ -92,7 +92,7 @@ def hollow(loaded: Loaded) -> Loaded:
     """The same scenario on hollow nodes."""
     from kubesim.scenario import load_scenario
 
-    return load_scenario(loaded.path, ["cluster.behavior=hollow"])
+    return load_scenario(loaded.path, ["cluster.behavior=hollow"], consent=loaded.consent)
 
 
 def has_hollow_nodes(wish: RealRuns) -> bool:

@@ -294,16 +294,16 @@ def test_(name: str) -> int:
     Example:
       kubesim exercise test my-exercise/
     """
-    from kubesim.cli.trust import trusted
+    from kubesim.cli.trust import consent_for
     from kubesim.cluster import NotReachedError
     from kubesim.exercise import find_exercise, load_exercise, read_task
     from kubesim.scenario import ScenarioError
 
     try:
-        path = trusted(find_exercise(name))
+        path = find_exercise(name)
         if read_task(path) is not None:
             raise ScenarioError(f"{path}: only an exercise.yaml has a solution that can be tried")
-        return 0 if is_sound(load_exercise(path)) else 1
+        return 0 if is_sound(load_exercise(path, consent_for(path))) else 1
     except (NotReachedError, ScenarioError) as error:
         raise click.ClickException(str(error)) from None
 
@@ -354,13 +354,14 @@ def current(profile: Profile) -> Exercise | Task:
 
 def named(name: str) -> Exercise | Task:
     """The exercise of that name or path; ServiceError if there is none."""
-    from kubesim.cli.trust import trusted
+    from kubesim.cli.trust import consent_for
     from kubesim.exercise import find_exercise
     from kubesim.scenario import ScenarioError
     from kubesim.service.exercise import read_exercise
 
     try:
-        return read_exercise(trusted(find_exercise(name)))
+        path = find_exercise(name)
+        return read_exercise(path, consent_for(path))
     except ScenarioError as error:
         raise ServiceError(str(error)) from None
 

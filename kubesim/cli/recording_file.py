@@ -23,16 +23,16 @@ def read(path: Path) -> list[dict[str, Any]]:
 
 def played(scenario: str, seed: int | None = None, overrides: tuple[str, ...] = ()) -> list[dict[str, Any]]:
     """Plays a scenario without narration; returns the lines of its recording."""
-    from kubesim.cli.trust import trusted
+    from kubesim.cli.trust import load_with_consent
     from kubesim.cluster import NotReachedError
     from kubesim.history.recording import decode_lines
-    from kubesim.scenario import ScenarioError, find_scenario, load_scenario, run_scenario
+    from kubesim.scenario import ScenarioError, run_scenario
     from kubesim.sim import SimulationError
     from kubesim.sim import run as run_on_virtual_time
 
     recording = io.BytesIO()
     try:
-        loaded = load_scenario(trusted(find_scenario(scenario)), overrides)
+        loaded = load_with_consent(scenario, overrides)
         run_on_virtual_time(lambda: run_scenario(loaded, lambda _: None, seed=seed, trace_to=recording))
     except (ScenarioError, SimulationError, NotReachedError) as error:
         raise ServiceError(str(error)) from None

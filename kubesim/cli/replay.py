@@ -14,9 +14,9 @@ from kubesim.cli.main import FAILED
 from kubesim.cli.real_options import print_message, real_options, show_plan, until_interrupted
 from kubesim.cli.run import write_trace
 from kubesim.cli.timeline import Timeline
-from kubesim.cli.trust import trusted
+from kubesim.cli.trust import load_with_consent
 from kubesim.cluster import NotReachedError
-from kubesim.scenario import Loaded, ScenarioError, Verdict, find_scenario, load_scenario
+from kubesim.scenario import Loaded, ScenarioError, Verdict
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ def replay(
 def load(scenario: str, *, force: bool) -> Loaded:
     """The scenario; one that makes no sense on a real cluster is refused."""
     try:
-        loaded = load_scenario(trusted(find_scenario(scenario)))
+        loaded = load_with_consent(scenario)
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None
     if not loaded.scenario.spec.replayable and not force:

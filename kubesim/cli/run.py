@@ -18,7 +18,7 @@ from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.timeline import Quiz, Timeline
-from kubesim.cli.trust import trusted
+from kubesim.cli.trust import load_with_consent
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.scenario import (
     Line,
@@ -26,9 +26,7 @@ from kubesim.scenario import (
     RunResult,
     ScenarioError,
     Verdict,
-    find_scenario,
     library,
-    load_scenario,
     run_scenario,
 )
 from kubesim.scenario.chapters import QUICK_SECONDS, Chapters
@@ -91,9 +89,7 @@ class SpeedType(click.ParamType[float | None]):
 @click.option("--no-ask", is_flag=True, help="Leave out the lesson's questions, as without a terminal.")
 @click.option("--log", "log", type=click.Choice(["text", "json"]), help="Structured logs to standard error.")
 @click.option("--quiet", is_flag=True, help="Print only the verdicts.")
-@click.option(
-    "--untrusted", is_flag=True, help="Refuse a scenario that runs Python of its own, or reads files elsewhere."
-)
+@click.option("--untrusted", is_flag=True, help="Refuse Python, outside files and webhook URLs in the scenario.")
 @click.option(
     "--shared",
     metavar="FOLDER",
@@ -164,7 +160,7 @@ def run(
 def load(scenario: str, overrides: tuple[str, ...], *, untrusted: bool) -> Loaded:
     """Loads the scenario, after the user has agreed to its Python code and outside files."""
     try:
-        loaded = load_scenario(trusted(find_scenario(scenario), refuses=untrusted), overrides)
+        loaded = load_with_consent(scenario, overrides, refuses=untrusted)
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None
     nodes = loaded.scenario.spec.cluster.nodes

@@ -9,6 +9,7 @@ import click
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.library_list import list_options, print_library
 from kubesim.cli.service_options import profile_options
+from kubesim.cli.trust import consent_for
 from kubesim.cli.visible import visible
 from kubesim.scenario import ScenarioError, find_scenario, load_library, load_scenario
 
@@ -64,7 +65,9 @@ def show(name: str, *, answers: bool) -> None:
     """
     try:
         path = find_scenario(name)
-        load_scenario(path, runs_code=False)
+        consent = consent_for(path)
+        load_scenario(path, runs_code=False, consent=consent)
+        consent.check_read(path.parent / ("answers.md" if answers else "lesson.md"))
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None
     if answers:

@@ -66,17 +66,17 @@ def _cells(end: Fields, name: str) -> tuple[str, ...]:
 
 def _play(scenario: str, config: str, seed: int | None, overrides: tuple[str, ...]) -> Fields:
     """The end of one run."""
-    from kubesim.cli.trust import trusted
+    from kubesim.cli.trust import load_with_consent
     from kubesim.cluster import NotReachedError, SimCluster
-    from kubesim.scenario import ScenarioError, find_scenario, load_scenario, run_scenario
+    from kubesim.scenario import ScenarioError, find_scenario, run_scenario
     from kubesim.sim import SimulationError
     from kubesim.sim import run as run_on_virtual_time
 
     clusters: list[SimCluster] = []
     try:
-        path = trusted(find_scenario(scenario))
+        path = find_scenario(scenario)
         chosen = "" if config == DEFAULT else str(_file(config, path.parent))
-        loaded = load_scenario(path, (*overrides, f"cluster.schedulerConfig={chosen!r}"))
+        loaded = load_with_consent(str(path), (*overrides, f"cluster.schedulerConfig={chosen!r}"))
         run_on_virtual_time(lambda: run_scenario(loaded, lambda _: None, seed=seed, on_cluster=clusters.append))
     except (ScenarioError, SimulationError, NotReachedError) as error:
         raise click.ClickException(str(error)) from None

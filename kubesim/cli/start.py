@@ -7,7 +7,7 @@ import socket
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 import msgspec
@@ -21,6 +21,9 @@ from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.service_options import SPEED, classroom_options, profile_options
 from kubesim.service import ServiceError, daemon, kubeconfig
 from kubesim.service.profile import NEW_ADDONS, STARTING, Profile, Settings, write_pid
+
+if TYPE_CHECKING:
+    from kubesim.scenario import Loaded
 
 # -- minikube options ----------------------------------------------------------------------------------
 # Options of `minikube start` that `kubesim start` accepts: a node's size, addons, driver and Kubernetes version.
@@ -260,6 +263,8 @@ def start(
         joined(changes["mqtt"], profile.name)  # Says what is wrong with it before anything starts.
     if changes["scenario"]:
         changes |= scenario_settings(profile, changes)
+    elif scenario := profile.settings().scenario:
+        checked_scenario(scenario)  # Its files may have changed since the last start.
     if changes["audit_log"]:
         changes["audit_log"] = str(writable(Path(changes["audit_log"]).absolute()))
     settings = chosen_settings(profile, changes)
@@ -283,8 +288,6 @@ def start(
 
 def scenario_settings(profile: Profile, changes: dict[str, Any]) -> dict[str, Any]:
     """The settings from a scenario; only for a new profile, and without options that contradict it."""
-    from kubesim.cli.trust import trusted
-    from kubesim.scenario import ScenarioError, find_scenario, load_scenario
     from kubesim.scenario.nodes import nodes_of
 
     if profile.has_state():
@@ -296,14 +299,22 @@ def scenario_settings(profile: Profile, changes: dict[str, Any]) -> dict[str, An
     for option in (*described, "apiservers"):
         if changes[option] is not None:
             raise ServiceError(f"--scenario describes the whole cluster; leave out --{option.replace('_', '-')}")
-    try:
-        path = trusted(find_scenario(changes["scenario"]))
-        scenario = load_scenario(path).scenario
-    except ScenarioError as error:
-        raise ServiceError(str(error)) from None
+    loaded = checked_scenario(changes["scenario"])
+    scenario = loaded.scenario
     names = tuple(node.name for node in nodes_of(scenario))
     addons = (*scenario.spec.cluster.addons, *(changes["addons"] or ()))
-    return {"scenario": str(path.absolute()), "names": names, "addons": addons}
+    return {"scenario": str(loaded.path.absolute()), "names": names, "addons": addons}
+
+
+def checked_scenario(name: str) -> Loaded:
+    """The scenario, with the user's consent: the service that loads it next has no terminal to ask on."""
+    from kubesim.cli.trust import load_with_consent
+    from kubesim.scenario import ScenarioError
+
+    try:
+        return load_with_consent(name)
+    except ScenarioError as error:
+        raise ServiceError(str(error)) from None
 
 
 def writable(path: Path) -> Path:

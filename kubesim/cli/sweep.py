@@ -49,6 +49,7 @@ def varied(_: click.Context, __: click.Parameter, values: Sequence[str]) -> dict
 @click.option("--again", "anew", is_flag=True, help="Replace the results of an earlier sweep.")
 @click.option("--plot", metavar="FILE.svg", type=click.Path(dir_okay=False, path_type=Path), help="Draw a figure here.")
 @click.option("--figure", help="Which figure is drawn. Default: the first.")
+@click.option("--untrusted", is_flag=True, help="Refuse Python and outside files in the scenario.")
 def sweep(
     target: str,
     seeds: int,
@@ -61,6 +62,7 @@ def sweep(
     anew: bool,
     plot: Path | None,
     figure: str | None,
+    untrusted: bool,
 ) -> int:
     """Play a scenario or a test with many seeds, and sum up what went wrong.
 
@@ -77,8 +79,9 @@ def sweep(
     from kubesim.testing.sweep_runs import plan
 
     path = results or Path(".kubesim", re.sub(r"[^\w.-]+", "-", target) + ".sweep.jsonl")
-    done = {outcome.key: outcome for outcome in earlier(path, target, resume=resume, anew=anew)}
     planned = {each.key: each for each in plan(range(first, first + seeds), vary)}
+    check_consent(target, [each for each in planned.values() if each.seed == first], untrusted=untrusted)
+    done = {outcome.key: outcome for outcome in earlier(path, target, resume=resume, anew=anew)}
     missing = [each for key, each in planned.items() if key not in done]
     with path.open("ab") as file, click.progressbar(length=len(missing), label="runs", file=sys.stderr) as progress:
         for outcome in played(target, missing, jobs, dask):
@@ -91,6 +94,25 @@ def sweep(
     if plot is not None:
         draw(plot, outcomes, figure)
     return FAILED if any(outcome.failure for outcome in outcomes) else 0
+
+
+def check_consent(target: str, variants: Sequence[Planned], *, untrusted: bool) -> None:
+    """Loads each variant of a scenario here, because a worker process cannot ask the user."""
+    from kubesim.cli.trust import consent_for
+    from kubesim.scenario import ScenarioError, find_scenario, load_scenario
+    from kubesim.testing.sweep import is_test, overrides_of
+
+    if is_test(target):
+        if untrusted:
+            raise click.UsageError(f"{target} is a test and runs Python on this machine; --untrusted refuses that")
+        return
+    try:
+        path = find_scenario(target)
+        consent = consent_for(path, refuses=untrusted)
+        for variant in variants:
+            load_scenario(path, overrides_of(variant), consent=consent)
+    except ScenarioError as error:
+        raise click.UsageError(str(error)) from None
 
 
 def earlier(path: Path, target: str, *, resume: bool, anew: bool) -> list[Outcome]:

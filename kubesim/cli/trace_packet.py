@@ -64,12 +64,12 @@ def trace_packet(
 
 def in_scenario(name: str, seconds: float | None, body: dict[str, object]) -> dict[str, Any]:
     """Plays a scenario up to a moment, and traces there."""
-    from kubesim.cli.trust import trusted
-    from kubesim.scenario import ScenarioError, find_scenario, load_scenario
+    from kubesim.cli.trust import load_with_consent
+    from kubesim.scenario import ScenarioError
     from kubesim.service.trace_in_run import trace_in_run
 
     try:
-        loaded = load_scenario(trusted(find_scenario(name)))
+        loaded = load_with_consent(name)
         until = loaded.scenario.spec.until
         if seconds is not None and seconds > until:
             raise click.UsageError(f"the run of {loaded.scenario.metadata.name} ends at {until:g} s")

@@ -1,56 +1,68 @@
-"""Asks before a scenario runs Python on this machine, or reads files outside its folder."""
+"""Asks before a scenario or an exercise runs Python, reads files outside its directory, or calls a URL."""
 
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 
 import click
 
+from kubesim.api.consent import TRUSTED, Consent, is_inside
 from kubesim.cli.visible import visible
-from kubesim.scenario import ScenarioError
+from kubesim.scenario import Loaded, ScenarioError, find_scenario, load_scenario
 from kubesim.scenario.library import library_folder
-from kubesim.scenario.trust import Reach, reach_of
 from kubesim.service.home import home_of_environment
 
-TRUSTED = "trusted-folders"  # A file beside the profiles: a folder a line.
+TRUSTED_LIST = "trusted-folders"  # A file beside the profiles, with one directory per line.
 
 
-def trusted(path: Path, *, refuses: bool = False) -> Path:
-    """The scenario or exercise at `path`, once the user trusts its folder; ScenarioError if not.
-
-    A folder is asked about once. Without a terminal it cannot ask and goes on with a warning; with `refuses` it raises
-    instead.
-    """
-    folder = path.parent.resolve()
-    if any(folder.is_relative_to(library_folder(name).resolve()) for name in ("scenarios", "exercises", "courses")):
-        return path
-    reach = reach_of(path)
-    if not any(reach):
-        return path
-    told = visible(f"{path} {words(reach)}")
-    if refuses:
-        raise ScenarioError(f"{told}; --untrusted refuses that")
-    list_file = home_of_environment() / TRUSTED
-    if str(folder) in known(list_file):
-        return path
-    if not (sys.stdin.isatty() and sys.stderr.isatty()):
-        click.echo(f"Warning: {told}", err=True)
-        return path
-    if not click.confirm(f"{told}.\nDo you trust {visible(str(folder))}?", err=True):
-        raise ScenarioError(f"{told}, and you do not trust it")
-    remember(list_file, folder)
-    return path
+def load_with_consent(name: str, overrides: Sequence[str] = (), *, refuses: bool = False) -> Loaded:
+    """The scenario of that name or path; ScenarioError if it is invalid or needs consent that the user withholds."""
+    path = find_scenario(name)
+    return load_scenario(path, overrides, consent=consent_for(path, refuses=refuses))
 
 
-def words(reach: Reach) -> str:
-    """What it does."""
-    parts = []
-    if reach.code:
-        parts.append(f"runs Python on this machine ({', '.join(reach.code)})")
-    if reach.files:
-        parts.append(f"reads files outside of its folder ({', '.join(reach.files)})")
-    return " and ".join(parts)
+def consent_for(path: Path, *, refuses: bool = False) -> Consent:
+    """The user's consent for the scenario or exercise at `path`. With `refuses` it is never given."""
+    if any(is_inside(path.parent, library_folder(name)) for name in ("scenarios", "exercises", "courses")):
+        return TRUSTED
+    return Consent(path.parent, Prompt(path, refuses=refuses).ask)
+
+
+class Prompt:
+    """Asks once about a directory. Without a terminal it cannot ask, and prints a warning instead."""
+
+    def __init__(self, path: Path, *, refuses: bool) -> None:
+        self._path = path
+        self._refuses = refuses
+        self._is_trusted: bool | None = None  # None until the user has answered.
+        self._warned: set[str] = set()
+
+    def ask(self, action: str, subject: str) -> None:
+        """ScenarioError unless the action may go ahead."""
+        message = visible(f"{self._path} {action} ({subject})")
+        if self._refuses:
+            raise ScenarioError(f"{message}; --untrusted refuses that")
+        folder = self._path.parent.resolve()
+        list_file = home_of_environment() / TRUSTED_LIST
+        if self._is_trusted or message in self._warned or str(folder) in known(list_file):
+            return
+        if not has_terminal():
+            self._warned.add(message)
+            click.echo(f"Warning: {message}", err=True)
+            return
+        if self._is_trusted is None:
+            scope = "If you trust it, it may run any Python and read any of your files."
+            self._is_trusted = click.confirm(f"{message}.\n{scope}\nDo you trust {visible(str(folder))}?", err=True)
+        if not self._is_trusted:
+            raise ScenarioError(f"{message}, and you do not trust it")
+        remember(list_file, folder)
+
+
+def has_terminal() -> bool:
+    """Whether the user can answer a question."""
+    return sys.stdin.isatty() and sys.stderr.isatty()
 
 
 def known(list_file: Path) -> list[str]:

@@ -95,14 +95,14 @@ def meant(
     on: str | None, profile_name: str | None, context: str | None, kubeconfig: Path | None, data_dir: Path | None
 ) -> Iterator[Loaded]:
     """The cluster that is meant, as a scenario that makes it."""
-    from kubesim.cli.trust import trusted
-    from kubesim.scenario import ScenarioError, find_scenario, load_scenario
+    from kubesim.cli.trust import load_with_consent
+    from kubesim.scenario import ScenarioError, load_scenario
 
     if sum(each is not None for each in (on, profile_name, context)) != 1:
         raise click.UsageError("say which cluster: --on FILE_OR_NAME, -p PROFILE or --context NAME")
     if on is not None:
         try:
-            yield load_scenario(trusted(find_scenario(on)))
+            yield load_with_consent(on)
         except ScenarioError as error:
             raise click.ClickException(str(error)) from None
         return

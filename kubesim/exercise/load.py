@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.schema import Schema
 from kubesim.client.kubectl import KubectlError
 from kubesim.client.kubectl.command import resource_named
@@ -39,7 +40,7 @@ class Exercise(NamedTuple):
         return {path.name: path.read_text(encoding="utf-8", errors="replace") for path in paths}
 
 
-def load_exercise(path: Path) -> Exercise:
+def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
     """Reads and checks an exercise; ScenarioError says what is wrong with it."""
     document = written_out(read_document(path, "exercise"))
     file = validated(ExerciseFile, document.object, document)
@@ -54,7 +55,7 @@ def load_exercise(path: Path) -> Exercise:
         steps=spec.steps or [Step.model_validate({"say": "An empty cluster."})],
     )
     scenario = Scenario(api_version=file.api_version, kind="Scenario", metadata=file.metadata, spec=played)
-    start = Loaded(scenario, path, document)
+    start = Loaded(scenario, path, document, consent)
     check_contents(start)
     schema = Schema.load()
     for index, goal in enumerate(spec.expect):

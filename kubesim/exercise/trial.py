@@ -133,7 +133,7 @@ async def try_repair(exercise: Exercise, repair: Repair, *, seed: int | None = N
 
 async def solve(cluster: SimCluster, exercise: Exercise) -> list[str]:
     """Carries out the solution as a student would; which commands were refused."""
-    kubectl, problems = Kubectl(cluster.client, exercise.start.folder), []
+    kubectl, problems = Kubectl(cluster.client, exercise.start.folder, consent=exercise.start.consent), []
     for line in exercise.spec.solution:
         try:
             with because(f"kubectl {line}"):

@@ -7,6 +7,7 @@ from typing import Any, Self
 
 from pydantic import Field, model_validator
 
+from kubesim.api.consent import TRUSTED, Consent
 from kubesim.kubelet import KubeletConfiguration, PriorityGrace
 from kubesim.kubelet.thresholds import RESOURCES, amount_is_valid
 from kubesim.scenario.model import Model
@@ -70,7 +71,9 @@ class KubeletSettings(Model):
         return self
 
 
-def configuration(settings: KubeletSettings | None, folder: Path | None = None) -> KubeletConfiguration:
+def configuration(
+    settings: KubeletSettings | None, folder: Path | None = None, consent: Consent = TRUSTED
+) -> KubeletConfiguration:
     """The settings in the kubelet's own terms; `folder` is where the manifests of static Pods are."""
     if settings is None:
         return DEFAULTS
@@ -89,18 +92,18 @@ def configuration(settings: KubeletSettings | None, folder: Path | None = None) 
         shutdown_grace_period_by_pod_priority=tuple(
             PriorityGrace(each.priority, each.grace) for each in settings.shutdown_by_priority
         ),
-        static_pods=() if folder is None else tuple(manifest(folder / path) for path in settings.static_pods),
+        static_pods=() if folder is None else tuple(manifest(folder / path, consent) for path in settings.static_pods),
         pid_max=settings.pid_max,
         allowed_unsafe_sysctls=tuple(settings.allowed_unsafe_sysctls),
     )
 
 
-def manifest(path: Path) -> dict[str, Any]:
+def manifest(path: Path, consent: Consent) -> dict[str, Any]:
     """A Pod from a file; ValueError if there is none in it."""
     from kubesim.client.kubectl import ManifestError, read_manifests  # Few scenarios have any.
 
     try:
-        found = read_manifests(path)[0].object
+        found = read_manifests(path, consent)[0].object
     except ManifestError as error:
         raise ValueError(f"static Pod {path.name}: {error}") from None
     if found["kind"] != "Pod" or "name" not in found["metadata"]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
@@ -16,10 +17,13 @@ from typing import Any, NamedTuple, TypeVar
 import yaml
 from pydantic import ValidationError
 
+from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.schema import Schema
 from kubesim.client.kubectl import Kubectl, KubectlError, Manifest, ManifestError, compose, parse_command
 from kubesim.client.kubectl.command import unknown
-from kubesim.client.kubectl.manifests import read_manifests, read_text
+from kubesim.client.kubectl.documents import step_manifests
+from kubesim.client.kubectl.manifests import read_text
+from kubesim.client.kubectl.terminal import StepTerminal
 from kubesim.scenario.check import CheckError, parse_check
 from kubesim.scenario.expansion import expanded
 from kubesim.scenario.kubelets import configuration
@@ -45,6 +49,7 @@ class Loaded(NamedTuple):
     scenario: Scenario
     path: Path
     document: Manifest
+    consent: Consent = TRUSTED
 
     @property
     def folder(self) -> Path:
@@ -56,10 +61,13 @@ class Loaded(NamedTuple):
         return f"{self.document.source}, line {self.document.line_at(map(str, path))}"
 
 
-def load_scenario(path: Path, overrides: Sequence[str] = (), *, runs_code: bool = True) -> Loaded:
+def load_scenario(
+    path: Path, overrides: Sequence[str] = (), *, runs_code: bool = True, consent: Consent = TRUSTED
+) -> Loaded:
     """Reads and checks a scenario; `overrides` are `--set` texts such as `cluster.nodes=5`.
 
-    Without `runs_code` no Python of the scenario's own runs, and nothing that it would do is checked.
+    Without `runs_code` no Python of the scenario's own runs, and nothing that it would do is checked. `consent` is
+    asked before Python is imported or a file outside the scenario's directory is read.
     """
     document = read_document(path, "scenario")
     data: Any = document.object
@@ -71,7 +79,7 @@ def load_scenario(path: Path, overrides: Sequence[str] = (), *, runs_code: bool 
     except ValidationError as error:
         problems += problems_of(error, document, Scenario)
         scenario = _sound_parts(document.object)
-    loaded = Loaded(scenario, path, document)
+    loaded = Loaded(scenario, path, document, consent)
     _refuse([*problems, *_problems_in(loaded, runs_code=runs_code)])
     return loaded
 
@@ -189,7 +197,7 @@ def _check_static_pods(loaded: Loaded) -> None:
     own = [node.kubelet for node in cluster.nodes] if isinstance(cluster.nodes, list) else []
     try:
         for settings in (cluster.kubelet, *own):
-            configuration(settings, loaded.folder)
+            configuration(settings, loaded.folder, loaded.consent)
     except ValueError as error:
         raise ScenarioError(f"{loaded.path}: {error}") from None
 
@@ -253,7 +261,7 @@ def _check_name(loaded: Loaded) -> None:
 
 def _check_scheduler(loaded: Loaded) -> None:
     try:
-        scheduler_of(loaded.scenario, loaded.folder)
+        scheduler_of(loaded.scenario, loaded.folder, loaded.consent)
     except ConfigurationError as error:
         where = loaded.locate("spec", "cluster", "schedulerConfig")
         raise ScenarioError(f"{where}: cluster.schedulerConfig: {error}") from None
@@ -286,8 +294,9 @@ def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
     try:
         command = parse_command(line)
         Kubectl.check(command)
-        for name in () if command.switch("recursive") else command.values("filename"):
-            read_manifests(loaded.folder / name)
+        # With -R, what is wrong with the files is reported by the step, which may expect that.
+        with suppress(KubectlError, ManifestError) if command.switch("recursive") else nullcontext():
+            step_manifests(command, StepTerminal(loaded.folder, None, loaded.consent))
     except KubectlError as error:
         raise ScenarioError(f'{where}: {field}: "{line}": {error}') from None
     except ManifestError as error:

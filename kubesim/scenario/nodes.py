@@ -8,6 +8,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.consent import TRUSTED, Consent
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.runtime import HOLLOW, PLAUSIBLE, Profile
@@ -64,14 +65,14 @@ def cluster_of(scenario: Scenario, seed: int, folder: Path, **more: Any) -> SimC
     return cluster
 
 
-def scheduler_of(scenario: Scenario, folder: Path) -> SchedulerConfiguration | None:
+def scheduler_of(scenario: Scenario, folder: Path, consent: Consent = TRUSTED) -> SchedulerConfiguration | None:
     """How its scheduler is configured; ConfigurationError if the file is wrong."""
     spec = scenario.spec.cluster
     found = None
     if spec.scheduler_config:
         from kubesim.scheduler.config.file import read_configuration  # Most scenarios have none.
 
-        found = read_configuration(folder / spec.scheduler_config)
+        found = read_configuration(folder / spec.scheduler_config, consent)
         if outside := [each.url_prefix for each in found.extenders if each.call is None]:
             why = "a run in virtual time cannot wait for HTTP; name a callable instead, such as file.py:function"
             raise ConfigurationError([f'extenders: Invalid value: "{outside[0]}": {why}'])

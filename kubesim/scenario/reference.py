@@ -73,10 +73,11 @@ step for each fault.
 
 ## Scenarios that you did not write
 
-A scenario or exercise can contain Python code for its [scheduler](scheduling.md#your-own-plugins), and read files
-outside of its folder. `kubesim run` and all other commands that play one ask before they allow this, once for each
-folder. Without a terminal they print a warning and continue; `kubesim run --untrusted` refuses. `kubesim scenarios
-show` runs nothing.
+A scenario or exercise can contain Python code for its [scheduler](scheduling.md#your-own-plugins), and read manifests
+outside of its directory, also through a symbolic link. With `run --speed`, a scenario can call the `url` of a webhook.
+Every command that loads one asks before it allows any of this, once for each directory. Without a terminal it prints a
+warning and continues; `kubesim run --untrusted` and `kubesim sweep --untrusted` refuse. `kubesim scenarios show` runs
+nothing. A step never writes a file, and the files of `-k`, `--from-file` and similar flags must be in the directory.
 """
 WORDS = {"float": "number", "int": "whole number", "str": "text", "bool": "true or false", "Any": "anything"}
 NAMES = {

@@ -30,6 +30,7 @@ from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.history.recording import Change, RecordingWriter
 from kubesim.history.recording.moments import follow
 from kubesim.scenario import Loaded, ScenarioError, find_scenario, load_scenario
+from kubesim.scenario.library import library
 from kubesim.service.control.control import PREFIX, Control
 from kubesim.service.control.faults import cause_fault
 from kubesim.service.control.watch import narrator_of
@@ -197,7 +198,7 @@ class Bus:
 
     async def _scenario(self, body: Body) -> Fields:
         name = str(body.get("name", ""))
-        if "/" in name or "." in name:
+        if "/" in name or "." in name or find_scenario(name) not in library().values():
             raise CommandError("a scenario is named as `kubesim scenarios list` does; files are not read for the bus")
         loaded = load_scenario(find_scenario(name))
         try:

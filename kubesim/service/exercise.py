@@ -12,6 +12,7 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
+from kubesim.api.consent import TRUSTED, Consent
 from kubesim.client.shell import StudentShell
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.exercise import Exercise, Progress, Result, Task, load_exercise, read_task
@@ -27,10 +28,10 @@ from kubesim.service.profile import Profile
 from kubesim.service.task_run import Standing
 
 
-def read_exercise(path: Path) -> Exercise | Task:
+def read_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise | Task:
     """An exercise in any format; ServiceError says what is wrong with it."""
     try:
-        return read_task(path) or load_exercise(path)
+        return read_task(path) or load_exercise(path, consent)
     except ScenarioError as error:
         raise ServiceError(str(error)) from None
 

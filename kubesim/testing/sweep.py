@@ -28,7 +28,7 @@ def play(target: str, runs: Sequence[Planned]) -> list[Outcome]:
 
 def play_scenario(target: str, planned: Planned) -> Outcome:
     """Plays a scenario. Its figures are the seconds after which each expectation was met."""
-    loaded = load_scenario(find_scenario(target), [f"{key}={value}" for key, value in planned.settings.items()])
+    loaded = load_scenario(find_scenario(target), overrides_of(planned))
     try:
         result = run(lambda: run_scenario(loaded, lambda _: None, seed=planned.seed))
     except (SimulationError, NotReachedError) as error:
@@ -40,6 +40,11 @@ def play_scenario(target: str, planned: Planned) -> Outcome:
         if entry.verdict is Verdict.MET and entry.at_seconds is not None
     }
     return Outcome(seed=planned.seed, settings=planned.settings, failure="\n".join(failed), figures=met)
+
+
+def overrides_of(planned: Planned) -> list[str]:
+    """The settings of a run as `--set` takes them."""
+    return [f"{key}={value}" for key, value in planned.settings.items()]
 
 
 def play_test(target: str, runs: Sequence[Planned]) -> list[Outcome]:

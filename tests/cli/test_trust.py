@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import socket
 from pathlib import Path
 
 import pytest
@@ -9,6 +11,7 @@ import pytest
 from kubesim.cli import trust
 from kubesim.scenario import ScenarioError
 from tests.cli.conftest import Call, Files
+from tests.service.test_host_webhooks import webhook
 
 PLUGIN = """\
 from kubesim.scheduler.framework.interface import Plugin
@@ -23,6 +26,19 @@ SCHEDULER = """\
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
 profiles: [{plugins: {multiPoint: {enabled: [{name: mine.py:Mine}]}}}]
+"""
+PRIVATE = "{apiVersion: v1, kind: Pod, metadata: {name: secret}, spec: {containers: [{name: a, image: nginx}]}}"
+SCENARIO = """\
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata: {{name: lesson}}
+spec:
+  title: A scenario from a stranger
+  until: 1s
+  cluster: {{nodes: 1, {cluster}}}
+  steps:
+    - at: 0s
+      kubectl: {command}
 """
 
 
@@ -55,14 +71,105 @@ def test_it_can_be_refused_and_is_never_run_to_be_shown(foreign: Files, call: Ca
 def test_on_a_terminal_a_folder_is_asked_about_once(foreign: Files, monkeypatch: pytest.MonkeyPatch) -> None:
     """Teaches: trust is given to a folder, and remembered."""
     answers = [False, True]
-    monkeypatch.setattr(trust.sys.stdin, "isatty", lambda: True, raising=False)
-    monkeypatch.setattr(trust.sys.stderr, "isatty", lambda: True, raising=False)
+    monkeypatch.setattr(trust, "has_terminal", lambda: True)
     monkeypatch.setattr(trust.click, "confirm", lambda *_, **__: answers.pop(0))
-    path = Path(foreign.scenario)
     with pytest.raises(ScenarioError, match="you do not trust it"):
-        trust.trusted(path)
-    assert [trust.trusted(path), trust.trusted(path)] == [path, path]
+        trust.load_with_consent(foreign.scenario)
+    for _ in range(2):
+        assert trust.load_with_consent(foreign.scenario).path == Path(foreign.scenario)
     assert answers == []
+
+
+def scenario_with(directory: Path, cluster: str = "", command: str = "get nodes") -> str:
+    """Writes DIRECTORY/lesson, with links to a private manifest and a private directory beside it."""
+    lesson = directory / "lesson"
+    for name in ("lesson/m", "lesson/deep/er", "lesson/k", "lesson/lib:", "private"):
+        (directory / name).mkdir(parents=True)
+    (directory / "private" / "pod.yaml").write_text(PRIVATE)
+    for link in ("m/pod.yaml", "deep/er/pod.yaml", "k/pod.yaml", "pod.yaml"):
+        (lesson / link).symlink_to(directory / "private" / "pod.yaml")
+    (lesson / "linked").symlink_to(directory / "private")
+    (lesson / "k" / "kustomization.yaml").write_text("resources: [pod.yaml]")
+    for name in ("mine.py", "lib:/mine.py"):
+        (lesson / name).write_text(PLUGIN)
+    (lesson / "scheduler.yaml").write_text(SCHEDULER)
+    (lesson / "like-a-url.yaml").write_text(SCHEDULER.replace("mine.py:Mine", '"lib://mine.py:Mine"'))
+    (lesson / "extender.yaml").write_text(SCHEDULER.partition("profiles")[0] + "extenders: [{urlPrefix: 'mine.py:f'}]")
+    (lesson / "scenario.yaml").write_text(SCENARIO.format(cluster=cluster, command=command))
+    return str(lesson)
+
+
+@pytest.mark.parametrize(
+    "cluster",
+    ["scheduler_config: scheduler.yaml", "schedulerConfig: like-a-url.yaml", "schedulerConfig: extender.yaml"],
+)
+@pytest.mark.parametrize("command", ["run", "sweep"])
+def test_untrusted_python_is_refused_however_it_is_named(
+    tmp_path: Path, call: Call, command: str, cluster: str
+) -> None:
+    """Teaches: the code that imports the Python checks the consent."""
+    code, out, err = call(command, scenario_with(tmp_path, cluster), "--untrusted")
+    assert (code, out) == (2, "")
+    assert "runs Python on this machine" in err
+
+
+@pytest.mark.parametrize(
+    ("cluster", "command"),
+    [
+        ("", "apply -f m"),
+        ("", "apply -f linked"),
+        ("", "apply -R -f deep"),
+        ("", "apply -R -f .."),
+        ("", "create -f linked/../private/pod.yaml"),
+        ("", "apply -k k"),
+        ("", "apply -k linked"),
+        ("", "create configmap a --from-file=m"),
+        ("", "create configmap a --from-file=linked"),
+        ("", "create configmap a --from-env-file=pod.yaml"),
+        ("", "patch node node-1 --patch-file=pod.yaml"),
+        ("schedulerConfig: pod.yaml", "get nodes"),
+        ("kubelet: {staticPods: [pod.yaml]}", "get nodes"),
+    ],
+)
+def test_an_untrusted_scenario_reads_no_outside_file(tmp_path: Path, call: Call, cluster: str, command: str) -> None:
+    """Teaches: the code that opens a file checks where the path leads."""
+    code, out, err = call("run", scenario_with(tmp_path, cluster, command), "--untrusted")
+    assert (code, "secret" in out + err) == (2, False)
+    assert "reads files outside of its folder" in err or "reads only the files of its folder" in err
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "sweep LESSON --seeds 1 --results RESULTS",
+        "what-if drain node-1 --on LESSON",
+        "report LESSON --output markdown",
+        "start --scenario LESSON",
+        "scheduler compare LESSON default scheduler.yaml",
+    ],
+)
+def test_every_command_asks_before_it_imports(
+    tmp_path: Path, call: Call, monkeypatch: pytest.MonkeyPatch, command: str
+) -> None:
+    """Teaches: a sweep asks before it starts its workers, and `start` before it starts the service."""
+    monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / "config"))
+    monkeypatch.setattr(trust, "has_terminal", lambda: True)
+    monkeypatch.setattr(trust.click, "confirm", lambda *_, **__: False)
+    places = {"LESSON": scenario_with(tmp_path, "schedulerConfig: scheduler.yaml"), "RESULTS": str(tmp_path / "out")}
+    code, out, err = call(*(places.get(word, word) for word in command.split()))
+    assert (code, "I run" in out) == (2, False)
+    assert "runs Python on this machine (mine.py:Mine), and you do not trust it" in err
+
+
+def test_an_untrusted_scenario_calls_no_webhook_url(tmp_path: Path, call: Call) -> None:
+    """Teaches: with --speed the loop can use sockets, so the URL needs consent."""
+    lesson = Path(scenario_with(tmp_path, command="[apply -f hook.json, create configmap a]"))
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        (lesson / "hook.json").write_text(json.dumps(webhook(f"https://127.0.0.1:{server.getsockname()[1]}/")))
+        code, _, err = call("run", str(lesson), "--untrusted", "--speed", "1000")
+    assert code == 2
+    assert "kubesim blocks this call to the network of your machine" in err
 
 
 def test_text_of_a_scenario_cannot_steer_the_terminal(files: Files, call: Call) -> None:

@@ -19,9 +19,11 @@ import yaml
 from kubesim.api import go_yaml
 from kubesim.api.go_json import syntax_error
 from kubesim.api.stored import Object
+from kubesim.client.kubectl.command import Command
 from kubesim.client.kubectl.errors import KubectlError, PlainError, aggregate, words_of
 from kubesim.client.kubectl.manifests import Manifest, encoding_of, json_pieces, read_manifests
 from kubesim.client.kubectl.session import Session
+from kubesim.client.kubectl.terminal import StepTerminal, Terminal
 
 URLS = ("http://", "https://")
 SUFFIXES = (".json", ".yaml", ".yml")
@@ -41,13 +43,11 @@ class Document(NamedTuple):
 
 async def documents(session: Session) -> list[Document]:
     """The objects of -f. What cannot be read is noted with `session.fail`."""
-    command, names = session.command, session.command.values("filename")
-    if session.is_step:
-        paths = _paths(session, names) if command.switch("recursive") else names
-        manifests = [each for path in paths for each in read_manifests(session.terminal.folder / path)]
+    if isinstance(session.terminal, StepTerminal):
+        manifests = step_manifests(session.command, session.terminal)
         return [Document(each.object, each.source, manifest=each) for each in manifests]
     found: list[Document] = []
-    for path in _paths(session, names):
+    for path in _paths(session.command, session.terminal):
         source = "STDIN" if path == "-" else path
         data = await session.read_stdin() if path == "-" else _read(session, path)
         try:
@@ -63,6 +63,12 @@ async def documents(session: Session) -> list[Document]:
     return found
 
 
+def step_manifests(command: Command, terminal: StepTerminal) -> list[Manifest]:
+    """The objects of -f for a step."""
+    paths = _paths(command, terminal) if command.switch("recursive") else command.values("filename")
+    return [each for path in paths for each in read_manifests(terminal.folder / path, terminal.consent)]
+
+
 def _read(session: Session, path: str) -> bytes:
     return session.terminal.download(path) if path.startswith(URLS) else session.read_file(path)
 
@@ -72,12 +78,13 @@ def _sorted(obj: Object) -> Object:
     return dict(json.loads(json.dumps(obj, sort_keys=True)))
 
 
-def _paths(session: Session, names: tuple[str, ...]) -> list[str]:
+def _paths(command: Command, terminal: Terminal) -> list[str]:
+    names = command.values("filename")
     paths: list[str] = []
     missing = []
     for name in names:
         try:
-            paths += _files(session, name)
+            paths += _files(command, terminal, name)
         except KubectlError as error:
             missing.append(error)
     if missing:
@@ -87,9 +94,8 @@ def _paths(session: Session, names: tuple[str, ...]) -> list[str]:
     return paths
 
 
-def _files(session: Session, name: str) -> Iterator[str]:
+def _files(command: Command, terminal: Terminal, name: str) -> Iterator[str]:
     """The files that one -f stands for: itself, those of a folder, or those that match a pattern."""
-    terminal = session.terminal
     if name.startswith(URLS):
         yield name
         return
@@ -97,8 +103,8 @@ def _files(session: Session, name: str) -> Iterator[str]:
     for path in (posixpath.normpath(posixpath.join(name, entry)) for entry in entries or ()):
         if terminal.list_folder(path) is None:
             yield from [path] if path.endswith(SUFFIXES) else []
-        elif session.command.switch("recursive"):
-            yield from _files(session, path)
+        elif command.switch("recursive"):
+            yield from _files(command, terminal, path)
     if entries is not None:
         return
     folder, pattern = posixpath.split(name)
@@ -110,7 +116,7 @@ def _files(session: Session, name: str) -> Iterator[str]:
     if not matches:
         raise KubectlError(f'the path "{name}" does not exist')
     for match in matches:
-        yield from _files(session, match)
+        yield from _files(command, terminal, match)
 
 
 def contents(text: str, source: str) -> Iterator[Any]:

@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
+from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.front import Front, Login, MakeFront
 from kubesim.api.resources import Resource
 from kubesim.api.session import STDERR, STDOUT
@@ -58,10 +59,14 @@ class Output(Text):
 class Kubectl:
     """Runs kubectl commands as `client`'s user, with files below `folder` and a default namespace.
 
-    `config` is its kubeconfig, unless a command names a file; `kubectl config` changes it.
+    `config` is its kubeconfig, unless a command names a file; `kubectl config` changes it. `consent` decides whether
+    a step may read manifests outside `folder`.
     """
 
-    def __init__(self, client: Client, folder: Path | None = None, namespace: str = "default") -> None:
+    def __init__(
+        self, client: Client, folder: Path | None = None, namespace: str = "default", *, consent: Consent = TRUSTED
+    ) -> None:
+        self._consent = consent
         self.client = client
         self.folder = folder or Path()
         self.config = own_config(namespace)
@@ -129,7 +134,7 @@ class Kubectl:
         self.check(command)
         # The lines of a write stay together: told one by one, they would mix with what the controllers do meanwhile.
         is_write = command.verb.name != "drain" and bool({"dry-run", "field-manager"} & command.verb.flags.keys())
-        terminal = StepTerminal(self.folder, None if is_write else tell)
+        terminal = StepTerminal(self.folder, None if is_write else tell, self._consent)
         try:
             await _carry_out(Session(self, command, terminal, is_step=True))
         except KubectlError as error:

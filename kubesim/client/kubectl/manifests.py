@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 import yaml
 
+from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.files import read_file, read_stream
 from kubesim.api.go_yaml import NULL_TAG, Loader, StrictLoader
 from kubesim.api.stored import Object
@@ -76,14 +77,18 @@ class Manifest(NamedTuple):
         return line
 
 
-def read_manifests(path: Path) -> list[Manifest]:
+def read_manifests(path: Path, consent: Consent = TRUSTED) -> list[Manifest]:
     """All objects in a file, or in every .yaml, .yml and .json file of a folder in order of name."""
+    consent.check_read(path)
     files = [path]
     if path.is_dir():
         files = sorted(file for file in path.iterdir() if file.suffix in (".yaml", ".yml", ".json"))
         if not files:
             raise ManifestError(f"{path}: the folder holds no .yaml, .yml or .json file")
-    manifests = [manifest for file in files for manifest in parse_manifests(read_text(file), str(file))]
+    manifests = []
+    for file in files:
+        consent.check_read(file)
+        manifests += parse_manifests(read_text(file), str(file))
     if not manifests:
         raise ManifestError(f"{path}: there is no Kubernetes object in it")
     return manifests

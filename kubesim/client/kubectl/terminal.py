@@ -12,6 +12,7 @@ from datetime import UTC, tzinfo
 from pathlib import Path
 from typing import Any
 
+from kubesim.api.consent import TRUSTED, Consent, is_inside
 from kubesim.api.files import read_file
 from kubesim.api.session import STDERR, STDOUT, Session
 from kubesim.client.kubectl.errors import KubectlError
@@ -91,11 +92,12 @@ class Terminal:
 class StepTerminal(Terminal):
     """For a step of a scenario, which may be a stranger's: it writes no file, and reads none outside of its folder.
 
-    The manifests of -f do not come this way; `kubesim.scenario.trust` finds those before a run.
+    Only the manifests of -f may be elsewhere, with the user's `consent`.
     """
 
-    def __init__(self, folder: Path, tell: Callable[[str], object] | None) -> None:
+    def __init__(self, folder: Path, tell: Callable[[str], object] | None, consent: Consent = TRUSTED) -> None:
         super().__init__(folder)
+        self.consent = consent
         self.lines: list[str] = []
         self._tell = tell
 
@@ -114,9 +116,15 @@ class StepTerminal(Terminal):
 
     def read_file(self, path: str) -> bytes:
         """The content of a file in the folder."""
-        if not (self.folder / path).resolve().is_relative_to(self.folder.resolve()):
+        if not is_inside(self.folder / path, self.folder):
             raise OSError("a step reads only the files of its folder")
         return super().read_file(path)
+
+    def list_folder(self, path: str) -> list[str] | None:
+        """The sorted names in a directory; None if `path` is not one."""
+        if (self.folder / path).is_dir():
+            self.consent.check_read(self.folder / path)
+        return super().list_folder(path)
 
     def write_file(self, path: str, data: bytes) -> None:  # noqa: ARG002
         """Refuses."""

@@ -15,6 +15,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+from kubesim.api.consent import is_inside
 from kubesim.exercise.formats.fields import Fields, json_file, name_of, plain_name
 from kubesim.exercise.task import Check, Step, Task
 from kubesim.scenario import ScenarioError
@@ -76,5 +77,7 @@ def answers(path: Path) -> dict[str, str]:
     """Question → solution, from the headings of `answers.md`."""
     if not path.is_file():
         return {}
+    if not is_inside(path, path.parent):
+        raise ScenarioError(f"{path} is a link to a file outside of {path.parent}; replace it with a copy")
     _, *parts = ANSWER_HEADING.split(path.read_text(encoding="utf-8", errors="replace"))
     return {number: text.strip() for number, text in zip(parts[::2], parts[1::2], strict=True)}

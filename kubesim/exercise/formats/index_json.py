@@ -18,6 +18,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+from kubesim.api.consent import is_inside
 from kubesim.exercise.formats.fields import Fields, json_file, name_of
 from kubesim.exercise.task import Check, Step, Task
 from kubesim.scenario import ScenarioError
@@ -80,7 +81,11 @@ def home_files(path: Path, assets: Fields) -> tuple[dict[str, Path], tuple[str, 
             continue
         if pattern.startswith("/") or ".." in pattern.split("/"):
             raise each.wrong("file", f"is a pattern in the folder assets, not {pattern}")
+        if target[home.end() :].startswith("/") or ".." in target.split("/"):
+            raise each.wrong("target", f"is a path in the home directory, not {target}")
         for file in sorted(each for each in root.glob(pattern) if each.is_file()):
+            if not is_inside(file, root.parent):
+                raise each.wrong("file", f"names {file.name}, which is outside of {path.parent}")
             inside = Path(target[home.end() :]) / (file.relative_to(root) if "*" in pattern else file.name)
             found[str(inside)] = file
             if EXECUTABLE.search(each.text("chmod")):

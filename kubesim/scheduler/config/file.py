@@ -16,6 +16,7 @@ from typing import Any
 import yaml
 
 from kubesim.api import go_yaml
+from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.files import read_file
 from kubesim.api.views.core_affinity import TopologySpreadConstraint
 from kubesim.scheduler.config.checks import (
@@ -49,8 +50,9 @@ FIELDS = (
 PROFILE_FIELDS = ("schedulerName", "percentageOfNodesToScore", "plugins", "pluginConfig")
 
 
-def read_configuration(path: Path) -> SchedulerConfiguration:
-    """Reads a configuration file; ConfigurationError if it is invalid."""
+def read_configuration(path: Path, consent: Consent = TRUSTED) -> SchedulerConfiguration:
+    """Reads a configuration file and imports the Python that it names; ConfigurationError if it is invalid."""
+    consent.check_read(path)
     try:
         text = read_file(path).decode()
     except OSError as error:
@@ -62,12 +64,14 @@ def read_configuration(path: Path) -> SchedulerConfiguration:
     except (yaml.YAMLError, ValueError) as error:
         raise ConfigurationError([f"{path} is no YAML: {' '.join(str(error).split())}"]) from None
     try:
-        return parse_configuration(document, path.parent)
+        return parse_configuration(document, path.parent, consent=consent)
     except ConfigurationError as error:
         raise ConfigurationError([f"{path}: {problem}" for problem in error.problems]) from None
 
 
-def parse_configuration(document: Any, folder: Path = Path(), classes: Sequence[Any] = ()) -> SchedulerConfiguration:
+def parse_configuration(
+    document: Any, folder: Path = Path(), classes: Sequence[Any] = (), consent: Consent = TRUSTED
+) -> SchedulerConfiguration:
     """The configuration; `folder` is where the paths of plugins of one's own begin, `classes` are known by name."""
     if not isinstance(document, dict):
         raise ConfigurationError([f"a {KIND} is an object with apiVersion {API_VERSION}"])
@@ -75,7 +79,7 @@ def parse_configuration(document: Any, folder: Path = Path(), classes: Sequence[
         said = f"{document.get('apiVersion', '')}, Kind={document.get('kind', '')}"
         raise ConfigurationError([f"no kind {KIND} of {API_VERSION}, but {said}"])
     problems = Problems()
-    configuration = _read(problems, document, PluginFinder(folder, classes))
+    configuration = _read(problems, document, PluginFinder(folder, classes, consent))
     if problems.found:
         raise ConfigurationError(problems.found)
     return configuration

@@ -18,6 +18,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.consent import RUNS_PYTHON, TRUSTED, Consent
 from kubesim.scheduler.config.checks import Problems, join
 from kubesim.scheduler.framework.interface import (
     BindPlugin,
@@ -65,8 +66,9 @@ class PluginSet(msgspec.Struct, frozen=True):
 class PluginFinder:
     """Finds plugins by the name that a configuration gives them; `folder` is where relative paths begin."""
 
-    def __init__(self, folder: Path, classes: Sequence[type[Plugin]] = ()) -> None:
+    def __init__(self, folder: Path, classes: Sequence[type[Plugin]] = (), consent: Consent = TRUSTED) -> None:
         self._folder = folder
+        self._consent = consent
         self._found: dict[str, Any] = {row.name: row.make for row in DEFAULT_PLUGINS}
         self._found |= {each.name: each for each in classes}
 
@@ -78,6 +80,7 @@ class PluginFinder:
 
     def find_callable(self, problems: Problems, path: str, place: str) -> Any:
         """The callable at a place such as `file.py:function`; None, and a new problem, if it cannot be loaded."""
+        self._check_consent(place)
         try:
             found = _from_place(self._folder, place) if ":" in place else None
         except Exception as error:
@@ -88,7 +91,13 @@ class PluginFinder:
             return None
         return found
 
+    def _check_consent(self, name: str) -> None:
+        """A name without a colon is an entry point, whose package the user has installed."""
+        if ":" in name:
+            self._consent.ask(RUNS_PYTHON, name)
+
     def _load(self, problems: Problems, path: str, name: str) -> Any:
+        self._check_consent(name)
         try:
             found = _from_place(self._folder, name) if ":" in name else _from_entry_point(name)
         except Exception as error:
