@@ -35,7 +35,7 @@ def played(scenario: str, seed: int | None = None, overrides: tuple[str, ...] = 
         loaded = load_with_consent(scenario, overrides)
         run_on_virtual_time(lambda: run_scenario(loaded, lambda _: None, seed=seed, trace_to=recording))
     except (ScenarioError, SimulationError, NotReachedError) as error:
-        raise ServiceError(str(error)) from None
+        raise click.ClickException(str(error)) from None
     return list(decode_lines(recording.getvalue().splitlines()))
 
 

@@ -9,6 +9,7 @@ no API request can change it. See docs/adr/0024.
 from __future__ import annotations
 
 import hashlib
+import json
 from collections.abc import Callable, Iterator
 
 import msgspec
@@ -78,11 +79,11 @@ class HostWebhooks:
         uid = uid_of(after)
         known = self._approved.get(uid, {})
         existing = urls_of(before).values() if before is not None else ()
-        body = orjson.dumps(request.body, default=str, option=orjson.OPT_NON_STR_KEYS)
+        body = json.dumps(request.body, default=str)
         approved = {
             digest: url
             for digest, url in urls_of(after).items()
-            if url in known.values() or (url not in existing and orjson.dumps(url) in body)
+            if url in known.values() or (url not in existing and json.dumps(url) in body)
         }
         if approved != known:
             live = {uid_of(stored) for stored in self._objects()}

@@ -88,6 +88,23 @@ def test_a_file_that_is_no_json_has_a_line(tmp_path: Path) -> None:
         read_task(tmp_path / "index.json")
 
 
+@pytest.mark.parametrize(
+    ("file", "target"), [("link.txt", "~/"), ("plain.txt", "/root/../../elsewhere"), ("plain.txt", "~//elsewhere")]
+)
+def test_an_asset_is_neither_read_nor_written_outside(tmp_path: Path, file: str, target: str) -> None:
+    """Teaches: assets are copied without a prompt, so both ends must stay inside."""
+    assets = tmp_path / "task" / "assets"
+    assets.mkdir(parents=True)
+    (tmp_path / "private.txt").write_text("secret")
+    (assets / "link.txt").symlink_to(tmp_path / "private.txt")
+    (assets / "plain.txt").write_text("text")
+    (assets.parent / "intro.md").write_text("Play.")
+    details = {"intro": {"text": "intro.md"}, "assets": {"host01": [{"file": file, "target": target}]}}
+    (assets.parent / "index.json").write_text(json.dumps({"details": details}))
+    with pytest.raises(ScenarioError, match=r"is outside of|is a path in the home directory"):
+        read_task(assets.parent / "index.json")
+
+
 def test_what_their_own_tools_put_up_with_is_read(tmp_path: Path) -> None:
     """Teaches: a playground has no steps, an asset gets its mode, and a lost script costs only its points."""
     (tmp_path / "assets").mkdir()
