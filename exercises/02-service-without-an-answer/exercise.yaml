@@ -12,6 +12,7 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - request: {from: customer, to: shop}
       say: The customer gets an answer from http://shop

@@ -14,6 +14,7 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - access: {as: "system:serviceaccount:shop:status-page", verb: list, resource: pods, namespace: shop}
       say: The status page may list Pods in shop

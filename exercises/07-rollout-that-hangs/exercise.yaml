@@ -18,6 +18,7 @@ spec:
       kubectl: apply -f start.yaml
     - at: 1m
       kubectl: set image deployment/checkout checkout=registry.example.com/checkout:8
+  checkDurability: true
   expect:
     - now:
         get: deployment/checkout

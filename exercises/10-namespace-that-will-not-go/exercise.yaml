@@ -14,6 +14,7 @@ spec:
       kubectl: apply -f start.yaml
     - at: 10s
       kubectl: delete namespace old-shop
+  checkDurability: true
   expect:
     - now:
         get: namespace/old-shop

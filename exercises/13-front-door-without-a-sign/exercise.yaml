@@ -13,6 +13,7 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - request: {from: outside, to: "http://node-1/"}
       say: Somebody outside gets the site from http://node-1/

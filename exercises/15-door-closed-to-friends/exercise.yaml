@@ -12,6 +12,7 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - request: {from: web, to: stock}
       say: The web gets an answer from http://stock

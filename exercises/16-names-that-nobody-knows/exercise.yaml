@@ -16,6 +16,7 @@ spec:
       kubectl: apply -f start.yaml
     - at: 30s
       kubectl: scale deployment/coredns -n kube-system --replicas=0
+  checkDurability: true
   expect:
     - request: {from: customer, to: shop}
       say: The customer gets an answer from http://shop

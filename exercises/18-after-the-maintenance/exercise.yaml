@@ -16,6 +16,7 @@ spec:
       kubectl: [cordon node-1, cordon node-2, cordon node-3]
     - at: 30s
       kubectl: create deployment weather --image=nginx:1.27 --replicas=2
+  checkDurability: true
   expect:
     - now:
         get: deployment/weather

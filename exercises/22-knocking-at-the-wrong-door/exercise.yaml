@@ -12,6 +12,7 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - request: {from: customer, to: "http://magazine:8000/"}
       say: The customer gets the page from http://magazine:8000

@@ -12,6 +12,7 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - now:
         get: deployment/tickets

@@ -12,6 +12,7 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - request: {from: outside, to: "node-1:30090"}
       say: The help pages can be read at port 30090 of the node

@@ -15,6 +15,7 @@ spec:
       kubectl: apply -f start.yaml
     - at: 30s
       kubectl: scale deployment/results --replicas=3
+  checkDurability: true
   expect:
     - now:
         get: deployment/results

@@ -15,6 +15,7 @@ spec:
       kubectl: apply -f start.yaml
     - at: 20s
       kubectl: apply -f alarm.yaml
+  checkDurability: true
   expect:
     - now:
         get: deployment/fire-alarm

@@ -21,6 +21,7 @@ spec:
       kubectl: patch statefulset queue -p '{"spec":{"template":{"spec":{"containers":[{"name":"queue","image":"registry.example.com/queue:4"}]}}}}'
     - at: 2m
       kubectl: patch statefulset queue -p '{"spec":{"template":{"spec":{"containers":[{"name":"queue","image":"registry.example.com/queue:3"}]}}}}'
+  checkDurability: true
   expect:
     - now:
         get: statefulset/queue

@@ -17,6 +17,7 @@ spec:
       kubectl: rollout pause deployment/menu
     - at: 40s
       kubectl: set image deployment/menu nginx=nginx:1.28
+  checkDurability: true
   expect:
     - now:
         get: deployment/menu

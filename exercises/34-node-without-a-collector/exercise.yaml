@@ -17,6 +17,7 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - now:
         get: daemonset/log-collector

@@ -20,6 +20,7 @@ spec:
       kubectl: uncordon node-1
     - at: 40s
       fault: {crash: node-2}
+  checkDurability: true
   expect:
     - now:
         get: pod/ledger-0

@@ -14,6 +14,7 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - access: {as: jane, verb: create, resource: deployments, namespace: shop}
       say: Jane may create Deployments in shop

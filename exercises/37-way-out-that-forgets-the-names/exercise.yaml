@@ -13,6 +13,7 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - request: {from: till, to: bank}
       say: The till gets an answer from http://bank

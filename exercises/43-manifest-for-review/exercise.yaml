@@ -13,6 +13,7 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - file:
         path: backup.yaml

@@ -11,6 +11,7 @@ spec:
     nodes: 1
   steps:
     - kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - command:
         run: kubectl exec guest -- curl -s http://canteen

@@ -27,6 +27,7 @@ spec:
                 command: [sh, -c, "sleep 10; wget -q -O /dev/null http://localhost && echo done"]
               - name: proxy
                 image: nginx:1.27
+  checkDurability: true
   expect:
     - now:
         get: job/export

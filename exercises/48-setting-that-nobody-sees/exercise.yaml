@@ -13,6 +13,7 @@ spec:
     - kubectl: apply -f start.yaml
     - at: 30s
       kubectl: patch configmap prices -p '{"data":{"DISCOUNT":"0"}}'
+  checkDurability: true
   expect:
     - command:
         run: for pod in $(kubectl get pods -l app=checkout -o name); do kubectl exec $pod -- printenv DISCOUNT; done

@@ -14,6 +14,7 @@ spec:
     - kubectl: apply -f start.yaml
     - at: 30s
       kubectl: patch configmap notice -p '{"data":{"index.html":"The lift works again"}}'
+  checkDurability: true
   expect:
     - command:
         run: kubectl exec reader -- curl -s http://board

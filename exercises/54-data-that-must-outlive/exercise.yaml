@@ -12,6 +12,7 @@ spec:
     addons: [network-disk]
   steps:
     - kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - now:
         get: deployment/survey

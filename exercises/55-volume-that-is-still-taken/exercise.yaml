@@ -17,6 +17,7 @@ spec:
       kubectl:
         - apply -f start.yaml
         - apply -f album.yaml
+  checkDurability: true
   expect:
     - now:
         get: persistentvolumes

@@ -23,6 +23,7 @@ spec:
         accessModes: [ReadWriteMany]
         resources:
           requests: {storage: 4Gi}
+  checkDurability: true
   expect:
     - now:
         get: deployment/library

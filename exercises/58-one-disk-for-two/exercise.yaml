@@ -23,6 +23,7 @@ spec:
       kubectl: set image deployment/notebook notebook=example.com/notebook:2
     - at: 45s
       kubectl: uncordon node-1
+  checkDurability: true
   expect:
     - now:
         get: deployment/notebook

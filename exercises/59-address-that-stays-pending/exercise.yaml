@@ -17,6 +17,7 @@ spec:
       kubectl: expose deployment shop --port=80 --type=LoadBalancer
     - at: 20s
       kubectl: expose deployment forum --port=80 --type=LoadBalancer
+  checkDurability: true
   expect:
     - now:
         get: service/forum

@@ -14,6 +14,7 @@ spec:
     - kubectl: apply -f kinds.yaml
     - at: 10s
       kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - command:
         run: kubectl get httproute shop -o json

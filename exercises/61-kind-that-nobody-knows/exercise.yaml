@@ -20,6 +20,7 @@ spec:
       spec:
         claim: photos
         keep: 7
+  checkDurability: true
   expect:
     - command:
         run: kubectl get backup.tools.example.com nightly -o json

@@ -22,6 +22,7 @@ spec:
         engine: postgres
         size: 20Gi
         replicas: 2
+  checkDurability: true
   expect:
     - command:
         run: kubectl get database orders -o json

@@ -13,6 +13,7 @@ spec:
     - kubectl: apply -f start.yaml
     - at: 40s
       kubectl: create deployment news --image=nginx:1.27 --replicas=2
+  checkDurability: true
   expect:
     - now:
         get: deployment/news

@@ -12,6 +12,7 @@ spec:
   until: 10s
   steps:
     - kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - command:
         run: kubectl create deployment try -n production --image=nginx --dry-run=server

@@ -34,6 +34,7 @@ spec:
       resources: [deployment.yaml]
     gallery/production/kustomization.yaml: |
       resources: [../base]
+  checkDurability: true
   expect:
     - now:
         get: deployment/gallery

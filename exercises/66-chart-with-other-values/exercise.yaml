@@ -38,6 +38,7 @@ spec:
             containers:
               - name: web
                 image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
+  checkDurability: true
   expect:
     - now:
         get: deployment/party

@@ -11,6 +11,7 @@ spec:
     nodes: 2
   steps:
     - kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - now:
         get: endpointslices

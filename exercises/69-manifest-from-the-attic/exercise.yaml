@@ -47,6 +47,7 @@ spec:
                   backend:
                     serviceName: museum
                     servicePort: 80
+  checkDurability: true
   expect:
     - request: {from: outside, to: "http://node-1/index.html"}
       say: Visitors get http://node-1/index.html

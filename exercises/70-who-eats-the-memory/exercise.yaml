@@ -17,6 +17,7 @@ spec:
   until: 2m
   steps:
     - kubectl: apply -f start.yaml
+  checkDurability: true
   expect:
     - file:
         path: hungry.txt

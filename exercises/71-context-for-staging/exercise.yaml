@@ -31,6 +31,7 @@ spec:
           context:
             cluster: north
             user: kim
+  checkDurability: true
   expect:
     - file:
         path: kim.kubeconfig

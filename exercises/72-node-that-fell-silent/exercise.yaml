@@ -14,6 +14,7 @@ spec:
     - kubectl: apply -f start.yaml
     - at: 30s
       fault: {stop: kubelet/node-2}
+  checkDurability: true
   expect:
     - now:
         get: node/node-2

@@ -13,6 +13,7 @@ spec:
       - name: node-2
         kubelet:
           staticPods: [test-page.yaml, watchdog.yaml]
+  checkDurability: true
   expect:
     - command:
         run: kubesim ssh node-2 crictl ps

@@ -14,6 +14,7 @@ spec:
   prepare:
     - kubesim ssh node-1 "sed -i 's/- kube-scheduler$/- kube-schedulerr/' /etc/kubernetes/manifests/kube-scheduler.yaml"
     - kubectl create deployment tickets --image=nginx:1.27 --replicas=2
+  checkDurability: true
   expect:
     - now:
         get: deployment/tickets

@@ -14,6 +14,7 @@ spec:
   until: 20s
   steps:
     - kubectl: create deployment shop --image=nginx:1.27
+  checkDurability: true
   expect:
     - command:
         run: kubesim ssh node-1 etcdutl snapshot status /var/backups/etcd.db

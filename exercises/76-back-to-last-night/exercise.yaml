@@ -21,6 +21,7 @@ spec:
   prepare: >-
     kubesim ssh node-1 'mkdir -p /var/backups && etcdctl snapshot save /var/backups/etcd.db' && kubectl delete namespace
     shop
+  checkDurability: true
   expect:
     - now:
         get: deployment/shop

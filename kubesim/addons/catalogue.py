@@ -146,7 +146,7 @@ class Addons:
     def __init__(self, cluster: SimCluster, keep: Callable[[tuple[str, ...]], None] = lambda _: None) -> None:
         self._cluster = cluster
         self._keep = keep
-        self._enabled: list[str] = []
+        self._enabled = cluster.enabled_addons
 
     async def restore(self, names: tuple[str, ...], *, as_they_are: bool = False) -> None:
         """Those that were on when the cluster was stopped; a name that is not known any more is forgotten.
@@ -203,7 +203,8 @@ class Addons:
         return ADDONS[name]
 
     def _start(self, addon: Addon) -> None:
-        self._enabled.append(addon.name)
+        if addon.name not in self._enabled:
+            self._enabled.append(addon.name)
         make = addon.make
         if make is not None and addon.name not in self._cluster.faults.targets():
             self._cluster.add(addon.name, lambda _: make(self._cluster))

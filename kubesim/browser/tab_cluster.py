@@ -25,9 +25,7 @@ from kubesim.browser.desk import Desk, Post, in_words
 from kubesim.browser.journal import Input, Leg, OpeningError, Snapshot, Start
 from kubesim.browser.links import unpack
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.etcd import Member
-from kubesim.etcd.balancer import Balancer
-from kubesim.etcd.snapshot import StoreState, install, state_of
+from kubesim.etcd.balancer import current_state, load_state
 from kubesim.exercise.course import file_of
 from kubesim.scenario import Loaded, ScenarioError
 from kubesim.scenario.load import load_scenario, node_names
@@ -93,10 +91,8 @@ class TabCluster:
 
     def snapshot(self) -> Snapshot:
         """What a restart needs."""
-        etcd = self.cluster.etcd
-        assert isinstance(etcd, Member | Balancer), "a tab has its own etcd"
         return Snapshot(
-            state_of(etcd.machine) if isinstance(etcd, Member) else etcd.cluster.state(),
+            current_state(self.cluster.etcd),
             self.cluster.sim.clock.unix_ns(),
             msgspec.structs.replace(self._settings, speed=self.loop.speed),
             self.desk.shell.save(),
@@ -182,7 +178,7 @@ class TabCluster:
         )  # fmt: skip
 
     async def _restart(self, snapshot: Snapshot) -> None:
-        begin_with(self.cluster, snapshot.etcd)
+        load_state(self.cluster.etcd, snapshot.etcd)
         self.desk.restore(snapshot.shell)
         for _ in range(snapshot.hints):
             give_hint(self._profile, snapshot.hints)
@@ -230,12 +226,3 @@ def given_files(described: Description) -> dict[str, str]:
     folder = described.scenario.folder
     paths = [path for path in sorted(folder.rglob("*.y*ml")) if path != described.scenario.path]
     return {path.relative_to(folder).as_posix(): path.read_text("utf-8") for path in paths}
-
-
-def begin_with(cluster: SimCluster, state: StoreState) -> None:
-    """Puts a state into the etcd of a cluster that has not started."""
-    if isinstance(cluster.etcd, Balancer):
-        cluster.etcd.cluster.begin_with(state)
-    else:
-        assert isinstance(cluster.etcd, Member), "a tab has its own etcd"
-        install(cluster.etcd.machine, state.revision, state.leases, state.kvs)

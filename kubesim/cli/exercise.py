@@ -166,6 +166,8 @@ def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
         tell(profile, "Solved. `kubesim exercise solution` says why it was so.")
     elif any(goal["lost"] for goal in goals):
         tell(profile, "What has happened cannot be undone: `kubesim exercise reset` starts again.")
+    elif any(goal.get("temporary") for goal in goals):
+        click.echo("Not yet: the repair must also work for new Pods. The check did not change your cluster.")
     elif step_of(profile) == step:
         tell(profile, "Not yet. `kubesim exercise hint` helps.")
     return 0 if solved else 1
@@ -175,6 +177,8 @@ def print_goals(goals: list[dict[str, Any]]) -> None:
     """What holds and what does not; with the points, where some goals count more than others."""
     for goal in goals:
         seen = f" (now {goal['seen']})" if goal["seen"] else ""
+        if goal.get("temporary"):
+            seen = f": {goal['seen']}"
         click.echo(f"{'✔' if goal['holds'] else '✘'} {visible(goal['say'] + seen)}")
     if any(goal["points"] != 1 for goal in goals):
         from kubesim.exercise.progress import Result, points_of

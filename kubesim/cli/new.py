@@ -45,6 +45,7 @@ EXERCISE = """\
   until: 1m  # How old the cluster is when the student gets it.
   steps:
     - kubectl: apply -f start.yaml
+  checkDurability: true  # The goals must also hold in a copy of the cluster whose Pods are replaced.
   expect:
     - say: Four Pods of web are available
       now:

@@ -51,6 +51,7 @@ from kubesim.runtime import ContainerRuntime, Disks, PodPorts, Profile, make_reg
 from kubesim.scheduler import Scheduler, SchedulerConfiguration
 from kubesim.sim import Chance, Host, Process, Simulation, resume
 from kubesim.sim.clock import VIRTUAL_EPOCH
+from kubesim.sim.trace import Origin
 
 CONTROL_PLANE = "control-plane"
 BOOT_SECONDS_MAX = 120
@@ -95,15 +96,16 @@ class SimCluster(Looking):
     ) -> None:
         self.sim = Simulation(seed, epoch=epoch, chance=chance)
         self.faults = self.sim.faults
-        self._behavior = behavior
-        self._without = tuple(without)
+        self.behavior = behavior
+        self.without = tuple(without)
         self._writes_policy = writes_policy
         self._rate_limits = rate_limits
         self.trust = trust or virtual_trust(seed)
         elects = "leader-election" not in without
         self.scheduler_configuration = scheduler or SchedulerConfiguration(leader_elect=elects)
         self.registries = make_registries(behavior)  # What images there are, and what is wrong with them.
-        self._disks: Disks = {}  # In the network, for volumes.
+        self.network_disks: Disks = {}  # For volumes.
+        self.enabled_addons: list[str] = []  # Maintained by `Addons`.
         self.gate = Gate()  # Through it goes what components write.
         self._apiservers = ApiServers(self.sim, apiservers, self.gate)
         self.on_apiserver = self._apiservers.on_choice  # Called with each that answers from then on.
@@ -137,13 +139,16 @@ class SimCluster(Looking):
     async def start(self, *, off: Sequence[str] = ()) -> None:
         """Boots everything and returns once all nodes are Ready, at a full ten seconds of virtual time.
 
-        The machines that `off` names stay switched off, and nothing waits for them.
+        The machines and processes that `off` names stay off, and nothing waits for those machines.
         """
         for host in self.faults.hosts.values():
             if host.name in off:
                 self.sim.network.take_down(host.name)
             else:
                 host.start()
+                for name in off:
+                    if name in host.processes:
+                        host.processes[name].crash()
         loop = asyncio.get_running_loop()
         self._observing.append(loop.create_task(self.observer.run(), name="observer"))
         self._observing.append(loop.create_task(self._definitions.run(), name="observer/definitions"))
@@ -247,6 +252,11 @@ class SimCluster(Looking):
             for selection, informer in component.informers.all()
         ]
 
+    def is_user_write(self, origin: Origin) -> bool:
+        """Whether a write came from a user: not from a process of the cluster, and not caused by another write."""
+        is_process = any(origin.by in host.processes for host in self.faults.hosts.values())
+        return origin.by == "kubectl" or (bool(origin.by) and not origin.causes and not is_process)
+
     def client_for(self, name: str, credential: ClientCertificate, *, field_manager: str = "") -> Client:
         """A client of its own for a component or a test; `name` is its user agent and its endpoint."""
         limit = SCHEDULER_RATE_LIMIT if self._rate_limits and name == "scheduler" else None
@@ -318,7 +328,7 @@ class SimCluster(Looking):
         sim = self.sim.on(host)
         self._apiservers.install(host, self.etcd, self._make_apiserver)
         # A hollow cluster is one whose control plane was started by hand: it allocates no Pod networks.
-        is_hollow = getattr(self._behavior, "name", self._behavior) == "hollow"
+        is_hollow = getattr(self.behavior, "name", self.behavior) == "hollow"
         kinds = ALL_CONTROLLERS if is_hollow else ALLOCATING_CONTROLLERS
         if "controller-manager" not in without:
             elects = "leader-election" not in without
@@ -342,7 +352,7 @@ class SimCluster(Looking):
             sim,
             etcd,
             name=name,
-            plugins=[make for make in DEFAULT_PLUGINS if getattr(make, "name", "") not in self._without],
+            plugins=[make for make in DEFAULT_PLUGINS if getattr(make, "name", "") not in self.without],
             writes_policy=self._writes_policy,
             trust=self.trust,
             run_metrics_server=self._run_metrics_server,
@@ -373,7 +383,7 @@ class SimCluster(Looking):
         endpoint = f"kubelet/{node.name}"
         credential = ClientCertificate(f"system:node:{node.name}", ("system:nodes",))
 
-        runtime = self.runtimes[node.name] = make_runtime(sim, node, self._behavior, self.registries, self._disks)
+        runtime = self.runtimes[node.name] = make_runtime(sim, node, self.behavior, self.registries, self.network_disks)
         host.add(f"runtime/{node.name}", runtime.run)
         host.on_power_off += [runtime.power_off, self._tell_machines]
         host.on_power_on.append(self._tell_machines)
@@ -384,7 +394,7 @@ class SimCluster(Looking):
         )
         proxy = self.pod_network.add_machine(sim, node.name, node.internal_ip(), node.pod_network())
         runtime.on_pod_cidr = partial(self.pod_network.routes.move_pods, node.name)
-        if "proxy" not in self._without:
+        if "proxy" not in self.without:
             self._install(host, f"kube-proxy/{node.name}", proxy)
 
     async def _shut_down_node(self, host: Host, endpoint: str) -> None:

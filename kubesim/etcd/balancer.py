@@ -35,6 +35,7 @@ from kubesim.etcd.messages import (
     WatchRequest,
     WatchResponse,
 )
+from kubesim.etcd.snapshot import StoreState, install, state_of
 from kubesim.etcd.store import MvccStore
 from kubesim.sim import Simulation
 
@@ -173,6 +174,19 @@ def make_etcd(sim: Simulation, members: int, source: str) -> Etcd:
     from kubesim.etcd.cluster import Cluster  # Most clusters need no Raft.
 
     return Balancer(sim, Cluster(sim, members))
+
+
+def current_state(etcd: Etcd) -> StoreState:
+    """Returns the current keys and leases. Later writes do not change the result."""
+    return etcd.cluster.state() if isinstance(etcd, Balancer) else state_of(etcd.machine)
+
+
+def load_state(etcd: Etcd, state: StoreState) -> None:
+    """Loads a state into an etcd that has not started."""
+    if isinstance(etcd, Balancer):
+        etcd.cluster.begin_with(state)
+    else:
+        install(etcd.machine, state.revision, state.leases, state.kvs)
 
 
 class BalancedWatch(Watch):

@@ -6,7 +6,7 @@ a permission) are put when they are asked for.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -31,7 +31,7 @@ class Result(NamedTuple):
     """One goal, in its own words. `lost`: it can only be reached from a new start. `seen`: what there is instead.
 
     `given`: it held at the start, so it is to be kept and not to be reached. `found` is for the teacher: the fields
-    in question, which would give the way away.
+    in question, which would give the way away. `temporary`: it holds, but failed the durability check.
     """
 
     say: str
@@ -41,6 +41,7 @@ class Result(NamedTuple):
     points: int = 1
     given: bool = False
     found: str = ""
+    temporary: bool = False
 
 
 def points_of(results: Sequence[Result]) -> int:
@@ -59,11 +60,14 @@ class Watched:
         named = [parse_check(check_of(value)) for value in goal.file.values] if goal.file is not None else []
         self.kinds = [kind for check in (self.check, *named) if check is not None for kind in check.resources]
         self.is_given = False
+        self.keeps_failure = False
         self._holds = self._has_held = self._has_failed = False
         self._seen = self._found = ""
 
     def look(self, world: World) -> None:
         """Judges the objects of this moment."""
+        if self.keeps_failure and not self._holds:
+            return
         if self.check is not None:
             self._holds = self.check.holds(world)
             self._seen = "" if self._holds else present_status(self.check, world)
@@ -97,21 +101,29 @@ class Progress:
         self._is_timed = any(watched.check.is_timed for watched in self._goals if watched.check is not None)
         self._looking = False
         self.was_solved = False  # Whether all goals held at one moment; those with a question only when asked.
+        self.on_solved: Callable[[], object] = lambda: None  # Called at each such moment.
 
-    async def begin(self) -> None:
-        """Looks for the first time, also at kinds that no other component follows."""
+    async def begin(self) -> list[Result]:
+        """Evaluates the goals for the first time, and starts to watch the kinds that they need."""
         observer = self._cluster.observer
         await observer.follow_all(kind for watched in self._goals for kind in watched.kinds)
-        for watched, result in zip(self._goals, await self.results(), strict=True):
+        results = await self.results()
+        for watched, result in zip(self._goals, results, strict=True):
             watched.is_given = result.holds
         observer.listen(self._changed)
+        return results
+
+    def require_continuously(self) -> None:
+        """From now on, a `now` goal that fails for a moment stays failed."""
+        for watched in self._goals:
+            watched.keeps_failure = watched.goal.kind == "now"
 
     async def results(self) -> list[Result]:
         """Every goal as it stands now."""
         self._cluster.observer.flush()
         self._look()
         results = [await self._result(watched) for watched in self._goals]
-        self.was_solved |= all(result.holds for result in results)
+        self._note_if_solved(results)
         return results
 
     async def _result(self, watched: Watched) -> Result:
@@ -178,7 +190,12 @@ class Progress:
         self._looking = False
         for watched in self._goals:
             watched.look(self._cluster.observer.latest)
-        self.was_solved |= all(watched.result().holds for watched in self._goals)
+        self._note_if_solved(watched.result() for watched in self._goals)
+
+    def _note_if_solved(self, results: Iterable[Result]) -> None:
+        if all(result.holds for result in results):
+            self.was_solved = True
+            self.on_solved()
 
 
 def fields_found(check: ParsedCheck, world: World) -> str:

@@ -101,6 +101,9 @@ class Goal(Model):
     access: Access | None = Field(None, description="Is allowed, or forbidden, when the student asks.")
     command: Command | None = Field(None, description="Ends as it should when the student asks.")
     points: int = Field(1, ge=1, description="How much it counts.")
+    check_durability: bool = Field(
+        True, description="false: the exercise's durability check skips this goal, for example one about a certain Pod."
+    )
 
     @model_validator(mode="after")
     def _one_kind(self) -> Self:
@@ -112,6 +115,11 @@ class Goal(Model):
     def kind(self) -> str:
         """Which of them is given."""
         return next(kind for kind in (*CHECKS, *QUESTIONS) if getattr(self, kind) is not None)
+
+    @property
+    def must_be_durable(self) -> bool:
+        """Whether the durability check evaluates it. New Pods change neither the history nor a student's file."""
+        return self.check_durability and self.kind in ("now", "request", "access", "command")
 
     @property
     def check(self) -> Check | None:
@@ -161,6 +169,11 @@ class ExerciseSpec(Model):
         description="Other programs that the student needs: `helm`. Then only the start is tested.",
     )
     expect: list[Goal] = Field(min_length=1, description="What has to be so in the end.")
+    check_durability: bool = Field(
+        False,
+        description="The goals must also hold in a copy of the cluster, for some minutes after the Pods that have a "
+        "controller are replaced.",
+    )
     hints: list[Sentence] = Field(min_length=1, description="From where to look to what to change.")
     solution: Lines = Field(default=[], description="kubectl commands, without the word kubectl.")
     files: dict[str, Parts] = Field(default={}, description="What the solution writes, by file.")

@@ -13,6 +13,7 @@ from kubesim.api.errors import ApiError, TransportError
 from kubesim.client.kubectl import Kubectl, KubectlError, ManifestError
 from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
+from kubesim.exercise.durability import Candidate, DurabilityCheck
 from kubesim.exercise.files import written
 from kubesim.exercise.load import PREPARE_SECONDS, Exercise
 from kubesim.exercise.progress import Progress, Result
@@ -48,6 +49,10 @@ class Attempt:
         self.cluster = cluster
         self.shell = shell_on(cluster, files)
         self.progress = Progress(cluster, exercise, self.shell.read)
+        self._durability = DurabilityCheck(cluster, exercise)
+        self._candidates: list[Candidate] = []
+        if self._durability.is_enabled:
+            self.progress.on_solved = self._capture
 
     async def type(self, scripts: Sequence[str]) -> list[str]:
         """Runs scripts with pauses between them; which of them failed."""
@@ -62,8 +67,17 @@ class Attempt:
         return problems
 
     async def missed(self) -> list[Result]:
-        """The goals that do not hold now."""
-        return [each for each in await self.progress.results() if not each.holds]
+        """The goals that do not hold now, or that fail the durability check."""
+        return [each for each in await self._durability.confirm(await self.progress.results()) if not each.holds]
+
+    async def was_solved(self) -> bool:
+        """Whether a check at some moment so far would have said "Solved"."""
+        if not self._durability.is_enabled:
+            return self.progress.was_solved
+        for candidate in self._candidates:
+            if not await self._durability.check(candidate):
+                return True
+        return False
 
     async def unsolved(self, looks: Sequence[float]) -> list[str]:
         """Waits until all goals hold at two looks in a row; which do not in the end."""
@@ -74,7 +88,12 @@ class Attempt:
             if held and not missed:
                 break
             held = not missed
-        return [f"not solved: {each.say}" for each in missed]
+        return [f"not solved: {each.say}" + (f": {each.seen}" if each.temporary else "") for each in missed]
+
+    def _capture(self) -> None:
+        candidate = self._durability.capture()
+        if not self._candidates or self._candidates[-1] is not candidate:
+            self._candidates.append(candidate)
 
 
 @asynccontextmanager
@@ -105,7 +124,7 @@ async def trial(exercise: Exercise, *, seed: int | None = None, untouched: list[
             await attempt.cluster.run_for(COMMAND_SECONDS)
         if untouched is not None:
             untouched += results
-        if attempt.progress.was_solved:
+        if await attempt.was_solved():
             return ["the start already satisfies its goals, at least for a moment"]
         if exercise.spec.needs:
             return []
@@ -126,7 +145,7 @@ async def try_repair(exercise: Exercise, repair: Repair, *, seed: int | None = N
             missed = [each for each in await attempt.missed() if each.say.startswith(repair.misses)]
             if any(each.lost for each in missed):
                 break
-        if attempt.progress.was_solved:
+        if await attempt.was_solved():
             return [*problems, "it counts as solved, at least for a moment"]
         return problems if missed else [*problems, f'it does not miss "{repair.misses}"']
 

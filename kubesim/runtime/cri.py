@@ -10,7 +10,7 @@ Upstream: k8s.io/cri-api/pkg/apis/runtime/v1/api.proto.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import NamedTuple
 
@@ -171,6 +171,19 @@ class RuntimePod:
     def running(self) -> list[Container]:
         """The containers that run now."""
         return [container for container in self.containers if container.state is ContainerState.RUNNING]
+
+    def is_finished(self) -> bool:
+        """Whether its sandbox has been stopped and no container runs."""
+        return not self.running() and not any(sandbox.ready for sandbox in self.sandboxes)
+
+    def copy(self) -> RuntimePod:
+        """Returns a copy that can be changed independently."""
+        return RuntimePod(
+            [replace(sandbox) for sandbox in self.sandboxes],
+            [replace(container) for container in self.containers],
+            {name: dict(files) for name, files in self.volumes.items()},
+            dict(self.places),
+        )
 
 
 NOTHING = RuntimePod()

@@ -83,6 +83,10 @@ class ImageStore:
         """All images, in order of arrival."""
         return tuple(self._images.values())
 
+    def manifests(self) -> Sequence[Manifest]:
+        """The manifests of all images, in order of arrival."""
+        return tuple(self._manifests.values())
+
     def used_bytes(self) -> int:
         """What all layers take, compressed; shared ones count once."""
         return sum(self._layers.values())

@@ -70,6 +70,18 @@ class Registries:
         self._limits: dict[str, Limit] = {}
         self._pulls: dict[tuple[str, str], list[int]] = {}  # (registry, user) -> when, in virtual nanoseconds.
 
+    def copy_from(self, other: Registries) -> None:
+        """Takes over the images, credentials and outages of `other`, without its listeners and its count of pulls."""
+        self.is_strict = other.is_strict
+        self.is_lifelike = other.is_lifelike
+        self._missing = dict(other._missing)
+        self._published = dict(other._published)
+        self._digests = dict(other._digests)
+        self._private = dict(other._private)
+        self._down = dict(other._down)
+        self._speed = dict(other._speed)
+        self._limits = dict(other._limits)
+
     def subscribe(self, listener: OnChange) -> None:
         """From now on calls `listener` with every change that a user or a scenario makes."""
         self._listeners.append(listener)

@@ -8,18 +8,30 @@ programs, terminals, logs and ports. Probes find what all others find: who liste
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import NamedTuple
 
 from kubesim.api.session import Session
 from kubesim.containers.environment import ContainerEnvironment, File, Folder, Programs
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.listening import follows_services
 from kubesim.containers.profile import Profile
+from kubesim.containers.running_container import RunningContainer
 from kubesim.containers.sockets import Sockets
 from kubesim.runtime.answering import answer_http
-from kubesim.runtime.cri import NO_TLS_STATUS, Container, EnvironmentOf, ExecResult, PlayedProbe, ProbeAnswer
+from kubesim.runtime.cri import (
+    NO_TLS_STATUS,
+    Container,
+    Credentials,
+    EnvironmentOf,
+    ExecResult,
+    PlayedProbe,
+    ProbeAnswer,
+    RuntimePod,
+)
 from kubesim.runtime.disks import Disks
 from kubesim.runtime.exec_sync import exec_sync, play_probe
 from kubesim.runtime.journal import Journal
+from kubesim.runtime.layers import Manifest
 from kubesim.runtime.live_programs import LivePrograms, reads_volumes
 from kubesim.runtime.log_reader import LogReader, Options
 from kubesim.runtime.port_forward import forward, page_at
@@ -30,6 +42,15 @@ from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 
 REFRESH_NS = 10 * NANOSECONDS_PER_SECOND  # Volumes change no more often than a kubelet writes them.
 HEADERS = {"user-agent": "kube-probe/1.36", "accept": "*/*", "connection": "close"}
+
+
+class RuntimeSnapshot(NamedTuple):
+    """What a copy of a node gets from the runtime of the original."""
+
+    images: Sequence[Manifest]
+    pull_records: Mapping[str, list[Credentials]]
+    finished_pods: Mapping[str, RuntimePod]
+    recorded_logs: Mapping[str, RunningContainer]  # By container ID. Other logs are computed again when they are read.
 
 
 class SimulatedRuntime(RuntimeService):
@@ -132,6 +153,25 @@ class SimulatedRuntime(RuntimeService):
     def written_files(self) -> Folder:
         """What was written to the machine's disk, by path."""
         return self._volumes.machine
+
+    def snapshot(self) -> RuntimeSnapshot:
+        """Returns its images and its finished Pods, for a copy of the cluster."""
+        finished = {uid: pod.copy() for uid, pod in self._pods.items() if pod.is_finished()}
+        live = (each.id for pod in finished.values() for each in pod.containers if each.is_live)
+        return RuntimeSnapshot(
+            images=self.images.manifests(),
+            pull_records={image: list(credentials) for image, credentials in self.pull_records.items()},
+            finished_pods=finished,
+            recorded_logs={each: self._running_containers[each] for each in live if each in self._running_containers},
+        )
+
+    def restore(self, snapshot: RuntimeSnapshot) -> None:
+        """Loads a snapshot into a runtime that has not started."""
+        for manifest in snapshot.images:
+            self.images.add(manifest)
+        self.pull_records.update(snapshot.pull_records)
+        self._pods.update({uid: pod.copy() for uid, pod in snapshot.finished_pods.items()})
+        self._running_containers.update(snapshot.recorded_logs)
 
     # -- ports ----------------------------------------------------------------------------------------
 

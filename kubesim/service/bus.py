@@ -35,7 +35,7 @@ from kubesim.service.control.control import PREFIX, Control
 from kubesim.service.control.faults import cause_fault
 from kubesim.service.control.watch import narrator_of
 from kubesim.service.errors import ServiceError
-from kubesim.sim import Origin, SimulationError, Tasks, UnknownTargetError
+from kubesim.sim import SimulationError, Tasks, UnknownTargetError
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:
@@ -136,7 +136,7 @@ class Bus:
 
     def _note_change(self, change: Change) -> None:
         origin = self._cluster.sim.trace.origins.get(change.revision)
-        if origin is not None and change.kind not in ("Event", "Lease") and is_users(self._cluster, origin):
+        if origin is not None and change.kind not in ("Event", "Lease") and self._cluster.is_user_write(origin):
             self._moved_seconds = wall_seconds()
 
     async def _say_student(self) -> None:
@@ -205,12 +205,6 @@ class Bus:
             return await self._play(loaded)
         except (NotReachedError, SimulationError) as error:
             raise CommandError(str(error)) from None
-
-
-def is_users(cluster: SimCluster, origin: Origin) -> bool:
-    """Whether a write came from outside: from no process of the cluster, and in reaction to nothing."""
-    is_process = any(origin.by in host.processes for host in cluster.faults.hosts.values())
-    return origin.by == "kubectl" or (bool(origin.by) and not origin.causes and not is_process)
 
 
 def is_same(given: str, token: str) -> bool:

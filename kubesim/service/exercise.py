@@ -17,6 +17,7 @@ from kubesim.client.shell import StudentShell
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.exercise import Exercise, Progress, Result, Task, load_exercise, read_task
 from kubesim.exercise.course import step_in
+from kubesim.exercise.durability import DurabilityCheck
 from kubesim.exercise.files import Workspace
 from kubesim.exercise.schema import SHELL_BLOCK
 from kubesim.exercise.trial import play_start
@@ -43,6 +44,7 @@ class ServedExercise:
         self._exercise = read_exercise(file)
         self._profile = profile
         self._progress: Progress | None = None
+        self._durability: DurabilityCheck | None = None
         self._began = ""
         self._is_ticked = False
         self._handed_in: dict[str, str] = {}  # By shells in other processes.
@@ -81,6 +83,7 @@ class ServedExercise:
             files = files or Path(self._profile.settings().exercise_files)
             self._progress = Progress(cluster, self._exercise, files)
             self._progress.other_files = self._handed_in.get
+            self._durability = DurabilityCheck(cluster, self._exercise)
             await self._progress.begin()
 
     async def sheet(self) -> dict[str, Any]:
@@ -90,12 +93,12 @@ class ServedExercise:
             standing = Standing.of(self._profile)
             goals: Sequence[Result] = standing.goals(exercise)
             title, question = exercise.title, exercise.question(standing.step)
-            hints = [hint for step in exercise.open_steps(standing.step) for hint in step.hints]
         else:
             assert self._progress is not None, "it has begun"
-            goals = await self._progress.results()
+            assert self._durability is not None, "it has begun"
+            goals = await self._durability.confirm(await self._progress.results())
             title, question = exercise.spec.title, self._text(exercise.spec.question)
-            hints = [self._text(hint) for hint in exercise.spec.hints]
+        hints = self._hints()
         given = hints_given(self._profile)
         return {
             "began": self._began,
@@ -154,9 +157,14 @@ class ServedExercise:
 
     async def give_hint(self) -> dict[str, Any]:
         """The sheet with one more hint."""
-        sheet = await self.sheet()
-        give_hint(self._profile, len(sheet["hints"]) + sheet["hintsLeft"])
+        give_hint(self._profile, len(self._hints()))
         return await self.sheet()
+
+    def _hints(self) -> list[str]:
+        if isinstance(self._exercise, Task):
+            steps = self._exercise.open_steps(Standing.of(self._profile).step)
+            return [hint for step in steps for hint in step.hints]
+        return [self._text(hint) for hint in self._exercise.spec.hints]
 
 
 def unwrapped(text: str) -> str:

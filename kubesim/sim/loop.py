@@ -165,6 +165,10 @@ class SimLoop(asyncio.SelectorEventLoop):
         """Runs `callback` once nothing else is left to do at the present time."""
         self._at_end.append(Soon(callback, args, self, None))
 
+    def call_in_background(self, callback: Callable[[], object]) -> None:
+        """Runs `callback` soon. It is a short piece of work that must not affect the simulation on this loop."""
+        self.call_soon(callback)
+
     def close(self) -> None:
         """Forgets all timers, and closes as asyncio's does."""
         self._timers.clear()

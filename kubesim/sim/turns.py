@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import math
 import time as wall
+from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Executor
 
@@ -25,6 +26,10 @@ class TurnLoop(SimLoop):
     _is_replaying = False
     _deadline = math.inf
 
+    def __init__(self) -> None:
+        super().__init__()
+        self._background: deque[Callable[[], object]] = deque()
+
     @property
     def reaches_outside(self) -> bool:
         """Never: its run depends only on its inputs, and those may be a stranger's."""
@@ -36,7 +41,9 @@ class TurnLoop(SimLoop):
         self._paced_until_ns, self._is_replaying = self.now_ns + passed_ns, False
         self._deadline = wall.monotonic() + TURN_SECONDS
         self.run_forever()
-        if self.now_ns < self._until_ns():
+        has_background_work = bool(self._background)
+        self._run_background()
+        if has_background_work or self.now_ns < self._until_ns():
             return 0
         if self.mode is Mode.PAUSED or (when_ns := self._next_timer_ns()) is None:
             return math.inf
@@ -46,6 +53,19 @@ class TurnLoop(SimLoop):
         """Does everything up to and at that virtual time, however long it takes."""
         self._paced_until_ns, self._is_replaying, self._deadline = until_ns, True, math.inf
         self.run_forever()
+
+    def call_in_background(self, callback: Callable[[], object]) -> None:
+        """Runs `callback` after a turn, so that long work is spread over many turns. `run_to` skips it."""
+        if self.mode is Mode.VIRTUAL:
+            self.call_soon(callback)
+        else:
+            self._background.append(callback)
+
+    def virtual(self) -> None:
+        """As a `SimLoop`'s. There are no more turns, so the background work becomes ready."""
+        super().virtual()
+        while self._background:
+            self.call_soon(self._background.popleft())
 
     def pace(self, speed: float, *, work_takes_time: bool = False) -> None:
         """As a `SimLoop`'s; only the time that `turn` is given counts."""
@@ -74,6 +94,12 @@ class TurnLoop(SimLoop):
 
         self.call_soon(work)
         return future
+
+    def _run_background(self) -> None:
+        while self._background:
+            self._background.popleft()()
+            if wall.monotonic() > self._deadline:
+                return
 
     def _run_once(self) -> None:
         if self.mode is Mode.VIRTUAL:
