@@ -13,6 +13,7 @@ from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.session import STDIN, Frame, session_pair
 from kubesim.api.stored import Object
 from kubesim.api.traffic import Addresses
+from kubesim.browser.generated_values import AdaptingKubectl, GeneratedValues
 from kubesim.browser.journal import Attempt
 from kubesim.client.kubectl import Kubectl, KubectlError
 from kubesim.client.shell import Console, StudentShell
@@ -29,10 +30,19 @@ Ask = Callable[[str, str, Object], Awaitable[Object]]
 
 
 class Desk:
-    """`attempts` is the journal's list: those that it has are played again, and new ones are added."""
+    """`attempts` is the journal's list: those that it has are played again, and new ones are added.
+
+    `values` adapts the inputs of a replay to the names and UIDs of its cluster.
+    """
 
     def __init__(
-        self, cluster: SimCluster, ask: Ask, post: Post, attempts: list[Attempt], files: Mapping[str, str]
+        self,
+        cluster: SimCluster,
+        ask: Ask,
+        post: Post,
+        attempts: list[Attempt],
+        files: Mapping[str, str],
+        values: GeneratedValues | None = None,
     ) -> None:
         self.columns = 80
         self.is_live = False  # Only then is the command line called: never for a journal, which may be anybody's.
@@ -44,8 +54,11 @@ class Desk:
         self._keyboard, _ = session_pair()
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
         self._edited: asyncio.Future[str | None] | None = None
+        self._opened_text = ""  # What the editor was opened with.
+        self._values = values
+        kubectl = Kubectl(cluster.client) if values is None else AdaptingKubectl(cluster, values)
         self._new_shell = partial(
-            StudentShell, Kubectl(cluster.client), editor=self._edit, programs={"kubesim": self._kubesim},
+            StudentShell, kubectl, editor=self._edit, programs={"kubesim": self._kubesim},
             sockets=Laptop(cluster.sim.network, OUTSIDE), clock=cluster.sim.clock.unix_ns,
         )  # fmt: skip
         self.shell = self._new_shell(files=files)
@@ -73,9 +86,10 @@ class Desk:
         if path == "keys":
             self._keyboard.send(STDIN, body["text"].encode())
         elif path == "write":
-            self.shell.write(body["path"], body["text"])
+            self.shell.write(body["path"], self._adapted(body["text"], self.text_of(body["path"]) or ""))
         elif path == "edited" and self._edited is not None and not self._edited.done():
-            self._edited.set_result(body.get("text"))
+            text = body.get("text")
+            self._edited.set_result(text and self._adapted(text, self._opened_text))
         else:
             raise NotFoundError(f'nothing waits for "{path}"')
         return {}
@@ -87,6 +101,9 @@ class Desk:
         except OSError:
             return None
 
+    def _adapted(self, saved: str, before: str) -> str:
+        return saved if self._values is None else self._values.in_manifest(saved, before)
+
     def _show(self, frame: Frame | None) -> None:
         if frame is not None:
             self._post({"out": self._decoder.decode(frame.data)})
@@ -95,6 +112,7 @@ class Desk:
         if self._edited is not None:
             raise OSError("the editor has another file open")
         self._edited = self._cluster.sim.loop.create_future()
+        self._opened_text = text
         self._post({"edit": {"path": path, "text": text}})
         try:
             return await self._edited
@@ -145,8 +163,17 @@ class Desk:
             try:
                 answers.append(await self._ask(*attempt.request))
             except (ApiError, TransportError) as error:
+                if self._values is not None:
+                    self._values.has_replaced |= self._skip_recorded_success()
                 return Attempt(err=f"Error: {error}\n", code=2)
         return attempt
+
+    def _skip_recorded_success(self) -> bool:
+        """A command that fails only in the replay must not leave its recorded ending to the next command."""
+        is_success = bool(self._known) and self._known[0].request is None and self._known[0].code == 0
+        if is_success:
+            self._known.popleft()
+        return is_success
 
     def _attempt(self, words: Sequence[str], answers: list[Object], console: Console) -> Attempt:
         if not self.is_live:

@@ -53,6 +53,7 @@ class Leg(msgspec.Struct):
     attempts: list[Attempt] = []
     end_ns: int = 0
     digest: str = ""
+    build: str = ""  # The `build_id` of the kubesim that computed the digest. Older journals have none.
 
 
 class Journal(msgspec.Struct, frozen=True):

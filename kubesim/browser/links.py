@@ -18,6 +18,7 @@ from kubesim.scenario import ScenarioError, load_scenario
 MAIN_FILES = ("exercise.yaml", "scenario.yaml")
 FOR_THE_TEACHER = ("answers.md", "narration.txt")
 BYTES_MAX = 1 << 20
+DAMAGED = "this link is cut off or changed; ask for it again, and copy all of it"
 PATH = re.compile(r"[^./\\:\0][^/\\:\0]*(/[^./\\:\0][^/\\:\0]*)+")  # In a folder; no part is hidden or leads up.
 
 
@@ -40,19 +41,28 @@ def packed(folder: Path) -> str:
     return urlsafe_b64encode(zlib.compress(content, 9)).decode().rstrip("=")
 
 
-def unpack(text: str, place: Path) -> Path:
-    """Writes the folder of a link into `place`; the result is its scenario or exercise. Refuses Python."""
+def files_of(text: str) -> dict[str, str]:
+    """The files of a link, by path."""
     try:
         reader = zlib.decompressobj()
         content = reader.decompress(urlsafe_b64decode(text + "=="), BYTES_MAX)
         files = msgspec.json.decode(content, type=dict[str, str])
-        if not reader.eof or not all(map(PATH.fullmatch, files)):
-            raise ValueError(text)
+    except (ValueError, zlib.error, msgspec.MsgspecError):
+        raise OpeningError(DAMAGED) from None
+    if not reader.eof or not all(map(PATH.fullmatch, files)):
+        raise OpeningError(DAMAGED)
+    return files
+
+
+def unpack(text: str, place: Path) -> Path:
+    """Writes the folder of a link into `place`; the result is its scenario or exercise. Refuses Python."""
+    files = files_of(text)
+    try:
         for name, written in files.items():
             (place / name).parent.mkdir(parents=True, exist_ok=True)
             (place / name).write_text(written, "utf-8")
-    except (ValueError, OSError, zlib.error, msgspec.MsgspecError):
-        raise OpeningError("this link is cut off or changed; ask for it again, and copy all of it") from None
+    except (ValueError, OSError):
+        raise OpeningError(DAMAGED) from None
     main = next((path for name in MAIN_FILES for path in sorted(place.glob(f"*/{name}"))), None)
     if main is None:
         raise OpeningError(f"the folder holds no {' or '.join(MAIN_FILES)}")

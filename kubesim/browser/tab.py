@@ -20,6 +20,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, CONNECTED, Connection, Reply
+from kubesim.browser.build import build_id
 from kubesim.browser.desk import Post, in_words
 from kubesim.browser.journal import Journal, Kept, Leg, OpeningError, Snapshot, Start
 from kubesim.browser.problems import problems_in
@@ -85,7 +86,10 @@ class Tab:
 
     def journal(self) -> Journal:
         """The journal up to now."""
-        self.running.leg.end_ns, self.running.leg.digest = self.running.loop.now_ns, self.running.digest()
+        leg = self.running.leg
+        leg.end_ns = self.running.loop.now_ns
+        leg.digest = self.running.digest()
+        leg.build = build_id()
         return self._journal
 
     def kept(self) -> bytes:

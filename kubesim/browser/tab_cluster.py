@@ -22,6 +22,7 @@ from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.browser.desk import Desk, Post, in_words
+from kubesim.browser.generated_values import GeneratedValues
 from kubesim.browser.journal import Input, Leg, OpeningError, Snapshot, Start
 from kubesim.browser.links import unpack
 from kubesim.cluster import NotReachedError, SimCluster
@@ -54,16 +55,28 @@ class TabCluster:
     """Booted when it is made, from `first` if there is one. `folder` is an empty one for its own use.
 
     `post` gets what is to be shown: output, an editor, a notice. What `leg` holds already is played again.
+    For a teacher's replay, `file` is the exercise to use in place of `start`, and `values` adapts the inputs.
     """
 
-    def __init__(self, start: Start, folder: Path, post: Post, leg: Leg, first: Snapshot | None = None) -> None:
+    def __init__(
+        self,
+        start: Start,
+        folder: Path,
+        post: Post,
+        leg: Leg,
+        first: Snapshot | None = None,
+        *,
+        file: Path | None = None,
+        values: GeneratedValues | None = None,
+    ) -> None:
+        self._values = values
         self.leg = leg
         self.first = first
         self._post = post
         self._profile = Profile(folder)
         self._begins_ns = 0
         self.loop = TurnLoop()
-        self._life = self.loop.create_task(self._live(start), name="tab")
+        self._life = self.loop.create_task(self._live(start, file), name="tab")
         self._life.add_done_callback(lambda _: self.loop.pause())
         self.loop.run_forever()  # Until its time is no longer virtual.
         if self._life.done():
@@ -100,6 +113,11 @@ class TabCluster:
             is_paused=self.loop.mode is Mode.PAUSED,
         )
 
+    def fast_forward(self) -> None:
+        """Resumes a paused cluster. From now on time passes as fast as possible, and not in turns."""
+        self._carry_out(Input(self.loop.now_ns, "do/resume", {}), lambda _: None)
+        self.loop.virtual()
+
     def close(self) -> None:
         """Ends the cluster and its loop."""
         self.loop.virtual()
@@ -131,14 +149,16 @@ class TabCluster:
 
     # -- boot -----------------------------------------------------------------------------------------
 
-    async def _live(self, start: Start) -> None:
-        self._settings = settings_for(start, self._profile.home, self.first)
+    async def _live(self, start: Start, file: Path | None) -> None:
+        self._settings = settings_for(file or file_for(start, self._profile.home), self._profile.home, self.first)
         self._profile.save(self._settings)
         self.described = described = Description(self._settings, self._profile)
         self.cluster = cluster = self._make_cluster()
         self.loop.set_exception_handler(partial(self._note_failure, Supervisor(cluster.sim, Log(sys.stderr))))
-        self.desk = Desk(cluster, self.ask, self._post, self.leg.attempts, given_files(described))
+        self.desk = Desk(cluster, self.ask, self._post, self.leg.attempts, given_files(described), self._values)
         await self._boot()
+        if self._values is not None:
+            self._values.follow(cluster)
         async with Tasks("tab") as self._tasks:
             self._tasks.spawn(self.desk.run(), "desk")
             self._tasks.spawn(keep_history_short(cluster, HISTORY_BYTES_MAX), "history")
@@ -200,11 +220,17 @@ class TabCluster:
         self._settings = msgspec.structs.replace(self._settings, **changes)
 
 
-def settings_for(start: Start, folder: Path, first: Snapshot | None) -> Settings:
+def file_for(start: Start, folder: Path) -> Path | None:
+    """The scenario or exercise of a link; None for three empty nodes."""
+    if start.shared:
+        return unpack(start.shared, folder / "shared")
+    return file_of(start.step) if start.step else None
+
+
+def settings_for(file: Path | None, folder: Path, first: Snapshot | None) -> Settings:
     """What the cluster of a link is made of; after a restart with the machines and addons that it had."""
     settings = PLAIN
-    if start.shared or start.step:
-        file = unpack(start.shared, folder / "shared") if start.shared else file_of(start.step)
+    if file is not None:
         settings = lesson_settings(file) if file.name == "scenario.yaml" else settings_of(read_exercise(file), folder)
     if first is None:
         return settings

@@ -6,9 +6,9 @@ import asyncio
 import gzip
 import io
 import math
-import re
 import shlex
 import sys
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -127,7 +127,7 @@ def run(
       kubesim run node-failure --report node-failure.html
       kubesim run my-scenario/ --set cluster.nodes=5 --speed 10
     """
-    if shared is not None or re.search(r"\.tab[^/.]*\.json$", scenario):  # Browsers number files: "a.tab (1).json".
+    if shared is not None or is_browser_download(Path(scenario)):
         from kubesim.cli.site import run_journal
 
         if seed is not None or any((speed, trace_file, report_file, mqtt, overrides, log)):
@@ -155,6 +155,18 @@ def run(
     sys.stdout.flush()
     click.echo(f"{error}To see it again: {command_line(scenario, seed, overrides)}", err=True)
     return FAILED
+
+
+def is_browser_download(path: Path) -> bool:
+    """Whether the file was saved by the browser version, which users and learning platforms may have renamed."""
+    if path.suffix.lower() not in (".json", ".txt"):
+        return False
+    from kubesim.submissions.downloads import HEAD_BYTES, is_download
+
+    head = b""
+    with suppress(OSError), path.open("rb") as file:  # Whatever reads the file next reports the error.
+        head = file.read(HEAD_BYTES)
+    return is_download(path.name, head)
 
 
 def load(scenario: str, overrides: tuple[str, ...], *, untrusted: bool) -> Loaded:

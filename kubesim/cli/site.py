@@ -122,6 +122,7 @@ def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:
         click.echo(f"{'Solved' if ended.sheet['solved'] else 'Not solved'}; hints taken: {len(ended.sheet['hints'])}.")
     if ended.is_same:
         click.echo(f"etcd ends as in the tab, to the byte (SHA-256 {ended.digest[:16]}).")
-    else:
-        click.echo("etcd ends otherwise than in the tab: the file was changed, or the site has another kubesim.")
-    return 0 if ended.is_same and ended.sheet.get("solved", True) else FAILED
+    for note in ended.notes():
+        click.echo(visible(f"Note: {note}."))
+    is_trusted = ended.is_same or ended.is_other_build
+    return 0 if is_trusted and ended.sheet.get("solved", True) else FAILED

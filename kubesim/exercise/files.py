@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import re
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -17,6 +18,7 @@ from kubesim.scenario.schema import Check
 
 FILE_BYTES_MAX = 1_000_000
 QUOTED_MAX = 60
+UTF16_ASCII = re.compile(rb"(?:[\t-~]\0){2}|(?:\0[\t-~]){2}")  # How UTF-16 without a byte-order mark begins.
 Workspace = Path | Callable[[str], str | None]  # A student's folder, or what reads a file of it (None: there is none).
 
 
@@ -70,9 +72,25 @@ def read(files: Workspace, path: str) -> str | None:
         if not (files / path).resolve().is_relative_to(files.resolve()) or not (files / path).is_file():
             return None
         with (files / path).open("rb") as file:
-            return file.read(FILE_BYTES_MAX).decode(errors="replace")
+            return decode_text(file.read(FILE_BYTES_MAX))
     except (OSError, RuntimeError):
         return None
+
+
+def decode_text(content: bytes) -> str:
+    """A file's text with line feeds and without a byte-order mark, however an editor or PowerShell has saved it."""
+    if content.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
+        text = content.decode("utf-32", "replace")
+    elif content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        text = content.decode("utf-16", "replace")
+    elif UTF16_ASCII.match(content):
+        text = content.decode("utf-16-le" if content[0] else "utf-16-be", "replace")
+    else:
+        try:
+            text = content.decode()
+        except UnicodeDecodeError:
+            text = content.decode("cp1252", "replace")
+    return re.sub("\r\n?", "\n", text.removeprefix("\ufeff"))
 
 
 def stands_in(text: str, part: str, *, is_word: bool) -> bool:
@@ -106,6 +124,6 @@ def give(files: Mapping[str, str], folder: Path) -> list[str]:
         if not path.exists() and not path.is_symlink():
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text, encoding="utf-8")
-        elif read(folder, name) != text:
+        elif read(folder, name) != decode_text(text.encode()):
             kept.append(name)
     return kept

@@ -143,4 +143,7 @@ def interpreter(script: Path) -> tuple[str, ...]:
     """What runs a script: its first line says so, else bash does. It need not be executable."""
     with script.open("rb") as file:
         first = file.readline(256).decode(errors="replace")
-    return tuple(shlex.split(first[2:])) if first.startswith("#!") else ("bash",)
+    with suppress(ValueError):  # A quote is not closed.
+        if first.startswith("#!"):
+            return tuple(shlex.split(first[2:])) or ("bash",)
+    return ("bash",)

@@ -19,7 +19,7 @@ from kubesim.exercise import Exercise, Progress, Result, Task, load_exercise, re
 from kubesim.exercise.course import step_in
 from kubesim.exercise.durability import DurabilityCheck
 from kubesim.exercise.files import Workspace
-from kubesim.exercise.schema import SHELL_BLOCK
+from kubesim.exercise.schema import SHELL_BLOCK, Goal
 from kubesim.exercise.trial import play_start
 from kubesim.scenario import Loaded, ScenarioError
 from kubesim.service.errors import ServiceError
@@ -62,6 +62,10 @@ class ServedExercise:
     def given_files(self) -> dict[str, str]:
         """What it lays into the student's folder."""
         return {} if isinstance(self._exercise, Task) else self._exercise.spec.gives
+
+    def goals(self) -> Sequence[Goal]:
+        """The goals as the exercise's file defines them; a task in another format has none."""
+        return () if isinstance(self._exercise, Task) else self._exercise.spec.expect
 
     def needs(self) -> Sequence[str]:
         """The programs that it needs beside kubectl."""

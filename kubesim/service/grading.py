@@ -1,11 +1,6 @@
 """Grades the work of many students, or of agents: each try has a new cluster of its own, with a seed of its own.
 
-What a student has handed in for an exercise is a folder DIR/STUDENT/EXERCISE with
-
-    solve.sh      a script; where steps follow each other, solve-2.sh is for the second one, and so on
-    *.yaml        manifests that are applied if there is no script
-    answer.txt …  files that the exercise asks for
-
+A student's files come with a `Solution`, which says what to run (see `kubesim.submissions`).
 An agent is a command of the user's own. It gets the question on its standard input and works in an empty folder.
 Both work on a copy, so what was handed in stays as it is.
 """
@@ -16,6 +11,7 @@ import os
 import re
 import shlex
 import shutil
+from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
@@ -41,6 +37,18 @@ WAIT_SECONDS = 10.0  # Virtual ones, between two looks at the goals …
 LOOKS_MAX = 18  # … of which there are so many at most.
 
 
+class Solution(NamedTuple):
+    """What to run of a student's files, by path. With neither scripts nor manifests, the files are only read."""
+
+    scripts: tuple[str, ...] = ()  # One for each step; "" for a step without a script.
+    manifests: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """Its files."""
+        return ", ".join(filter(None, (*self.scripts, *self.manifests)))
+
+
 class Try(NamedTuple):
     """One student's or agent's try at one exercise. `command` is empty for a student."""
 
@@ -50,6 +58,7 @@ class Try(NamedTuple):
     command: str = ""
     number: int = 1
     seconds_max: float = 60.0
+    solution: Solution = Solution()
 
     @property
     def seed(self) -> int:
@@ -70,18 +79,22 @@ class Grade(NamedTuple):
     seconds: float  # Of the cluster's time, until the student was done.
     goals: list[dict[str, Any]]
     problem: str = ""
+    notes: Sequence[str] = ()  # How it was graded, where that was not the usual way.
+    ignored: Sequence[dict[str, str]] = ()  # The `path` and `reason` of each submitted file that was not used.
 
 
 def grade(profile: Profile, each: Try) -> Grade:
     """Gives a profile the cluster of an exercise, lets the student or agent work there, and judges the result."""
-    nothing = [goal._asdict() for goal in goals_of(each.exercise)]
-    if each.handed_in is None and not each.command:
-        return graded(each, nothing, ["nothing was handed in"])
     try:
         return graded_work(profile, each)
     except (ServiceError, OSError) as error:
         stop(profile)  # The next try starts another service.
-        return graded(each, nothing, [str(error)])
+        return not_graded(each, str(error))
+
+
+def not_graded(each: Try, problem: str) -> Grade:
+    """No points, and the reason."""
+    return graded(each, [goal._asdict() for goal in goals_of(each.exercise)], [problem])
 
 
 def graded_work(profile: Profile, each: Try) -> Grade:
@@ -93,7 +106,7 @@ def graded_work(profile: Profile, each: Try) -> Grade:
             give(each.exercise.spec.gives, files)
         problems = renew(profile, each.exercise, settings_of(each.exercise, files, each.seed))
         if each.handed_in is not None:  # Only now: an answer that is there at the start would be no achievement.
-            shutil.copytree(each.handed_in, files, symlinks=True, dirs_exist_ok=True)
+            shutil.copytree(each.handed_in, files, dirs_exist_ok=True)
         place = make_place(profile, PLACE, [CONTEXT])
         began = cluster_seconds(profile)
         for step in range(steps_of(each.exercise)):
@@ -155,16 +168,30 @@ def work(profile: Profile, place: Place, each: Try, files: Path, step: int) -> l
         if not (files / ANSWER).exists():
             (files / ANSWER).write_text(ended.output, encoding="utf-8")
         return [ended.problem(each.command)] if ended.code != 0 else []
-    script = files / (f"solve-{step + 1}.sh" if step else "solve.sh")
-    if not script.is_file():
-        manifests = manifests_of(each)
-        if step or not manifests:
-            return []
-        script = files / "solve.sh"
-        script.write_text("".join(f"kubectl apply -f {shlex.quote(name)}\n" for name in manifests))
+    script = each.solution.scripts[step] if each.solution.scripts else ""
+    manifests = () if step else each.solution.manifests
+    if not script and not manifests:
+        return []
     with hurry(profile):
-        ended = place.run(script, files, each.seconds_max)
-    return [ended.problem(script.name)] if ended.code != 0 else []
+        if script:
+            problems = [place.run(files / script, files, each.seconds_max).problem(script)]
+        else:
+            problems = apply_manifests(place, manifests, files, each.seconds_max)
+    return list(filter(None, problems))
+
+
+def apply_manifests(place: Place, manifests: Sequence[str], files: Path, seconds_max: float) -> list[str]:
+    """Applies them one by one; the problem of each, or ""."""
+    script = place.folder / "apply.sh"
+    problems = []
+    for name in manifests:
+        # kubectl would split a file name at its commas, and take some names for URLs.
+        script.write_text(f"kubectl apply -f - < {shlex.quote(name)} > /dev/null\n", encoding="utf-8")
+        ended = place.run(script, files, seconds_max)
+        problems.append(ended.problem(f"kubectl apply -f {name}"))
+        if ended.code is None:
+            break
+    return problems
 
 
 def with_mcp(word: str, profile: Profile) -> str:
@@ -175,16 +202,6 @@ def with_mcp(word: str, profile: Profile) -> str:
     path = profile.folder / "mcp.json"
     path.write_text(client_settings(profile, chosen(found[1]) if found[1] else OF_A_CANDIDATE))
     return word.replace(found[0], str(path))
-
-
-def manifests_of(each: Try) -> list[str]:
-    """The YAML files that a student handed in to be applied: not those that the exercise only wants to read."""
-    only_read = set()
-    if isinstance(each.exercise, Exercise):
-        spec = each.exercise.spec
-        solution = " ".join((*spec.solution, *spec.scripts))
-        only_read = {goal.file.path for goal in spec.expect if goal.file and f"-f {goal.file.path}" not in solution}
-    return sorted({path.name for path in each.handed_in.glob("*.yaml")} - only_read) if each.handed_in else []
 
 
 def judged(profile: Profile, exercise: Exercise | Task) -> list[dict[str, Any]]:

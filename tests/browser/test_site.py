@@ -18,10 +18,11 @@ from click.testing import CliRunner
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kubesim.browser.build import own_files
 from kubesim.browser.journal import OpeningError
 from kubesim.browser.links import unpack
 from kubesim.browser.site import orjson_on_msgspec
-from kubesim.browser.site.bundle import LEFT_OUT, own_files
+from kubesim.browser.site.bundle import LEFT_OUT
 from kubesim.browser.site.fetching import WHEELS, SiteError, fetched
 from kubesim.cli.main import kubesim
 from kubesim.scenario import find_scenario

@@ -86,7 +86,7 @@ def test_a_teacher_replays_what_was_done_and_a_forged_file_proves_nothing(
     assert (code, "Solved; hints taken: 1." in said, "│ ~ $ sh repair.sh" in said) == (0, True, True), said
     assert f"to the byte (SHA-256 {page.tab.running.digest()[:16]})" in said
     code, said = graded(tmp_path, page.ask("journal").replace("400Mi", "4000Mi"), "--quiet")
-    assert (code, "Not solved" in said, "ends otherwise" in said, "│" in said) == (1, True, True, False)
+    assert (code, "Not solved" in said, "has been edited" in said, "│" in said) == (1, True, True, False)
 
 
 def test_a_shared_exercise_is_graded_on_the_teachers_own_files(visit: Visit, tmp_path: Path) -> None:

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.cli.grade import print_csv, print_grades
+from kubesim.cli.grade_report import print_csv, print_grades
 from kubesim.exercise.progress import Result, points_of
 from kubesim.service.grading import Grade
 from tests.cli.conftest import Call
@@ -69,3 +69,26 @@ def test_table_and_mark_book_say_what_was_missed(capsys: pytest.CaptureFixture[s
         "student,dns,points,possible,percent,remarks",
         '\'=eve,1,1,3,33,"dns: Names it (a.txt says ""node-9""); dns: Stays up (broken on the way)"',
     ]
+
+
+def test_no_student_gets_zero_without_the_reason(call: Call, tmp_path: Path) -> None:
+    """Teaches: the remarks name the files, and a file name is text in a terminal and in every spreadsheet."""
+    (tmp_path / "=ana\x1b[2J").mkdir()
+    (tmp_path / "=ana\x1b[2J" / "a;=1\n.pdf").write_text("")
+    (tmp_path / "marks.xlsx").write_text("")
+    outcome = call("grade", "impatient-probe", "--students", str(tmp_path), "-o", "csv")
+    row = outcome.out.splitlines()[1]
+    assert row.startswith("'=ana^[[2J,0,0,")
+    assert "none of the submitted files can be graded; ignored a;'=1\ufffd.pdf (not a script" in row
+    assert outcome.err == f"ignored {tmp_path}/marks.xlsx (not a student's submission)\n"
+
+
+def test_an_internal_error_costs_only_one_grade(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Teaches: the class gets its table."""
+    monkeypatch.setattr("kubesim.submissions.grading.grade", lambda *_: 1 / 0)
+    (tmp_path / "ana").mkdir()
+    (tmp_path / "ana" / "a.yaml").write_text("kind: Pod")
+    (tmp_path / "bo").mkdir()
+    outcome = call("grade", "impatient-probe", "--students", str(tmp_path))
+    assert [line.split()[0] for line in outcome.out.splitlines()] == ["STUDENT", "ana", "bo"]
+    assert "ana, impatient-probe: internal error, grade it by hand: ZeroDivisionError" in outcome.err

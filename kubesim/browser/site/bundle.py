@@ -14,33 +14,20 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from zipfile import ZipFile
 
+from kubesim.browser.build import STAMP, build_id, own_files
 from kubesim.browser.site.fetching import PYTHON, WHEELS, Files, Progress, call, npm_package, wheel
-from kubesim.scenario.library import PACKAGE, library_folder
 
 HERE = Path(__file__).parent
-LIBRARIES = ("scenarios", "exercises", "courses")
 STANDARD = f"lib/python{PYTHON}"
 # What only serves sockets, processes, other people's clusters, tests and debugging.
 LEFT_OUT = re.compile(
-    r"(kubesim/(bridge|browser/(page|site)|cli/top|etcd/grpc|fidelity|importing|testing|web/page|what_if)"
+    r"(kubesim/(bridge|browser/(page|site)|cli/top|etcd/grpc|fidelity|importing|submissions|testing|web/page|what_if)"
     r"|pydantic/(v1|mypy)|_?yaml/_yaml|_yaml|rich/(__main__|_win\w+|layout|markdown|progress|prompt|syntax|traceback)"
     r"|_pyrepl|_pydatetime|_pyio|bdb|doctest|ftplib|imaplib|mailbox|multiprocessing|optparse|pdb|pickletools|plistlib"
     r"|poplib|profile|pstats|pydoc|smtplib|sqlite3|trace|unittest|wave|xml|xmlrpc"
     r"|encodings/(cp(?!437)|mac|iso|koi|euc|shift)\w*)[/.].*"
     r"|.*(__pycache__/.*|\.dist-info/.*|\.pyi|\.zi|narration\.txt)"
 )
-
-
-def own_files() -> Files:
-    """Kubesim as a wheel has it, by path."""
-    folders = {name: PACKAGE.parent / name for name in ("kubesim", "kubesim_fidelity/images")}
-    folders |= {f"kubesim/_{name}": library_folder(name) for name in LIBRARIES}
-    paths = {
-        f"{name}/{path.relative_to(folder).as_posix()}": path
-        for name, folder in folders.items()
-        for path in sorted(folder.rglob("*"))
-    }
-    return {name: path.read_bytes() for name, path in paths.items() if "__pycache__" not in name and path.is_file()}
 
 
 def bundle(progress: Progress) -> bytes:
@@ -51,6 +38,7 @@ def bundle(progress: Progress) -> bytes:
     for name in WHEELS:
         files |= wheel(name, progress)
     files |= own_files() | {"orjson.py": (HERE / "orjson_on_msgspec.py").read_bytes()}
+    files[STAMP] = build_id().encode()
     files = {f"/{STANDARD}/{name}": content for name, content in files.items() if not LEFT_OUT.fullmatch(name)}
     progress("compiling kubesim for the browser")
     for name, code in in_node(joined(files), (HERE / "compiling.py").read_text("utf-8")).items():

@@ -28,7 +28,8 @@ from pathlib import Path
 
 import msgspec
 
-from kubesim.browser.site.bundle import bundle, empty_zip, own_files, write
+from kubesim.browser.build import own_files
+from kubesim.browser.site.bundle import bundle, empty_zip, write
 from kubesim.browser.site.fetching import (
     NPM,
     PYODIDE,
