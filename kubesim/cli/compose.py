@@ -84,7 +84,7 @@ def up(
         from kubesim.cli.start import start
 
         start.main(["-p", profile_name, "--data-dir", str(home)], standalone_mode=False)
-    return run(profile, found.objects)
+    return run(profile, found)
 
 
 def converted(files: tuple[Path, ...], env_files: tuple[Path, ...], chosen: tuple[str, ...]) -> Conversion:

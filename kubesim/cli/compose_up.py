@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
 
 import click
 
@@ -18,6 +17,7 @@ from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import access_of, load
 from kubesim.client.kubectl import Kubectl
 from kubesim.cluster.looking import is_ready
+from kubesim.compose import Conversion
 from kubesim.service import ServiceError
 from kubesim.service.profile import Profile
 from kubesim.sim import Simulation
@@ -28,13 +28,13 @@ WAIT_SECONDS_MAX = 120
 POLL_SECONDS = 0.5
 
 
-def run(profile: Profile, objects: Sequence[Object]) -> int:
+def run(profile: Profile, conversion: Conversion) -> int:
     """Brings the objects up; the exit code says whether all became ready."""
 
     async def main(_: Simulation) -> int:
         transport = HttpTransport(access_of(load(own_kubeconfig(profile))))
         try:
-            return await bring_up(Client(transport, "kubesim-compose"), objects)
+            return await bring_up(Client(transport, "kubesim-compose"), conversion)
         except ApiError as error:
             raise ServiceError(error.message) from None
         finally:
@@ -43,12 +43,12 @@ def run(profile: Profile, objects: Sequence[Object]) -> int:
     return until_interrupted(main)
 
 
-async def bring_up(client: Client, objects: Sequence[Object]) -> int:
+async def bring_up(client: Client, conversion: Conversion) -> int:
     """Applies the objects, waits until they are ready and prints how to reach them."""
     kubectl = Kubectl(client, namespace=NAMESPACE)
-    for each in objects:
+    for each in conversion.objects:
         click.echo(await kubectl.apply(each))
-    waiting = [each for each in objects if each["kind"] in WORKLOADS]
+    waiting = [each for each in conversion.objects if each["kind"] in WORKLOADS]
     for _ in range(round(WAIT_SECONDS_MAX / POLL_SECONDS)):
         waiting = [each for each in waiting if not await works(client, each)]
         if not waiting:
@@ -57,8 +57,8 @@ async def bring_up(client: Client, objects: Sequence[Object]) -> int:
     for each in waiting:
         name = each["metadata"]["name"]
         click.echo(f"{name} is not ready; `kubesim why {name}` says why", err=True)
-    for line in doors(objects):
-        click.echo(line)
+    for service, command in conversion.port_forwards:
+        click.echo(f"to reach {service}: {command}")
     return FAILED if waiting else 0
 
 
@@ -69,17 +69,3 @@ async def works(client: Client, workload: Object) -> bool:
         return False
     click.echo(f"{name} is {'complete' if workload['kind'] == 'Job' else 'ready'}")
     return True
-
-
-def doors(objects: Sequence[Object]) -> list[str]:
-    """How to reach the published ports: a cluster has no port on the user's machine."""
-    return [
-        f"to reach {each['metadata']['name']}: kubectl port-forward service/{each['metadata']['name']} "
-        + (
-            f"{8000 + port['port']}:{port['port']}" if port["port"] < 1024 else str(port["port"])
-        )  # Low ports need root.
-        for each in objects
-        if each["kind"] == "Service" and each["spec"].get("type") == "NodePort"
-        for port in each["spec"]["ports"]
-        if port.get("protocol", "TCP") == "TCP"
-    ]

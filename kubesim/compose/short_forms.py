@@ -135,10 +135,24 @@ def _volume(value: str) -> dict[str, Any]:
         return {"type": "volume", "target": parts[0]}
     source, target, options = parts[0], parts[1], parts[2].split(",") if len(parts) > 2 else []
     is_path = bool(drive) or source[:1] in "./~"
-    return {
-        "type": "bind" if is_path else "volume", "source": source, "target": target,
-        **({"read_only": True} if "ro" in options else {}),
-    }  # fmt: skip
+    return {"type": "bind" if is_path else "volume", "source": source, "target": target, **_volume_options(options)}
+
+
+def _volume_options(options: list[str]) -> dict[str, Any]:
+    """The options of a volume's short form as fields of the long form. Compose ignores unknown ones."""
+    long: dict[str, Any] = {}
+    for option in options:
+        if option == "ro":
+            long["read_only"] = True
+        elif option == "nocopy":
+            long["volume"] = {"nocopy": True}
+        elif option in ("cached", "delegated", "consistent"):
+            long["consistency"] = option
+        elif option in ("z", "Z"):
+            long.setdefault("bind", {})["selinux"] = option
+        elif option.removeprefix("r") in ("private", "shared", "slave"):
+            long.setdefault("bind", {})["propagation"] = option
+    return long
 
 
 def seconds(value: Any) -> Any:

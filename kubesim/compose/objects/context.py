@@ -11,6 +11,7 @@ from typing import Any
 from kubesim.api.files import read_file
 from kubesim.api.stored import Object
 from kubesim.compose.errors import ComposeError
+from kubesim.compose.objects.build import exposed_ports
 from kubesim.compose.project import ComposeProject
 from kubesim.compose.schema import Service
 from kubesim.compose.schema.service import Port
@@ -19,7 +20,6 @@ from kubesim.containers.known_images import known_image
 
 NAME_LENGTH_MAX = 63
 EXPOSED = re.compile(r"\d{1,5}(/(tcp|udp|sctp))?")
-EXPOSE = re.compile(r"^\s*EXPOSE\s+(.+)$", re.IGNORECASE | re.MULTILINE)
 REFERENCE = re.compile(r"\$\$|\$\((\w+)\)")
 
 
@@ -31,6 +31,7 @@ class Context:
         self.services: Mapping[str, Service] = found.services
         self.names = _names(found.services)
         self._files: dict[str, Path] = {}  # By the name of the object that holds it.
+        self.aliases: dict[str, str] = {}  # The name of an additional Service, and the service that it selects.
         self.notes: dict[str, list[str]] = {}  # By service; "" for the whole project.
 
     def say(self, service: str, words: str) -> None:
@@ -84,7 +85,7 @@ class Context:
             text = build.dockerfile_inline or read_file(Path(build.context) / build.dockerfile).decode()
         except (OSError, UnicodeDecodeError):
             return []
-        words = [word.lower() for line in EXPOSE.findall(text) for word in line.split()]
+        words = exposed_ports(text, build.target)
         return [Port.model_validate(port) for port in ports([word for word in words if EXPOSED.fullmatch(word)])]
 
 

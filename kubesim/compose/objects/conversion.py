@@ -13,9 +13,12 @@ import yaml
 from kubesim.api.go_yaml import Dumper
 from kubesim.api.stored import Object
 from kubesim.compose.interpolation import read_env_file
+from kubesim.compose.objects.build import build_command
 from kubesim.compose.objects.context import Context, dns_name, filled, manifest
-from kubesim.compose.objects.placement import say_losses, strategy_of
+from kubesim.compose.objects.losses import INIT_CONTAINER, report_project_losses, report_service_losses
+from kubesim.compose.objects.placement import strategy_of
 from kubesim.compose.objects.pod import pod_spec
+from kubesim.compose.objects.port_forwards import LOOPBACK, port_forwards
 from kubesim.compose.project import ComposeProject
 from kubesim.compose.schema import Service
 
@@ -27,6 +30,7 @@ class Conversion(msgspec.Struct, frozen=True):
 
     objects: list[Object]
     notes: dict[str, list[str]]
+    port_forwards: tuple[tuple[str, str], ...] = ()  # A Service, and the command that opens a published port of it.
 
     def text(self) -> str:
         """The objects as a manifest for `kubectl apply -f`."""
@@ -75,18 +79,29 @@ def convert(project: ComposeProject) -> Conversion:
     for name, network in project.project.networks.items():
         if network is not None and network.internal:
             context.say("", f"the network {name} is not internal any more; that takes a NetworkPolicy for egress")
+    report_project_losses(context)
     for name, service in project.services.items():
-        if name in context.run_first:
+        kind = _kind(context, name)
+        report_service_losses(context, name, kind)
+        _report_build(context, name)
+        if kind == INIT_CONTAINER:
             context.say(name, "it runs as an init container of each Pod that waits for it")
             continue
-        say_losses(context, name)
         if service.healthcheck is not None and READS_AN_ANSWER.search(" ".join(service.healthcheck.test)):
             context.say(name, MADE_UP_ANSWER)
-        if service.build is not None:
-            folder = context.shown(service.build.context)
-            context.say(name, f"its image is not built here: `docker build -t {context.image(name)} {folder}`")
         objects += [workload(context, name, objects), *services_of(context, name)]
-    return Conversion([*objects, *policies(context)], context.notes)
+    commands = tuple(port_forwards(context))
+    return Conversion([*objects, *policies(context)], context.notes, commands)
+
+
+def _report_build(context: Context, name: str) -> None:
+    service = context.services[name]
+    if service.build is None:
+        return
+    directory = context.shown(service.build.context)
+    command = build_command(service.build, context.image(name), directory, service.platform)
+    stdin = ", with the text of dockerfile_inline on standard input" if service.build.dockerfile_inline else ""
+    context.say(name, f"its image is not built here: `{command}`{stdin}")
 
 
 # What runs a service: a Deployment, a DaemonSet for one on every node, a Job for a task that ends.
@@ -104,12 +119,13 @@ def workload(context: Context, name: str, objects: list[Object]) -> Object:
     labels = {"app": own, **network_labels(context, name)}
     template = {"metadata": {"labels": labels, **filled({"annotations": _annotations(context, name)})}, "spec": pod}
     replicas = service.scale if service.deploy.replicas is None else service.deploy.replicas
-    if _runs_once(service):
+    kind = _kind(context, name)
+    if kind == "Job":
         context.say(name, "it is not started again when it ends, so it becomes a Job")
         count = {} if replicas in (None, 1) else {"completions": replicas, "parallelism": replicas}
         return manifest("batch/v1", "Job", own, spec={**count, **_attempts(service, pod), "template": template})
     selector = {"matchLabels": {"app": own}}
-    if service.deploy.mode == "global":
+    if kind == "DaemonSet":
         return manifest("apps/v1", "DaemonSet", own, spec={"selector": selector, "template": template})
     has_claim = any("persistentVolumeClaim" in volume for volume in pod.get("volumes", ()))
     if has_claim and (replicas or 1) > 1:
@@ -121,6 +137,16 @@ def workload(context: Context, name: str, objects: list[Object]) -> Object:
         "template": template,
     }
     return manifest("apps/v1", "Deployment", own, spec=spec)
+
+
+def _kind(context: Context, name: str) -> str:
+    """What a service becomes."""
+    service = context.services[name]
+    if name in context.run_first:
+        return INIT_CONTAINER
+    if _runs_once(service):
+        return "Job"
+    return "DaemonSet" if service.deploy.mode == "global" else "Deployment"
 
 
 def _runs_once(service: Service) -> bool:
@@ -162,7 +188,6 @@ def _annotations(context: Context, name: str) -> dict[str, str]:
 # How services reach each other: a Service for each, and NetworkPolicies where Compose's networks keep them apart.
 
 NETWORK_LABEL = "network/"
-LOOPBACK = ("127.0.0.1", "::1", "localhost")
 
 
 def services_of(context: Context, name: str) -> list[Object]:
@@ -200,22 +225,23 @@ def _ports(ports: dict[tuple[int, str], str]) -> list[Object]:
 
 
 def _aliases(context: Context, name: str) -> list[str]:
-    """Other names of a service: those of its networks, those that others link, and its container's if others use it."""
+    """The other names that Docker resolves to a service: network aliases, links, `container_name` and `hostname`."""
     service = context.services[name]
     found = [alias for network in service.networks.values() if network is not None for alias in network.aliases]
     for other in context.services.values():
         found += [link.partition(":")[2] for link in other.links if link.startswith(f"{name}:")]
-    texts = [
-        value
-        for other in context.services.values()
-        for value in (*other.environment.values(), *(other.command or ()))
-        if value is not None
-    ]
-    for own in (service.container_name, service.hostname):
-        if own and any(re.search(rf"(?<![\w.-]){re.escape(own)}(?![\w.-])", text) for text in texts):
-            found.append(own)
-    taken = {*context.names.values()}
-    return [alias for alias in dict.fromkeys(map(dns_name, found)) if alias and alias not in taken]
+    owners = {own: other for other, own in context.names.items()}
+    for original in filter(None, (*found, service.container_name, service.hostname)):
+        alias = dns_name(original)
+        if not alias[:1].isalpha():
+            context.say(name, f'the DNS name "{original}" is lost: the name of a Service begins with a letter')
+            continue
+        owner = owners.get(alias) or context.aliases.setdefault(alias, name)
+        if owner != name:
+            context.say(name, f'the DNS name "{original}" is lost: the Service "{alias}" belongs to {owner}')
+        elif alias != original:
+            context.say(name, f'the name "{original}" is now "{alias}": Kubernetes needs a DNS label')
+    return [alias for alias, owner in context.aliases.items() if owner == name]
 
 
 def network_labels(context: Context, name: str) -> dict[str, str]:

@@ -16,14 +16,14 @@ from kubesim.api.quantity import BINARY_SI, format_quantity
 from kubesim.api.stored import Object
 from kubesim.compose.interpolation import read_env_file, read_raw_env_file
 from kubesim.compose.objects.context import Context, add_once, dns_name, filled, literal, manifest
-from kubesim.compose.objects.placement import NO_NEW_PRIVILEGES, placement_of, resources_of
+from kubesim.compose.objects.losses import NO_NEW_PRIVILEGES, PULL_POLICIES
+from kubesim.compose.objects.placement import placement_of, resources_of
 from kubesim.compose.schema.service import FileMount, Healthcheck, Hook, Mount, Service
 
 WAITING_IMAGE = "busybox:1.37"
 WAIT_FOR_PORT = "until nc -z {name} {port}; do sleep 1; done"
 WAIT_FOR_NAME = "until nslookup {name}.$(cat {folder}/namespace).svc.cluster.local; do sleep 1; done"
 ACCOUNT_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount"
-PULL_POLICIES = {"always": "Always", "never": "Never", "missing": "IfNotPresent", "if_not_present": "IfNotPresent"}
 SYSTEM_USERS = {"root": 0, "nobody": 65534}
 
 
@@ -38,7 +38,9 @@ def pod_spec(context: Context, name: str, objects: list[Object]) -> Object:
             "containers": [_container(context, name, mounts, objects)],
             "volumes": list((volumes | mounts.volumes).values()),
             **placement_of(context, name),
-            "hostname": dns_name(service.hostname) if service.hostname != name else "",
+            "hostname": dns_name(service.hostname),
+            # The pause container becomes process 1 and reaps zombies, as the init process of Docker does.
+            "shareProcessNamespace": service.init and service.pid != "host",
             "hostNetwork": service.network_mode == "host",
             "hostPID": service.pid == "host",
             "hostIPC": service.ipc == "host",
@@ -354,9 +356,9 @@ def _mount(context: Context, service: str, mount: Mount, found: Mounts, objects:
         claim = _claim_of_volume(context, service, mount.source, objects)
         found.add(claim, {"persistentVolumeClaim": {"claimName": claim}}, mount.target, **options)
     elif mount.type == "volume":
-        found.add(_volume_name(mount.target), {"emptyDir": {}}, mount.target)
+        found.add(_volume_name(mount.target), {"emptyDir": {}}, mount.target, readOnly=mount.read_only)
     elif mount.type == "tmpfs":
-        found.add(_volume_name(mount.target), _memory(mount.tmpfs.size), mount.target)
+        found.add(_volume_name(mount.target), _memory(mount.tmpfs.size), mount.target, readOnly=mount.read_only)
     elif mount.type == "image":
         found.add(dns_name(mount.source), {"image": {"reference": mount.source}}, mount.target)
     elif mount.type == "bind":

@@ -228,7 +228,7 @@ FileMounts = Annotated[list[FileMount], BeforeValidator(partial(short.fields, "s
 
 
 class Service(Part):
-    """One service. The fields below the line have no effect in Kubernetes or are said to be lost."""
+    """One service. The fields below the line are not converted, and are reported as lost."""
 
     annotations: Pairs = Field(default_factory=dict)
     build: Annotated[Build | None, BeforeValidator(partial(short.field, "context"))] = None
@@ -236,6 +236,7 @@ class Service(Part):
     cap_drop: Texts = Field(default_factory=list)
     command: Words | None = None
     configs: FileMounts = Field(default_factory=list)
+    container_name: str = ""
     cpus: float | None = None
     depends_on: Annotated[dict[str, Dependency], BeforeValidator(short.dependencies)] = Field(default_factory=dict)
     deploy: Deploy = Deploy()
@@ -252,6 +253,7 @@ class Service(Part):
     healthcheck: Healthcheck | None = None
     hostname: str = ""
     image: str = ""
+    init: bool = False
     ipc: str = ""
     label_file: Texts = Field(default_factory=list)
     labels: Pairs = Field(default_factory=dict)
@@ -287,7 +289,6 @@ class Service(Part):
     blkio_config: Anything = Field(default_factory=dict)
     cgroup: str = ""
     cgroup_parent: str = ""
-    container_name: str = ""
     cpu_count: int = 0
     cpu_percent: float = 0
     cpu_period: Scalar = ""
@@ -303,11 +304,10 @@ class Service(Part):
     domainname: str = ""
     external_links: Texts = Field(default_factory=list)
     gpus: Literal["all"] | list[Anything] | None = None
-    init: bool = False
     isolation: str = ""
     logging: Anything = Field(default_factory=dict)
     mac_address: str = ""
-    mem_swappiness: int = 0
+    mem_swappiness: int | None = None
     memswap_limit: Scalar = ""
     models: list[str] | Anything = Field(default_factory=list)
     oom_kill_disable: bool = False
