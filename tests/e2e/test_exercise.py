@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
+import socket
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -11,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.conftest import Served
+from tests.service.test_host_webhooks import webhook
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
 
@@ -114,3 +116,20 @@ def test_a_class_and_an_agent_are_graded_on_clusters_of_their_own(student: Stude
     agent = f"""sh -c 'grep -q "connection refused" && kubectl patch service shop -p '"'"'{MENDED}'"'"''"""
     graded = student.try_(*command[:4], "service-without-an-answer", "--agent", agent)
     assert (graded.code, "3/3 ✔" in graded.output) == (0, True), graded.output
+
+
+def test_a_graded_agent_reaches_neither_the_hints_nor_the_host(student: Student, tmp_path: Path) -> None:
+    """Teaches: an agent administers the cluster, and nothing else."""
+    hook, script, seen = (tmp_path / name for name in ("hook.json", "agent.sh", "seen"))
+    script.write_text(
+        f"exec > {seen} 2>&1\n"
+        "echo {} | kubectl create --raw /kubesim/v1/exercise/hint -f -\n"
+        f"kubectl create -f {hook}\n"
+        "kubectl create configmap a\n"
+    )
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        hook.write_text(json.dumps(webhook(f"https://127.0.0.1:{server.getsockname()[1]}/")))
+        command = (sys.executable, "-m", "kubesim.cli.main", "grade", "service-without-an-answer")
+        student.try_(*command, "--agent", f"sh {script}")
+    assert '(Forbidden): path "/kubesim/v1/exercise/hint"' in seen.read_text()
+    assert "an exercise never calls a URL" in seen.read_text()
