@@ -16,9 +16,9 @@ from kubesim.client.kubectl.terminal import Terminal
 from kubesim.cluster import SimCluster
 
 RANDOM = "[bcdfghjklmnpqrstvwxz2456789]"  # The alphabet of generateName and of pod-template-hash.
-# The suffix of a Deployment's or a DaemonSet's Pod, and of a ReplicaSet.
 SUFFIXES = {
-    "Pod": re.compile(rf"(-{RANDOM}{{6,10}})?-{RANDOM}{{5}}$"),
+    # That of a Deployment's Pod is incomplete if Tab finds no such name in the replay.
+    "Pod": re.compile(rf"-{RANDOM}{{6,10}}-{RANDOM}{{1,5}}$|-{RANDOM}{{5}}$"),
     "ReplicaSet": re.compile(rf"-{RANDOM}{{6,10}}$"),
 }
 NAME = re.compile(r"[a-z0-9][a-z0-9.-]*[a-z0-9]")

@@ -15,7 +15,7 @@ from pathlib import Path
 import msgspec
 import yaml
 
-from kubesim.api.go_yaml import Loader
+from kubesim.api import go_yaml
 from kubesim.api.stored import Object
 from kubesim.browser.journal import OpeningError, Start
 from kubesim.browser.links import files_of
@@ -25,6 +25,8 @@ from kubesim.submissions.names import DOWNLOAD_SUFFIX
 
 JOURNAL_FIELD = re.compile(r'\A\s*\{\s*"format"\s*:\s*\d+\s*,\s*"start"\s*:')
 HEAD_BYTES = 400
+# What a damaged file or link raises. The replay reports the damage.
+UNIDENTIFIABLE = (OpeningError, yaml.YAMLError, StopIteration, LookupError, TypeError, ValueError, RecursionError)
 
 
 class Header(msgspec.Struct):
@@ -55,10 +57,8 @@ def exercise_of_download(content: bytes) -> str | None:
             return start.step.rpartition("/")[2] or None
         files = files_of(start.shared)
         text = next(files[path] for path in sorted(files) if re.fullmatch(r"[^/]+/exercise\.yaml", path))
-        name = yaml.load(text, Loader)["metadata"]["name"]
-    except (msgspec.MsgspecError, OpeningError, yaml.YAMLError, StopIteration, LookupError, TypeError, ValueError):
-        return None
-    except RecursionError:
+        name = go_yaml.load(text)["metadata"]["name"]
+    except UNIDENTIFIABLE:
         return None
     return name if isinstance(name, str) else None
 

@@ -56,8 +56,9 @@ def test_a_saved_tab_of_an_older_build_reopens_and_its_download_is_graded(visit:
 def test_pod_names_and_edited_manifests_are_adapted_to_the_replay(visit: Visit, tmp_path: Path) -> None:
     """Teaches: another seed stands for another build, which generates other names, UIDs and cluster IPs."""
     page = visit(shared=packed(EXERCISE))
-    for pod in page.type("kubectl get pods -l app=api -o name").split():
-        page.type(f"kubectl label {pod}x\x7f tier=back")
+    first, second = page.type("kubectl get pods -l app=api -o name").split()
+    page.type(f"kubectl label {first}x\x7f tier=back")
+    page.type(f"kubectl label pod {second.removeprefix('pod/')[:-2]}\t tier=back")
     page.ask("keys", text="kubectl edit service api\r")
     page.ask("edited", text=page.all("edit")[0]["text"].replace("app: apl", "tier: back"))
     page.type("kubectl get service api -o yaml > api.yaml")
@@ -104,6 +105,17 @@ def test_a_class_of_downloads_is_graded_by_the_teachers_goals(tmp_path: Path) ->
     ana, bo = map(json.loads, said.splitlines())
     assert (code, ana["student"], ana["points"], ana["possible"], ana["problem"]) == (1, "ana", 2, 4, "")
     assert (bo["points"], 'is not what "Download" saves' in bo["problem"]) == (0, True)
+
+
+def test_a_download_must_pass_the_durability_check(visit: Visit, tmp_path: Path) -> None:
+    """Teaches: labels on the Pods themselves are gone when the Pods are replaced."""
+    page = visit(shared=packed(EXERCISE))
+    page.type("kubectl label pods -l app=api tier=back; kubectl delete service api")
+    page.type("kubectl expose deployment api --port=80 --selector=tier=back")
+    journal = decode_journal(page.ask("journal").encode(), "")
+    assert replay(journal).sheet["solved"]
+    durable = edited_exercise(tmp_path, "spec:\n", "spec:\n  checkDurability: true\n")
+    assert replay(journal, durable).sheet["goals"][0]["temporary"]
 
 
 def test_a_course_stands_for_its_exercises_and_practices(visit: Visit, tmp_path: Path) -> None:
