@@ -199,7 +199,8 @@ def test_a_service_is_opened_through_the_simulated_network(shell: Shell) -> None
     shell.kubesim("kubectl", "--", "create", "deployment", "web", "--image=nginx")
     shell.kubesim("kubectl", "--", "expose", "deployment", "web", "--port=80")
     shell.kubesim("kubectl", "--", "rollout", "status", "deployment/web", "--timeout=60s")
-    assert "default     web" in shell.kubesim("service", "list")
+    listed = [line.split()[:2] for line in shell.kubesim("service", "list").splitlines()[1:]]
+    assert listed == [["default", "kubernetes"], ["default", "web"], ["kube-system", "kube-dns"]]
     command = [sys.executable, "-m", "kubesim.cli.main", "service", "web", "--url"]
     with subprocess.Popen(command, env=shell.environment, stdout=subprocess.PIPE, text=True) as opened:
         assert opened.stdout is not None
