@@ -2,12 +2,14 @@
 
 A log is made of a source that can say what is printed when: the lines of a behaviour, or process 1's program
 (`program.py`). It is read only as far as the present moment, so a log that is never read costs nothing.
+One read computes a fixed number of steps; `runtime/catch_up.py` computes the rest of a longer backlog.
 The file is begun anew at 10 MiB, as kubelets rotate it; what `kubectl logs` shows is the present file.
 Upstream: pkg/kubelet/logs/container_log_manager.go, staging/src/k8s.io/cri-client/pkg/logs/logs.go.
 """
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
@@ -19,6 +21,9 @@ from kubesim.sim.clock import date_of
 
 FILE_BYTES_MAX = 10 << 20
 FOR_EVER_NS = 1 << 62
+STEPS_PER_READ = 256  # Enough for a typical script, and about 20 ms of a shell loop.
+PENDING_MAX = 100_000  # Older appended lines are dropped, as log rotation would drop them.
+ENTRY_BYTES_MAX = 16 << 10  # containerd also splits a longer line that arrives in pieces.
 
 # What is printed, each with when (nanoseconds since the start): stream and bytes, or nothing but passing time.
 Source = Iterator[tuple[int, int, bytes]]
@@ -39,23 +44,45 @@ class ContainerLog:
         self.entries: list[Entry] = []
         self.dropped = 0  # How many lines went with files that were rotated away.
         self.listeners: dict[Callable[[], None], None] = {}  # Who follows it, told of what no source knows of.
+        self.requested_ns = started_unix_ns  # The latest time up to which it was read.
+        self.is_behind = False  # Whether `entries`, and the files of process 1, have not reached that time yet.
+        self._pending: deque[Entry] = deque(maxlen=PENDING_MAX)  # Appended, but later than the source has come.
         self._source = source
         self._started_ns = started_unix_ns
         self._size = 0
         self._ahead: tuple[int, int, bytes] | None = None
 
     def read_to(self, unix_ns: int) -> None:
-        """Everything printed until then is in `entries`."""
-        while (ahead := self._look()) is not None and self._started_ns + ahead[0] <= unix_ns:
+        """Adds what was printed until then to `entries`, or sets `is_behind` if that takes too many steps."""
+        self.requested_ns = max(self.requested_ns, unix_ns)
+        if not self.is_behind:
+            self.advance(unix_ns, STEPS_PER_READ)
+
+    def advance(self, unix_ns: int, steps: int) -> bool:
+        """Computes at most `steps` steps towards a time; returns whether the log is complete up to that time."""
+        self.is_behind = all(self._step(unix_ns) for _ in range(steps))
+        return not self.is_behind
+
+    def _step(self, unix_ns: int) -> bool:
+        """Adds the next output of the source, or the next appended output; False if there is none until then."""
+        until_ns = self._pending[0].time_ns if self._pending else unix_ns
+        ahead = self._look()
+        if ahead is not None and self._started_ns + ahead[0] <= until_ns:
             self._ahead = None
             if ahead[2]:
                 self._add(Entry(self._started_ns + ahead[0], ahead[1], ahead[2]))
+            return True
+        if not self._pending:
+            return False
+        time_ns, stream, data = self._pending.popleft()
+        for line in data.splitlines(keepends=True):
+            self._add(Entry(time_ns, stream, line))
+        return True
 
     def append(self, unix_ns: int, stream: int, data: bytes) -> None:
         """Something was printed that no source knows of: an answered request, an attached shell."""
+        self._pending.append(Entry(unix_ns, stream, data))
         self.read_to(unix_ns)
-        for line in data.splitlines(keepends=True):
-            self._add(Entry(unix_ns, stream, line))
         for listener in list(self.listeners):
             listener()
 
@@ -71,7 +98,8 @@ class ContainerLog:
 
     def _add(self, entry: Entry) -> None:
         last = self.entries[-1] if self.entries else None
-        if last is not None and last.stream == entry.stream and not last.data.endswith(b"\n"):
+        is_open = last is not None and not last.data.endswith(b"\n") and len(last.data) < ENTRY_BYTES_MAX
+        if last is not None and is_open and last.stream == entry.stream:
             self.entries[-1] = Entry(last.time_ns, last.stream, last.data + entry.data)
         else:
             if self._size + len(entry.data) > FILE_BYTES_MAX:
@@ -100,6 +128,8 @@ def printed_by(program: Program) -> Source:
                 return
             now_ns += round(effect.seconds * NANOSECONDS_PER_SECOND)
             yield now_ns, STDOUT, b""
+        else:
+            yield now_ns, STDOUT, b""  # Every effect counts as a step.
 
 
 def printed_lines(lines: Sequence[LogLine], started_unix_ns: int) -> Source:

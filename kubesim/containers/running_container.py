@@ -128,7 +128,7 @@ class RunningContainer:
         self._reloads = 0
 
     def log(self, environment: ContainerEnvironment) -> ContainerLog:
-        """What it has printed, up to now or to its end."""
+        """What it has printed, up to now or to its end. Callers that need all of it wait while it `is_behind`."""
         if not environment.hostname:
             environment = self.environment or self.bare
         if self._log is None:
@@ -139,6 +139,10 @@ class RunningContainer:
             end_ns = self._started_unix_ns + container.finished_ns - container.started_ns
         self._log.read_to(end_ns)
         return self._log
+
+    def backlog(self) -> ContainerLog | None:
+        """Its log, if an earlier read has left process 1 behind."""
+        return self._log if self._log is not None and self._log.is_behind else None
 
     def plays_entrypoint(self) -> bool:
         """Whether process 1 is a script that we play, so that its files are what they would be."""

@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from random import Random
 
 from kubesim.api.views import ContainerPort, HTTPGetAction, Probe
@@ -38,6 +39,7 @@ class Prober:
     output: str = ""  # Of the program that it ran last.
     error: str = ""  # Why it cannot be run.
     is_waiting: bool = False  # Whether it could not be run yet.
+    is_postponed: bool = False  # Whether it waits for the runtime to catch up with the container.
     is_up: bool = False  # Whether the container listened at the last probe.
 
     @property
@@ -140,6 +142,15 @@ class ProbeManager:
 
     def _tick(self, prober: Prober) -> None:
         self._set_timer(prober, self._sim.clock.now_ns() + prober.period_ns)
+        if not prober.is_postponed:
+            self._probe(prober)
+
+    def _retry(self, prober: Prober) -> None:
+        prober.is_postponed = False
+        if prober in self._probers.get(prober.pod.uid, ()):
+            self._probe(prober)
+
+    def _probe(self, prober: Prober) -> None:
         age_ns = self._sim.clock.now_ns() - prober.container.started_ns
         if age_ns < prober.probe.initial_delay_seconds * NANOSECONDS_PER_SECOND:
             return
@@ -150,7 +161,9 @@ class ProbeManager:
             self._say_errored(prober)
             return
         failed, timed_out = self._ask(prober)
-        if prober.is_waiting:
+        if prober.container.state is ContainerState.RUNNING:
+            prober.is_postponed = self._runtime.postpone_probe(prober.container, partial(self._retry, prober))
+        if prober.is_waiting or prober.is_postponed:
             return
         if prober.error:
             self._say_errored(prober)

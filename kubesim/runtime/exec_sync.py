@@ -51,6 +51,8 @@ def play_probe(
         if is_probed_with_volumes(spec):
             return PlayedProbe(1, "", 0.0, is_waiting=True)
         environment = environment_in(container, sandbox)
+    if inside.log(environment).is_behind:
+        return PlayedProbe(1, "", 0.0, is_waiting=True)
     try:
         program = inside.program(words, environment, tty=False, unknown=SUCCEEDS)
     except ExecError as error:

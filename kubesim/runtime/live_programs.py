@@ -68,7 +68,7 @@ class LivePrograms:
             environment = await self._environment_of(container.pod_uid, container)
             if environment is not None and container.state is ContainerState.RUNNING:
                 inside = self._runtime.running_container(container)
-                inside.log(environment)
+                await self._runtime.catch_up.wait(inside.log(environment))
                 if (program := inside.trap()) is not None:
                     await run_program(self._sim.clock, self._runtime, container, program, self._sockets)
 

@@ -7,16 +7,18 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable
+from itertools import count
 from typing import Any
 
 from kubesim.api.session import STDERR, STDOUT, Session
 from kubesim.containers.log import ContainerLog, Entry
 from kubesim.runtime.cri import Container, ContainerState
 from kubesim.runtime.runtime_service import RuntimeService
-from kubesim.sim import NANOSECONDS_PER_SECOND, Clock
+from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, next_turn
 from kubesim.sim.clock import format_seconds, parse_timestamp_ns
 
 STREAMS = {"Stdout": STDOUT, "Stderr": STDERR}
+LINES_PER_TURN = 256
 
 Options = dict[str, Any]
 
@@ -44,17 +46,18 @@ class LogReader:
         """Sends what is asked for; with `follow` until the container ends or the client is gone."""
         session.incoming.listen(lambda frame: self._woken() if frame is None else None)
         log = self._read()
-        self._begin(log)
         unsubscribe = self._runtime.subscribe(
             lambda _uid, changed: self._woken() if changed is self._container else None
         )
         log.listeners[self._woken] = None
         try:
-            while True:
+            for round_number in count():
                 self._wake = asyncio.get_running_loop().create_future()
                 ended = self._container.state is ContainerState.EXITED
-                self._send_new(self._read(), session)
-                await session.outgoing.drain()
+                await self._runtime.catch_up.wait(self._read(), is_abandoned=lambda: session.outgoing.is_closed)
+                if round_number == 0:
+                    await self._begin(log)
+                await self._send_new(log, session)
                 if not follow or ended or self._left == 0 or session.incoming.is_closed:
                     return
                 await self._sleep(log.next_unix_ns())
@@ -62,19 +65,35 @@ class LogReader:
             unsubscribe()
             log.listeners.pop(self._woken, None)
 
-    def _begin(self, log: ContainerLog) -> None:
+    async def _begin(self, log: ContainerLog) -> None:
         """Skips what is before the tail."""
         self._seen = log.dropped
-        if self._tail is not None:
-            wanted = [place for place, entry in enumerate(log.entries) if self._stream in (None, entry.stream)]
-            skipped = wanted[-self._tail] if 0 < self._tail <= len(wanted) else (0 if self._tail else len(log.entries))
-            self._seen += skipped
+        if self._tail is None:
+            return
+        entries = log.entries  # Rotation replaces the list, so this one keeps its positions.
+        start = len(entries)
+        missing = self._tail
+        while start and missing:
+            start -= 1
+            if self._stream in (None, entries[start].stream):
+                missing -= 1
+            if start and not start % LINES_PER_TURN:
+                await next_turn()
+        self._seen += start
 
-    def _send_new(self, log: ContainerLog, session: Session) -> None:
-        new = log.entries[max(0, self._seen - log.dropped) :]
-        self._seen = log.dropped + len(log.entries)
-        for data, stream in self._lines(new):
-            session.send(stream, data)
+    async def _send_new(self, log: ContainerLog, session: Session) -> None:
+        entries = log.entries
+        first = max(0, self._seen - log.dropped)
+        last = len(entries)
+        self._seen = log.dropped + last
+        for start in range(first, last, LINES_PER_TURN):
+            if self._left == 0 or session.outgoing.is_closed:
+                return
+            if start > first:
+                await next_turn()
+            for data, stream in self._lines(entries[start : min(last, start + LINES_PER_TURN)]):
+                session.send(stream, data)
+            await session.outgoing.drain()
 
     def _lines(self, entries: Iterable[Entry]) -> Iterable[tuple[bytes, int]]:
         for entry in entries:

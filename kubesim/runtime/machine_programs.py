@@ -3,7 +3,8 @@
 `crictl ps`, `pods`, `images` and `logs` have the columns of the real one, `systemctl` and `journalctl` the words of
 systemd for the kubelet. /var/log/pods has a file for each start of a container, with lines as CRI runtimes write them.
 Each file is made when it is read. If that is the first look at a log, its program is played without the variables that
-name Services.
+name Services. Reading a file cannot wait, so the file of a container with a long backlog ends with a notice until the
+backlog is computed; `crictl logs` waits for it.
 Upstream: cmd/crictl in kubernetes-sigs/cri-tools, BuildContainerLogsDirectory in pkg/kubelet/kuberuntime. Left out:
 crictl's commands that change something, and its formats other than tables.
 """
@@ -16,13 +17,14 @@ from datetime import UTC, datetime
 from functools import partial
 from getopt import GetoptError, gnu_getopt
 
-from kubesim.api.session import STDOUT
+from kubesim.api.session import STDERR, STDOUT
 from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.environment import File, Programs, made_file
-from kubesim.containers.log import Entry
+from kubesim.containers.log import ContainerLog, Entry
 from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import Result, Tool, plain
+from kubesim.runtime.catch_up import STEPS_PER_TURN
 from kubesim.runtime.cri import RuntimePod
 from kubesim.runtime.exec_sync import environment_in
 from kubesim.runtime.journal import KUBELET_PID, UNIT, Journal
@@ -48,6 +50,7 @@ SYSTEMCTL_ONLY = (
     "in `kubesim ssh` also start, stop and restart\n"
 )
 FOLDER = "/var/log/pods"
+INCOMPLETE = b"kubesim: the rest of this log is still being computed; read the file again, or use `crictl logs`\n"
 
 
 def machine_programs(runtime: RuntimeService, clock: Clock, journal: Journal) -> Programs:
@@ -69,7 +72,14 @@ def sudo(shell: Shell, words: Sequence[str]) -> Program:
 def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
     """`crictl` for the containers and images of one runtime."""
 
-    def crictl(_shell: Shell, words: Sequence[str]) -> Result:
+    def crictl(shell: Shell, words: Sequence[str]) -> Program:
+        if "logs" in words and (log := _find_log(runtime, words[-1])) is not None:
+            target_ns = log.requested_ns
+            while not log.advance(target_ns, STEPS_PER_TURN):
+                yield Sleep(0.0)
+        return (yield from plain(report)(shell, words))
+
+    def report(_shell: Shell, words: Sequence[str]) -> Result:
         try:
             pairs, rest = gnu_getopt(list(words), "aqp:", ["all", "quiet", "name=", "pod="])
             options = {name.strip("-")[:1] if name != "--name" else "name": value for name, value in pairs}
@@ -94,7 +104,7 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
             return Result("".join(f"{row[2 if verb == 'images' else 0]}\n" for row in rows))
         return Result(table([head, *(tuple(ID.sub(_short, cell) for cell in row) for row in rows)]))
 
-    return plain(crictl)
+    return crictl
 
 
 def _containers(runtime: RuntimeService, now_ns: int, pod_id: str, name: re.Pattern[str], *, is_all: bool) -> list[Row]:
@@ -141,17 +151,22 @@ def _images(runtime: RuntimeService) -> list[Row]:
 def _logs(runtime: RuntimeService, ids: Sequence[str]) -> Result:
     if len(ids) != 1:
         return Result("", "FATA[0000] ID cannot be empty\n", 1)
-    for pod in map(runtime.pod_status, runtime.pods()):
-        for container in pod.containers:
-            if container.id.startswith(ids[0]):
-                entries = log_of(runtime, pod, container)
-                out, err = (
-                    b"".join(each.data for each in entries if each.stream == stream).decode(errors="replace")
-                    for stream in (1, 2)
-                )
-                return Result(out, err)
+    if (log := _find_log(runtime, ids[0])) is not None:
+        out, err = (
+            b"".join(each.data for each in log.entries if each.stream == stream).decode(errors="replace")
+            for stream in (STDOUT, STDERR)
+        )
+        return Result(out, err)
     words = f'rpc error: code = NotFound desc = an error occurred when try to find container "{ids[0]}": not found'
     return Result("", f"FATA[0000] {words}\n", 1)
+
+
+def _find_log(runtime: RuntimeService, id_prefix: str) -> ContainerLog | None:
+    for pod in map(runtime.pod_status, runtime.pods()):
+        for container in pod.containers:
+            if container.id.startswith(id_prefix):
+                return log_of(runtime, pod, container)
+    return None
 
 
 def _short(found: re.Match[str]) -> str:
@@ -283,15 +298,20 @@ def log_files(runtime: RuntimeService) -> dict[str, File]:
     return found
 
 
-def log_of(runtime: RuntimeService, pod: RuntimePod, container: Container) -> list[Entry]:
+def log_of(runtime: RuntimeService, pod: RuntimePod, container: Container) -> ContainerLog:
     """What a container has printed until now."""
     inside, sandbox = runtime.running_container(container), pod.sandbox()
     assert sandbox is not None, "a container is in one"
-    return inside.log(inside.environment or environment_in(container, sandbox)).entries
+    return inside.log(inside.environment or environment_in(container, sandbox))
 
 
 def _file(runtime: RuntimeService, pod: RuntimePod, container: Container) -> bytes:
-    return b"".join(map(_line, log_of(runtime, pod, container)))
+    log = log_of(runtime, pod, container)
+    lines = b"".join(map(_line, log.entries))
+    if not log.is_behind:
+        return lines
+    runtime.catch_up.start(log, lambda: None, is_abandoned=lambda: container.pod_uid not in runtime.pods())
+    return lines + _line(Entry(log.requested_ns, STDERR, INCOMPLETE))
 
 
 def _line(entry: Entry) -> bytes:

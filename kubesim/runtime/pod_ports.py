@@ -69,7 +69,7 @@ class PodPorts:
             # A certificate may be in a volume, and a database reads its settings.
             has_tls = isinstance(connection.data, HttpCall) and connection.data.tls
             await self._runtime.refresh(uid, everything=has_tls or isinstance(connection.data, bytes))
-            await self._runtime.follow_services(uid, connection.port)
+            await self._runtime.prepare_port(uid, connection.port)
             for container in self._runtime.pod_status(uid).running():
                 reply = await self._try(connection, uid, container)
                 if reply is not None:

@@ -20,6 +20,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from random import Random
 
 from kubesim.api.quantity import value
@@ -50,9 +51,17 @@ class Process:
 
 
 class Processes:
-    """The processes of one machine. `tell` hears of each that starts or ends; `jitter` is for what takes a while."""
+    """The processes of one machine. `tell` hears of each that starts or ends; `jitter` is for what takes a while.
 
-    def __init__(self, sim: Simulation, tell: Callable[[Container], None], jitter: Random) -> None:
+    `postpone_exit` returns True if a container's termination message is not computed yet, and calls back when it is.
+    """
+
+    def __init__(
+        self, sim: Simulation, tell: Callable[[Container], None], jitter: Random,
+        postpone_exit: Callable[[Container, Callable[[], None]], bool],
+    ) -> None:  # fmt: skip
+        self._postpone_exit = postpone_exit
+        self._postponed: set[str] = set()  # The IDs of containers whose exit is decided but not reported yet.
         self._sim = sim
         self._tell = tell
         self._jitter = jitter
@@ -133,6 +142,16 @@ class Processes:
 
     def exit(self, container: Container, code: int, reason: str, message: str) -> None:
         """It ends now; nothing happens if it has ended before."""
+        if container.state is not ContainerState.RUNNING or container.id in self._postponed:
+            return
+        finish = partial(self._finish, container, code, reason, message)
+        if not message and self._postpone_exit(container, finish):
+            self._postponed.add(container.id)
+        else:
+            finish()
+
+    def _finish(self, container: Container, code: int, reason: str, message: str) -> None:
+        self._postponed.discard(container.id)
         if container.state is not ContainerState.RUNNING:
             return
         end(container, self._sim.clock, code, reason or ("Completed" if code == 0 else "Error"), message)

@@ -19,7 +19,7 @@ from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views.core_container import EphemeralContainer
 from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.entrypoint import TERMINATION_LOG, Main, leaves_message, main_of
-from kubesim.containers.environment import ContainerEnvironment, File, Folder, size_of
+from kubesim.containers.environment import File, Folder, size_of
 from kubesim.containers.foresight import ENDS, SERVES, Around
 from kubesim.containers.known_images import known_image, own_image
 from kubesim.containers.listening import listener_of
@@ -34,6 +34,7 @@ from kubesim.containers.profile import (
 from kubesim.containers.program import Control, Exit, Signal, Use
 from kubesim.containers.running_container import ExecError, RunningContainer
 from kubesim.containers.start_errors import RUNC_BYTES, app_armor_profiles, missing_profile
+from kubesim.runtime.catch_up import CatchUp
 from kubesim.runtime.cri import (
     NOTHING,
     Container,
@@ -101,7 +102,9 @@ class RuntimeService(ImageService):
         self.on_pod_cidr: Callable[[str], object] = lambda _: None  # Hears when that changes.
         self._network = PodNetwork(pod_cidr)
         self._pods: dict[str, RuntimePod] = {}
-        self._processes = Processes(sim, self._tell, self._jitter)
+        self._processes = Processes(sim, self._tell, self._jitter, self._postpone_exit)
+        self.catch_up = CatchUp()
+        self._message_sources: dict[str, RunningContainer] = {}  # Of the containers that are about to exit.
         self._dependencies = Dependencies(sim, node, self.exit)
         self._pod_memory = PodMemory(sim, self._pods, lambda each: self.kill(each, EXIT_CODE_KILLED, OOM_KILLED))
         self._running_containers: dict[str, RunningContainer] = {}  # Of the containers that were looked into.
@@ -433,6 +436,7 @@ class RuntimeService(ImageService):
         self._powered = False
         self.is_up = True  # It starts with the machine.
         self._untold.clear()
+        self._message_sources.clear()
         self._processes.drop_all()
         self._pod_memory.drop_all()
         self._dependencies.drop_all()
@@ -473,19 +477,33 @@ class RuntimeService(ImageService):
             bits = f"{self._random.getrandbits(128):032x}"
             self.boot_id = f"{bits[:8]}-{bits[8:12]}-{bits[12:16]}-{bits[16:20]}-{bits[20:]}"
 
+    def _postpone_exit(self, container: Container, finish: Callable[[], None]) -> bool:
+        """Whether its termination message needs a long catch-up. If so, `finish` is called after that."""
+        inside = self._message_source(container)
+        if inside is None:
+            return False
+        self._message_sources[container.id] = inside
+        log = inside.log(inside.bare)
+        if log.is_behind:
+            self.catch_up.start(log, finish, is_abandoned=lambda: container.state is not ContainerState.RUNNING)
+        return log.is_behind
+
     def _add_message(self, container: Container) -> None:
         """The termination message, if there is one."""
+        inside = self._message_sources.pop(container.id, None) or self._message_source(container)
+        if inside is not None:
+            container.message = inside.termination_message(inside.bare, container.exit_code)
+
+    def _message_source(self, container: Container) -> RunningContainer | None:
+        """Where its termination message is read; None if it has none, or has one already."""
         spec = container.spec
         if container.message or spec is None or not self._profile.interprets_commands or not leaves_message(spec):
-            return
+            return None
+        if container.is_live or (container.behaviour.has_trap and container.id in self._running_containers):
+            return self.running_container(container)
         clock = self._sim.clock
         began_ns = clock.unix_ns() - clock.now_ns() + container.started_ns
-        if container.is_live or (container.behaviour.has_trap and container.id in self._running_containers):
-            inside = self.running_container(container)
-        else:
-            inside = RunningContainer(self, clock, container, self._profile, began_ns)  # For this only.
-        environment = ContainerEnvironment(variables=dict(container.environment or {}))
-        container.message = inside.termination_message(environment, container.exit_code)
+        return RunningContainer(self, clock, container, self._profile, began_ns)  # For this only.
 
     def _tell(self, container: Container) -> None:
         if container.state is ContainerState.EXITED:

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from kubesim.api.session import Session
 from kubesim.containers.environment import ContainerEnvironment, File, Folder, Programs
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
-from kubesim.containers.listening import follows_services
+from kubesim.containers.listening import follows_services, listener_of
 from kubesim.containers.profile import Profile
 from kubesim.containers.running_container import RunningContainer
 from kubesim.containers.sockets import Sockets
@@ -21,6 +21,7 @@ from kubesim.runtime.answering import answer_http
 from kubesim.runtime.cri import (
     NO_TLS_STATUS,
     Container,
+    ContainerState,
     Credentials,
     EnvironmentOf,
     ExecResult,
@@ -87,6 +88,14 @@ class SimulatedRuntime(RuntimeService):
             self._sim.loop.create_task(self.refresh(container.pod_uid), name=f"volumes/{container.name}")
         return played
 
+    def postpone_probe(self, container: Container, retry: Callable[[], None]) -> bool:
+        """Whether the last probe saw a container that is behind. If so, `retry` is called when it has caught up."""
+        inside = self._running_containers.get(container.id)
+        log = inside.backlog() if inside is not None else None
+        if log is not None:
+            self.catch_up.start(log, retry, is_abandoned=lambda: container.state is not ContainerState.RUNNING)
+        return log is not None
+
     def listens(self, container: Container, port: int) -> bool:
         """Whether something in a container or beside it takes connections at a port."""
         return self.running_container(self._listening(container, port)).listens(port)
@@ -108,6 +117,7 @@ class SimulatedRuntime(RuntimeService):
     ) -> ExecResult:
         """Runs a program to its end; ExecError if there is none of that name."""
         inside = self.running_container(container)
+        await self.catch_up.wait(inside.log(environment))
         return await exec_sync(inside, words, environment, self._sockets, lambda wish: self.control(container, wish))
 
     async def exec(
@@ -178,25 +188,39 @@ class SimulatedRuntime(RuntimeService):
     async def port_forward(self, pod_uid: str, port: int, session: Session) -> None:
         """Connects `session` with a port of a Pod."""
         await self.refresh(pod_uid)
-        await self.follow_services(pod_uid, port)
+        await self.prepare_port(pod_uid, port)
         await forward(self._sim.clock, self, pod_uid, port, session, self._sockets.connect_here)
 
     async def answer_http(self, pod_uid: str, port: int, request: HttpRequest) -> HttpAnswer | None:
         """What a Pod answers at a port; None if the connection is refused."""
         await self.refresh(pod_uid)
-        await self.follow_services(pod_uid, port)
+        await self.prepare_port(pod_uid, port)
         found = page_at(self, pod_uid, port)
         return None if found is None else await answer_http(self._sim.clock, self, *found, request, self._sockets)
 
     async def send_http(self, container: Container, port: int, request: HttpRequest) -> bool:
         """Sends a request to one container, whatever it answers; False if the connection is refused."""
+        await self._catch_up_server(container)
         inside = self.running_container(container)
         if (page := inside.page(port)) is not None:
             await answer_http(self._sim.clock, self, container, page, request, self._sockets)
             return True
         return inside.listens(port)
 
-    async def follow_services(self, pod_uid: str, port: int) -> None:
+    async def prepare_port(self, pod_uid: str, port: int) -> None:
+        """Brings the servers of a Pod up to date before a connection to one of its ports."""
+        for container in self.pod_status(pod_uid).running():
+            await self._catch_up_server(container)
+        await self._follow_services(pod_uid, port)
+
+    async def _catch_up_server(self, container: Container) -> None:
+        """A script that starts a server may also write the server's pages and configuration."""
+        if not container.main.is_own and listener_of(container.main) is not None:
+            inside = self.running_container(container)
+            if not container.is_live and inside.plays_entrypoint():
+                await self.catch_up.wait(inside.log(inside.bare))
+
+    async def _follow_services(self, pod_uid: str, port: int) -> None:
         """If nothing of a Pod listens at a port, a program of which nothing is known does where its Services say."""
         running = self.pod_status(pod_uid).running()
         unknown = next(filter(follows_services, running), None)

@@ -38,8 +38,15 @@ class StreamingServer:
         stdin: bool, tty: bool,
     ) -> None:  # fmt: skip
         """Runs a program until it, its container or the session ends."""
+        inside = self._runtime.running_container(container)
+        await self._runtime.catch_up.wait(inside.log(environment), is_abandoned=lambda: session.outgoing.is_closed)
+        if session.outgoing.is_closed:
+            return
+        if container.state is not ContainerState.RUNNING:
+            end(session, exit_status(container.exit_code or KILLED))
+            return
         try:
-            program = self._runtime.running_container(container).program(words, environment, tty=tty)
+            program = inside.program(words, environment, tty=tty)
         except ExecError as error:
             if error.code:
                 session.send(STDOUT, error.output)
