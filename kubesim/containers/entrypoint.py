@@ -8,6 +8,7 @@ Upstream: WithProcessArgs in containerd's internal/cri/opts.
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -22,6 +23,7 @@ FALLBACK = "FallbackToLogsOnError"
 PLAYED = ("/agnhost", "/sample-apiserver", "kube-webhook-certgen", "nnp", "/bin/sh")  # Entrypoints that we play.
 PASSES_ON = re.compile(r"entrypoint|jenkins\.sh|(?:tini|dumb-init|--)$")  # The last word of such a script's line.
 UNMISTAKABLE = (*SHELLS, *INSTANT, *NETWORK_TOOLS, "cat", "ls", "sleep")  # No server has a subcommand of this name.
+SERVING_SUBCOMMANDS = ("agent", "daemon", "run", "serve", "server", "start", "start-dev")
 
 
 class Main(NamedTuple):
@@ -71,6 +73,18 @@ def _with_program(known: KnownImage, program: Words, arguments: Words) -> Main:
     if known.is_base or only_asks:
         return Main(known, (*program, *arguments), is_own=False)
     return Main(known, arguments)
+
+
+def is_long_running(known: KnownImage | None, arguments: Sequence[str]) -> bool:
+    """Whether an image's own program is known to keep running with these arguments, in a Job as anywhere else.
+
+    A subcommand such as `migrate` is taken to finish, except in official images of servers.
+    """
+    if known is None or not known.name or known.is_base or known.one_shot:
+        return False
+    if not arguments or (known.is_complete and known.ports):
+        return True
+    return arguments[0].startswith("-") or arguments[0] in (*SERVING_SUBCOMMANDS, *known.cmd)
 
 
 def servers_of(known: KnownImage) -> set[str]:

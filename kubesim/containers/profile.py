@@ -27,7 +27,7 @@ from kubesim.api.quantity import value
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.behaviour import Behaviour, LogLine
 from kubesim.containers.commands import stressed, uses_network
-from kubesim.containers.entrypoint import Main, main_of, prompt_of
+from kubesim.containers.entrypoint import Main, is_long_running, main_of, prompt_of
 from kubesim.containers.foresight import ENDS, MOMENT_SECONDS, NOTHING, Around, foresee
 from kubesim.containers.known_images import KnownImage, known_image
 from kubesim.containers.listening import listener_of
@@ -81,8 +81,7 @@ class Profile(msgspec.Struct, frozen=True):
         known, words = main.known, main.words
         own = known.behaviour if known is not None else self.default
         if main.is_own:
-            is_server = known is not None and known.is_complete and bool(known.ports)
-            ends = around.how == ENDS and own.run_seconds is None and not is_server
+            ends = around.how == ENDS and own.run_seconds is None and not is_long_running(known, words)
             return msgspec.structs.replace(own, run_seconds=MOMENT_SECONDS) if ends else own
         is_base = own.run_seconds is not None
         if known is not None and not is_base and listener_of(main) is None:  # Only a tool of a server's image.

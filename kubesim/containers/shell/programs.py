@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache, partial
 
 from kubesim.containers.commands import ASKED_ONLY
-from kubesim.containers.entrypoint import servers_of
+from kubesim.containers.entrypoint import is_long_running, servers_of
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.foresight import MOMENT_SECONDS, SERVES, SUCCEEDS
 from kubesim.containers.image_programs import has_program, missing
@@ -202,7 +202,18 @@ def unknown_program(known: KnownImage | None, words: Sequence[str], how: str, *,
         return None
     if how == SUCCEEDS:
         return _ending(0.0)
-    return _serving() if is_last and how == SERVES and not is_tool(known, name) else _ending()
+    keeps_running = how == SERVES or _is_known_server(known, words)
+    return _serving() if is_last and keeps_running and not is_tool(known, name) else _ending()
+
+
+def _is_known_server(known: KnownImage | None, words: Sequence[str]) -> bool:
+    """Whether a command starts a program that is known to keep running, in a Job as anywhere else."""
+    name = words[0].rpartition("/")[2]
+    if known is not None and tuple(words) == (*known.entrypoint, *known.cmd):
+        return is_long_running(known, ())
+    if name in LANGUAGES:
+        return "http.server" in words
+    return known is not None and name in servers_of(known) and is_long_running(known, words[1:])
 
 
 def is_played(known: KnownImage | None, words: Sequence[str]) -> bool:
