@@ -28,6 +28,7 @@ UNITS = {"": 1.0, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 STRESS_NAMES = ("stress", "stress-ng")
 STRESS_UNITS = {"": 1, "b": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
 STRESS_OWN_BYTES = 1 << 20
+KEY_SECONDS = 3.0  # For one RSA key of 4096 bits.
 STRESS_FILL_SECONDS = 0.5  # Until the memory is touched.
 
 
@@ -113,6 +114,18 @@ def stressed(image: str, words: tuple[str, ...], behaviour: Behaviour) -> Behavi
         if total
         else (),
     )
+
+
+def with_keygen(image: str, words: tuple[str, ...], behaviour: Behaviour) -> Behaviour:
+    """kuard's batch mode, `--keygen-exit-on-complete`: it generates its keys and exits. Otherwise `behaviour`."""
+    if not image.startswith("kuard") or "--keygen-exit-on-complete" not in words:
+        return behaviour
+    options = stress_options(words)
+    keys = options.get("keygen-num-to-gen", "0")
+    code = options.get("keygen-exit-code", "0")
+    seconds = KEY_SECONDS * max(1, int(keys) if keys.isdecimal() else 1)
+    exit_code = int(code) % 256 if code.isdecimal() else 0
+    return msgspec.structs.replace(behaviour, run_seconds=seconds, exit_code=exit_code)
 
 
 def stress_options(words: tuple[str, ...]) -> dict[str, str]:

@@ -77,6 +77,7 @@ class Container:
     workload: WrittenProgram | None = None  # Its program, if it is written in Python.
     is_live: bool = False  # Process 1 is run step by step, since its end depends on what it meets.
     ends: bool = False  # Whether it is meant to end: in a Job, an init container or a hook.
+    explains_empty_log: bool = False  # Whether its log says so if its program is not simulated.
     lacks: str = ""  # The Service that it needs and cannot reach.
     pod_limits: Mapping[str, str | float] = field(default_factory=dict)  # Hold where it has no limit of its own.
 

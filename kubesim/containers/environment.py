@@ -106,6 +106,7 @@ class ContainerEnvironment:
     is_privileged: bool = False
     may_become_root: bool = True  # By a program with the set-user-id bit: `allowPrivilegeEscalation`.
     main_command: str = ""  # Of process 1, for `ps`.
+    explains_empty_log: bool = False  # Whether a script's last program says so if it is not simulated.
     namespace: str = ""  # Of the Pod.
     image: str = ""
     domain: str = ""  # Of its full host name, if it has one.

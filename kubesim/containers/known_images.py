@@ -75,7 +75,7 @@ class KnownImage(
     complaint: tuple[str | LogLine, ...] = ()
     heap: tuple[str, ...] = ()  # The variables that say how large its Java heap is; without them it follows its limit.
     needs_memory: bool = False  # A limit below its memory kills it; others make do.
-    one_shot: bool = False  # Its server is also commonly configured to do one pass and exit, in Jobs and init containers.
+    one_shot: bool = False  # Its server is also used for a single pass, in Jobs and init containers.
     like: str = ""  # The row whose fields it has where it says nothing.
     demands: tuple[Demand, ...] = ()
     env: tuple[str, ...] = ()  # Variables that it sets: `NGINX_VERSION={version}`.

@@ -140,6 +140,13 @@ def follows_services(container: Container) -> bool:
     return not container.behaviour.http and not wanted_ports(spec)
 
 
+def is_unknown_without_ports(container: Container) -> bool:
+    """Whether nothing says where its program listens, so that it answers at any port that is forwarded to it."""
+    listener = listener_of(container.main)
+    is_unknown = listener is not None and listener.known is None and not container.is_live
+    return is_unknown and follows_services(container) and not numbers_in(container.main.words)
+
+
 def serves_files(container: Container) -> bool:
     """Whether a server's pages or configuration may be mounted, so that what it answers depends on volumes."""
     if container.spec is None or not _mounts_volumes(container.spec):

@@ -26,7 +26,7 @@ from kubesim.api.image_names import repository_of, short_name
 from kubesim.api.quantity import value
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.behaviour import Behaviour, LogLine
-from kubesim.containers.commands import stressed, uses_network
+from kubesim.containers.commands import stressed, uses_network, with_keygen
 from kubesim.containers.entrypoint import Main, is_long_running, main_of, prompt_of
 from kubesim.containers.foresight import ENDS, MOMENT_SECONDS, NOTHING, Around, foresee
 from kubesim.containers.known_images import KnownImage, known_image
@@ -80,16 +80,18 @@ class Profile(msgspec.Struct, frozen=True):
         """What process 1 does, by its row and its words."""
         known, words = main.known, main.words
         own = known.behaviour if known is not None else self.default
+        name = known.name if known is not None else ""
         if main.is_own:
             ends = around.how == ENDS and own.run_seconds is None and not is_long_running(known, words)
-            return msgspec.structs.replace(own, run_seconds=MOMENT_SECONDS) if ends else own
+            own = msgspec.structs.replace(own, run_seconds=MOMENT_SECONDS) if ends else own
+            return with_keygen(name, words, own)
         is_base = own.run_seconds is not None
         if known is not None and not is_base and listener_of(main) is None:  # Only a tool of a server's image.
             own = Behaviour(start_seconds=own.start_seconds, memory_bytes=min(own.memory_bytes, TOOL_BYTES))
         foreseen = foresee(words, known, around)
         cpu_milli = 1000 * foreseen.cores or own.cpu_milli
         own = msgspec.structs.replace(own, run_seconds=foreseen.seconds, exit_code=foreseen.code, cpu_milli=cpu_milli)
-        return answering_sigterm(words, stressed(known.name if known else "", words, own), is_base=is_base)
+        return answering_sigterm(words, with_keygen(name, words, stressed(name, words, own)), is_base=is_base)
 
     def told(self, image: str) -> Behaviour | type[Workload] | None:
         """What the scenario or the Python code says for an image."""

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from kubesim.api.traffic import TCP
 from kubesim.api.views import Container as ContainerSpec
+from kubesim.containers.behaviour import LogLine
 from kubesim.containers.cgroup import cgroup_files
 from kubesim.containers.container import Container
 from kubesim.containers.entrypoint import (
@@ -29,7 +30,7 @@ from kubesim.containers.listening import DATABASES, Listener, listener_of, liste
 from kubesim.containers.log import ContainerLog, Source, printed_by, printed_lines, silent
 from kubesim.containers.nginx import FOLDER, LOGS, MAIN, TEMPLATES, ConfigurationError, Nginx
 from kubesim.containers.program import ERR, OUT, Effect, Program, ServeBytes, ServeHttp, at_once
-from kubesim.containers.unknown_program import UNKNOWN
+from kubesim.containers.unknown_program import UNKNOWN, not_simulated
 from kubesim.containers.web_servers import (
     Answerer,
     Page,
@@ -115,6 +116,7 @@ class RunningContainer:
         )
         self.files = Files(tuple(volumes), lambda: runtime.sizes_changed(container))
         self.target_ports: tuple[int, ...] = ()  # Of its Services, if only they say where it listens.
+        self.forwarded_ports: set[int] = set()  # Where `kubectl port-forward` has expected an unknown program.
         self.refreshed_ns = -(10**18)  # When the content of volumes was last read.
         self.bare = bare_environment(container)
         self.files.show(self.bare)
@@ -347,7 +349,7 @@ class RunningContainer:
             return self._nginx_page(site, port)
         if listener.words and (asked := self._asked_page(listener)) is not None:
             return asked[0] if port == asked[1] else None
-        if not (listens_at(self.container, port) or port in self.target_ports):
+        if not (listens_at(self.container, port) or self._is_expected_at(port)):
             return None
         known = listener.known or self.container.main.known
         if known is None or known.is_base or not (known.ports or known.http):
@@ -386,7 +388,10 @@ class RunningContainer:
         listener = listener_of(self.container.main)
         if listener is not None and listener.words and (asked := self._asked_page(listener)) is not None:
             return port == asked[1]
-        return port in self.target_ports or listens_at(self.container, port, protocol)
+        return self._is_expected_at(port) or listens_at(self.container, port, protocol)
+
+    def _is_expected_at(self, port: int) -> bool:
+        return port in self.target_ports or port in self.forwarded_ports
 
     def _is_up(self) -> bool:
         """Whether the program has come so far that it listens."""
@@ -426,6 +431,7 @@ class RunningContainer:
         if self.container.spec is not None:
             environment.main_command = main_command(self.container.main, self.container.image)
             environment.row, environment.running = self.container.main.known, self._running
+            environment.explains_empty_log = self.container.explains_empty_log
             environment.files = environment.files | cgroup_files(self.container) | self._files_of_others()
         return Interpreter(environment, self.files, unix_ns, is_terminal=tty, unknown=unknown)
 
@@ -446,9 +452,8 @@ class RunningContainer:
             self._main_shell = self._interpreter(environment, elapsed.unix_ns, unknown=self._as_main())
             return elapsed.follow(printed_by(self._main_shell.command(container.main.words)))
         known = container.main.known if container.main.is_own or listener_of(container.main) else None
-        return printed_lines(
-            known.lines(self.bare.variables.get("HOSTNAME", "")) if known is not None else (), self._started_unix_ns
-        )
+        lines = known.lines(self.bare.variables.get("HOSTNAME", "")) if known is not None else ()
+        return printed_lines(lines or empty_log_notice(container), self._started_unix_ns)
 
     def _not_found(self, word: str) -> ExecError:
         self._programs += 1
@@ -469,6 +474,26 @@ def bare_environment(container: Container) -> ContainerEnvironment:
         user_id=context.get("runAsUser", known.user_id if known is not None else 0),
         read_only=("/",) if context.get("readOnlyRootFilesystem") else (),
     )  # fmt: skip
+
+
+def empty_log_notice(container: Container) -> tuple[LogLine, ...]:
+    """The one line in the log of a program that is not simulated; none if the real program is silent, too."""
+    main = container.main
+    known = main.known
+    image = container.spec.image if container.spec is not None else container.image
+    if not container.explains_empty_log:
+        return ()
+    if known is not None and (known.name == "pause" or (main.is_own and known.is_base and known.shell)):
+        return ()
+    if not main.is_own:
+        subject = f"the program {main.name}"
+    elif known is None:
+        subject = f"the program of the image {image}"
+    elif known.serves or known.logs_requests:
+        return ()
+    else:
+        subject = f"the output of the image {image}"
+    return (LogLine(not_simulated(subject), stream=ERR),)
 
 
 def _reply(known: KnownImage, data: bytes, _client: str) -> Generator[Effect, bytes | None, bytes]:

@@ -18,6 +18,14 @@ REVIEWS = (b'"AdmissionReview"', b'"ConversionReview"')
 _name = text_page("{hostname}\n")
 
 
+def not_simulated(subject: str) -> str:
+    """The line that is logged instead of the output of a program that is not simulated."""
+    return (
+        f"kubesim: {subject} is not simulated. To describe its behavior and its log, add the Pod annotation "
+        'kubesim.dev/behavior, for example {"log": [{"text": "started"}]}, or see `kubesim registry publish --help`.'
+    )
+
+
 def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
     """The answer to any request."""
     if group := re.fullmatch(r"/apis/([\w.-]+\.[\w.-]+/v\w+)(\?.*)?", request.path):

@@ -196,6 +196,7 @@ class RuntimeService(ImageService):
         )  # fmt: skip
         if sandbox.has_own_account and not (ends or runs or self.is_hollow) and self._profile.told(spec.image) is None:
             container.is_operator = main.known is None and listener_of(main) is not None
+        container.explains_empty_log = self._is_undescribed(sandbox, spec, annotations.get(BEHAVIOUR_ANNOTATION, ""))
         self._give_workload(container)
         pod = self._pods[sandbox.pod_uid]
         starts = [known for known in pod.containers if known.name == spec.name]
@@ -236,6 +237,14 @@ class RuntimeService(ImageService):
             # Only process 1 ignores signals without a handler, and that is `pause` here.
             behaviour = structs.replace(behaviour, stop_seconds=0.1, stop_exit_code=ENDED_BY_SIGTERM)
         return main, behaviour, not behaviour.log and is_live(spec, main, around, is_told=False)
+
+    def _is_undescribed(self, sandbox: Sandbox, spec: ContainerSpec, annotation: str) -> bool:
+        """Whether no behaviour is set for a container, and it does not stand for a component of the cluster."""
+        if sandbox.namespace == "kube-system" and known_image(spec.image) is not None:
+            return False
+        manifest = self.images.manifest(spec.image)
+        built_in = manifest.behaviour if manifest is not None else None
+        return told_behaviour(spec, annotation, self._profile, built_in) is None
 
     def _give_workload(self, container: Container) -> None:
         """Its program, if the user has written one in Python; an annotation or a published image has precedence."""

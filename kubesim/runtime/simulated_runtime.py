@@ -13,7 +13,7 @@ from typing import NamedTuple
 from kubesim.api.session import Session
 from kubesim.containers.environment import ContainerEnvironment, File, Folder, Programs
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
-from kubesim.containers.listening import follows_services, listener_of
+from kubesim.containers.listening import follows_services, is_unknown_without_ports, listener_of
 from kubesim.containers.profile import Profile
 from kubesim.containers.running_container import RunningContainer
 from kubesim.containers.sockets import Sockets
@@ -189,6 +189,9 @@ class SimulatedRuntime(RuntimeService):
         """Connects `session` with a port of a Pod."""
         await self.refresh(pod_uid)
         await self.prepare_port(pod_uid, port)
+        unknown = next(filter(is_unknown_without_ports, self.pod_status(pod_uid).running()), None)
+        if unknown is not None and not self.listens(unknown, port):
+            self.running_container(unknown).forwarded_ports.add(port)
         await forward(self._sim.clock, self, pod_uid, port, session, self._sockets.connect_here)
 
     async def answer_http(self, pod_uid: str, port: int, request: HttpRequest) -> HttpAnswer | None:

@@ -40,9 +40,7 @@ class StreamingServer:
         """Runs a program until it, its container or the session ends."""
         inside = self._runtime.running_container(container)
         await self._runtime.catch_up.wait(inside.log(environment), is_abandoned=lambda: session.outgoing.is_closed)
-        if session.outgoing.is_closed:
-            return
-        if container.state is not ContainerState.RUNNING:
+        if session.outgoing.is_closed or container.finished_at:
             end(session, exit_status(container.exit_code or KILLED))
             return
         try:

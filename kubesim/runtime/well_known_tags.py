@@ -79,6 +79,7 @@ WORD = re.compile(
     rf"|(?P<thing>image|img|repository|repo|registry|name|tag|{'|'.join(sorted(NAMES, key=len, reverse=True))})"
     r"|an?|the|this|that|my|our|some|is|test|demo|example|container|docker|hub|org|user|account|version|v?\d+"
 )
+NUMBERED = re.compile(rf"(?:{'|'.join(NAMES)})\d{{2,}}")  # `redis123`, `busybox888`: the planned typos of labs.
 Versions = dict[int, range]
 
 
@@ -123,6 +124,8 @@ def is_own(image: str) -> bool:
     """Whether an image can only be one's own: a short name that Docker Hub does not have."""
     name, _, tag = image.partition("@")[0].partition(":")
     if "/" in image or name in NAMES or name in OFFICIAL or name in ELSEWHERE:
+        return False
+    if tag in ("", DEFAULT_TAG) and NUMBERED.fullmatch(name):
         return False
     is_slip = name not in NO_SLIPS and (meant(name) or squeezed(name) in SQUEEZED)
     return not (is_slip or tag == NO_TAG or says_absent(name) or says_absent(tag))

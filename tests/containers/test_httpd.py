@@ -6,6 +6,7 @@ import pytest
 
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
+from tests.containers.conftest import Pods
 
 FOLDER = "/usr/local/apache2/htdocs"
 
@@ -28,3 +29,12 @@ async def test_a_pod_is_not_ready_while_its_page_is_away(cluster: SimCluster) ->
     assert await is_ready_after(f"grep works {FOLDER}/index.html")
     assert not await is_ready_after(f"mv {FOLDER}/index.html /tmp/")
     assert await is_ready_after(f"mv /tmp/index.html {FOLDER}/")
+
+
+async def test_apache_uses_cpu_only_under_load(pods: Pods) -> None:
+    """Teaches: an autoscaler must not scale up an idle web server."""
+    await pods.run("web", "httpd:2.4")
+    assert pods.cpu_milli("web") == 1
+    load = f"while true; do wget -qO /dev/null {pods.status('web')['podIP']}; done"
+    await pods.run("load", "busybox:1.36", "sh", "-c", load, seconds=5)
+    assert pods.cpu_milli("web") > 5

@@ -38,6 +38,7 @@ from kubesim.containers.shell.system_tools import SYSTEM_TOOLS
 from kubesim.containers.shell.text_tools import TEXT_TOOLS
 from kubesim.containers.shell.wget import wget
 from kubesim.containers.shell.word_tools import WORD_TOOLS
+from kubesim.containers.unknown_program import not_simulated
 
 PROGRAMS: dict[str, Tool] = {
     **{name: BUILTINS[name] for name in ("[", "false", "kill", "pwd", "test", "true")},
@@ -127,6 +128,8 @@ def _run(tool: Tool | None, word: str, shell: Shell, words: Sequence[str]) -> Pr
         return (yield from shell.run_program(rest))
     if shell.unknown and (does := unknown_program(known, [word, *words], shell.unknown, is_last=shell.is_last)):
         shell.files.has_unknown_writer = True
+        if shell.environment.explains_empty_log and shell.is_last and _is_unknown_main(shell, word):
+            yield Write(ERR, f"{not_simulated(f'the program {word}')}\n".encode())
         return (yield from does)
     if tool is None and known is not None and known.version and len(words) == 1 and words[0] in VERSION_OPTIONS:
         return (yield from version(f"{word.rpartition('/')[2]} {{}}")(shell, words))
@@ -136,6 +139,12 @@ def _run(tool: Tool | None, word: str, shell: Shell, words: Sequence[str]) -> Pr
         )
         return 0
     return (yield from tool(shell, words))
+
+
+def _is_unknown_main(shell: Shell, word: str) -> bool:
+    """Whether process 1, and not a probe or a hook, starts a program whose requests are not simulated either."""
+    name = word.rpartition("/")[2]
+    return shell.unknown != SUCCEEDS and name not in ("nginx", "httpd", "httpd-foreground", "pause")
 
 
 def where(shell: Shell, word: str) -> str:
