@@ -14,10 +14,11 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 
 from kubesim.api.go_text import GO_TYPES, go_text
+from kubesim.api.work_limit import WorkLimit, WorkLimitError, size_of
 
 TOKEN = r"""(?xs)
     (?P<skip>[ @$]) | (?P<descend>\.\.)(?P<below>\w(?:\\.|[^\s.,\[\]$@{}])*)? |
-    \[\?\((?P<filter>(?:"(?:\\.|[^"])*"|'[^']*'|[^)])*)\)\] | \[(?!\?\()(?P<array>[^\]\n]*)\] |
+    \[\?\((?P<filter>(?:"(?:\\.|[^"\\])*"|'[^']*'|[^)"'])*)\)\] | \[(?!\?\()(?P<array>[^\]\n]*)\] |
     (?P<text>"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*') | \.(?P<field>(?:\\.|[^\s.,\[\]$@{}])*) |
     (?P<number>[-+\d][\d.]*) | (?P<word>\w[^\s.,\[\]$@{}]*)
 """
@@ -25,6 +26,8 @@ UNFINISHED = {"[?(": "unterminated filter", "[": "unterminated array", '"': "unt
               "'": "unterminated quoted string", "\n": "unclosed action"}  # fmt: skip
 COMPARE = {"==": operator.eq, "!=": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt,
            ">=": operator.ge}  # fmt: skip
+TEXT_LENGTH_MAX = 16 << 10
+VALUES_PER_STEP = 4  # Values are passed on or serialized in bulk, which is cheaper than a step of a Go template.
 
 
 class JsonPathError(ValueError):
@@ -49,23 +52,39 @@ def find(obj: Any, path: str) -> list[Any]:
 
 def results(actions: Sequence[Action], obj: Any, *, is_strict: bool = False) -> Iterator[list[Any]]:
     """The values of each text and action of a template. `is_strict`: a missing field is an error."""
+    work = WorkLimit(obj)
+    try:
+        for values in _results(actions, obj, is_strict, work):
+            for value in values:
+                work.spend(size_of(value) // VALUES_PER_STEP)  # The caller prints it.
+            yield values
+    except WorkLimitError as error:
+        raise JsonPathError(str(error)) from None
+    except RecursionError:
+        raise JsonPathError("ranges are nested too deeply") from None
+
+
+def _results(actions: Sequence[Action], obj: Any, is_strict: bool, work: WorkLimit) -> Iterator[list[Any]]:
+    work.spend(1 + len(actions))
     at = 0
     while at < len(actions):
         action, at = actions[at], at + 1
         if action[:1] != (RANGE,):
-            yield _walk(action, [obj], is_strict)
+            yield _walk(action, [obj], is_strict, work)
             continue
         begin, depth = at, 1
         while at < len(actions) and depth:
             depth += (actions[at][:1] == (RANGE,)) - (actions[at][:1] == (END,))
             at += 1
-        for item in _walk(action[1:], [obj], is_strict):
-            yield from results(actions[begin : at if depth else at - 1], item, is_strict=is_strict)
+        for item in _walk(action[1:], [obj], is_strict, work):
+            yield from _results(actions[begin : at if depth else at - 1], item, is_strict, work)
 
 
 @lru_cache(512)
 def parse(template: str) -> tuple[Action, ...]:
     """The actions of a template; text between them is an action, too."""
+    if len(template) > TEXT_LENGTH_MAX:
+        raise JsonPathError(f"kubesim reads templates of at most {TEXT_LENGTH_MAX} characters")
     actions: list[Action] = []
     while template:
         text, brace, template = template.partition("{")
@@ -115,14 +134,15 @@ def _array(word: str) -> Action:
         return (Step("union", [_array(part.strip()) for part in word.split(",")]),)
     if re.fullmatch(r"'[^']*'", word):
         return _action(f".{word[1:-1]}}}")[0]
-    if word != "*" and not re.fullmatch(r"(-?\d+)?(:(-?\d+)?){0,2}", word):
+    if word != "*" and not re.fullmatch(r"(-?\d{1,18})?(:(-?\d{1,18})?){0,2}", word):
         raise JsonPathError(f"invalid array index {word}")
     bounds = [int(part) if part else None for part in (":" if word == "*" else word or "0").split(":")]
     return (Step("slice", bounds),)
 
 
-def _walk(action: Action, values: list[Any], is_strict: bool) -> list[Any]:
+def _walk(action: Action, values: list[Any], is_strict: bool, work: WorkLimit) -> list[Any]:
     for kind, argument in action:
+        work.spend(1 + len(values) // VALUES_PER_STEP)
         if kind == "field":
             before, values = values, [each[argument] for each in values if isinstance(each, dict) and argument in each]
             if is_strict and before and not values:
@@ -130,17 +150,19 @@ def _walk(action: Action, values: list[Any], is_strict: bool) -> list[Any]:
         elif kind == "text":
             values = [argument]
         elif kind == "union":
-            values = [found for part in argument for found in _walk(part, values, is_strict)]
+            values = [found for part in argument for found in _walk(part, values, is_strict, work)]
         elif kind == "word":
             raise JsonPathError(
                 "not in range, nothing to end" if argument == "end" else f"unrecognized identifier {argument}"
             )
         else:
-            values = [found for value in values for found in _below(kind, argument, value)]
+            values = [found for value in values for found in _below(kind, argument, value, work)]
     return values
 
 
-def _below(kind: str, argument: Any, value: Any) -> list[Any]:
+def _below(kind: str, argument: Any, value: Any, work: WorkLimit) -> list[Any]:
+    if isinstance(value, dict | list):
+        work.spend(1 + len(value) // VALUES_PER_STEP)
     if kind == "constant":
         return [argument]
     if kind == "slice":
@@ -148,11 +170,13 @@ def _below(kind: str, argument: Any, value: Any) -> list[Any]:
     if kind == "filter":
         if not isinstance(value, list):
             raise JsonPathError(f"{go_text(value)} is not array or slice and cannot be filtered")
-        return [item for item in value if _holds(item, *argument)]
+        return [item for item in value if _holds(item, work, *argument)]
     children = [value[key] for key in sorted(value)] if isinstance(value, dict) else value
     if not isinstance(children, list) or not children:
         return []
-    return children if kind == "all" else [value, *(each for child in children for each in _below(kind, None, child))]
+    if kind == "all":
+        return children
+    return [value, *(each for child in children for each in _below(kind, None, child, work))]
 
 
 def _slice(value: Any, bounds: list[int | None]) -> list[Any]:
@@ -173,8 +197,8 @@ def _slice(value: Any, bounds: list[int | None]) -> list[Any]:
     return value[start:end:stride]
 
 
-def _holds(item: Any, left: Action, sign: str, right: Action) -> bool:
-    lefts, rights = (_walk(side, [item], False) for side in (left, right))
+def _holds(item: Any, work: WorkLimit, left: Action, sign: str, right: Action) -> bool:
+    lefts, rights = (_walk(side, [item], False, work) for side in (left, right))
     if not (sign and lefts and rights):
         return bool(lefts) and not sign
     if len(lefts) > 1 or len(rights) > 1:

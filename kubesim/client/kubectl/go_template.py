@@ -2,6 +2,7 @@
 
 A template is parsed into a tree of `Node`s. A pipeline is a row of commands, a command a row of `Term`s.
 Upstream: text/template of Go, with kubectl's functions `exists` and `base64decode`. Left out: `call` and `js`.
+An execution that loops or prints without bound stops with an error (`api/work_limit.py`).
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from urllib.parse import quote_plus
 
 from kubesim.api.go_text import GO_TYPES, go_text
 from kubesim.api.jsonpath import unquoted
+from kubesim.api.work_limit import CHARACTERS_PER_STEP, WorkLimit, WorkLimitError, size_of
 from kubesim.client.kubectl.errors import quoted
 
 TOKEN = re.compile(
@@ -27,7 +29,9 @@ TOKEN = re.compile(
     (?P<sign>:=|[=,|(]|\)(?:\.\w+)*)""",
     re.VERBOSE | re.DOTALL,
 )
-OPEN = re.compile(r"\s*\{\{-\s|\{\{|\Z")
+OPEN = re.compile(r"(?P<trim>\{\{-\s)|\{\{|\Z")
+VERB = re.compile(r"%([-+# 0]*+(\d{0,4})(?:\.(\d{1,4}))?)([a-zA-Z%])")
+TEXT_LENGTH_MAX = 64 << 10
 CONSTANTS = {"true": True, "false": False, "nil": None}
 KEYWORDS = ("if", "with", "range", "else", "end", "break", "continue", "define", "block", "template")
 TYPES = GO_TYPES | {int: "int"}
@@ -69,15 +73,29 @@ class Template:
         self._is_strict = is_strict
         self._at = 0
         self._defined: dict[str, Sequence[Node]] = {}
-        self._declared = ["$"]
-        self._nodes, last = self._block()
+        self._declared = {"$"}
+        self._work = WorkLimit(None)
+        if len(text) > TEXT_LENGTH_MAX:
+            raise self._unreadable(f"kubesim reads templates of at most {TEXT_LENGTH_MAX} characters")
+        try:
+            self._nodes, last = self._block()
+        except RecursionError:
+            raise self._unreadable("max expression depth exceeded") from None
         if last:
             raise self._unreadable(f"unexpected {{{{{last[0].text}}}}}")
 
     def execute(self, value: Any, write: Callable[[str], object]) -> None:
         """Writes what the template makes of a value."""
+        self._work = WorkLimit(value)
+
+        def write_within_limit(text: str) -> None:
+            self._work.spend(len(text) // CHARACTERS_PER_STEP)
+            write(text)
+
         try:
-            self._run(self._nodes, value, ChainMap({"$": value}), write)
+            self._run(self._nodes, value, ChainMap({"$": value}), write_within_limit)
+        except WorkLimitError as error:
+            raise self._unreadable(str(error)) from None
         except RecursionError:
             raise self._unreadable("exceeded maximum template depth") from None
 
@@ -87,7 +105,8 @@ class Template:
         """The nodes up to the next `end` or `else`, and the tokens of that action."""
         nodes: list[Node] = []
         while (found := OPEN.search(self._text, self._at)) is not None:
-            nodes.append(Node("text", self._text[self._at : found.start()]))
+            before = self._text[self._at : found.start()]
+            nodes.append(Node("text", before.rstrip() if found["trim"] else before))
             self._at = found.end()
             if not found[0]:
                 break
@@ -129,7 +148,7 @@ class Template:
         end = next((at + 1 for at, token in enumerate(tokens) if token.text in (":=", "=")), 0)
         head = [tokens.popleft().text for _ in range(end)]
         node = Node(kind, "".join(head[-1:]), self._pipeline(tokens, kind), head[:-1:2])
-        self._declared += node.names
+        self._declared.update(node.names)
         if kind == "command":
             return node
         body, last = self._block()
@@ -173,6 +192,7 @@ class Template:
     def _run(self, nodes: Sequence[Node], dot: Any, variables: Variables, write: Callable[[str], object]) -> str:
         """Returns `break` or `continue` if one of them ended it."""
         for node in nodes:
+            self._work.spend(1 + len(variables.maps) // 16)
             value, jump = self._value(node.pipeline, dot, variables), ""
             if node.kind == "text":
                 write(node.text)
@@ -201,6 +221,7 @@ class Template:
         if isinstance(value, str | float | bool):
             raise self._failed(node.pipeline[-1], f"range can't iterate over {go_text(value)}")
         items = range(value) if isinstance(value, int) else value
+        self._work.spend(len(items) // 16 if isinstance(items, dict) else 0)
         for key, item in sorted(items.items()) if isinstance(items, dict) else enumerate(items):
             inner = variables.new_child(dict(zip(reversed(node.names), (item, key), strict=False)))
             if self._run(node.body, item, inner, write) == "break":
@@ -214,6 +235,7 @@ class Template:
 
     def _command(self, command: Sequence[Term], piped: list[Any], dot: Any, variables: Variables) -> Any:
         name = command[0].text
+        self._work.spend(1 + len(name) // CHARACTERS_PER_STEP)
         arguments = (self._command([term], [], dot, variables) for term in command[1:])
         if name in ("and", "or"):
             value = None
@@ -223,7 +245,7 @@ class Template:
             return piped[0] if piped else value
         try:
             if name in FUNCTIONS:
-                return FUNCTIONS[name](*arguments, *piped)
+                return self._call(name, [*arguments, *piped])
             if command[1:] or piped:
                 raise self._failed(command[:1], f"can't give argument to non-function {name}")
             return self._term(command[0], dot, variables)
@@ -231,6 +253,17 @@ class Template:
             raise self._failed(command, f"error calling {name}: {error}") from None
         except (TypeError, OverflowError):
             raise self._failed(command, f"wrong number or type of args for {name}") from None
+
+    def _call(self, name: str, arguments: Sequence[Any]) -> Any:
+        """Pays for the size of the arguments first, so that no result can be much larger than the limit."""
+        for argument in arguments:
+            if name not in ("exists", "index", "not") and (name != "len" or isinstance(argument, str)):
+                self._work.spend(size_of(argument) - 1)
+        if name == "printf" and arguments:
+            verbs = VERB.findall(arguments[0])
+            widths = sum(int(width or 0) + int(precision or 0) for _, width, precision, _ in verbs)
+            self._work.spend(len(verbs) + widths // CHARACTERS_PER_STEP)
+        return FUNCTIONS[name](*arguments)
 
     def _term(self, term: Term, dot: Any, variables: Variables) -> Any:
         if term.kind == "text":
@@ -295,7 +328,7 @@ def _printf(layout: str, *values: Any) -> str:
     left = deque(values)
 
     def one(found: re.Match[str]) -> str:
-        flags, verb = found.groups()
+        flags, _, _, verb = found.groups()
         if verb == "%" or not left:
             return "%" if verb == "%" else f"%!{verb}(MISSING)"
         value = left.popleft()
@@ -305,7 +338,7 @@ def _printf(layout: str, *values: Any) -> str:
             return f"%{flags}s" % {"q": quoted(value), "T": GO_TYPES[type(value)]}.get(verb, go_text(value))
         return f"%!{verb}({'' if value is None else f'{GO_TYPES[type(value)]}='}{go_text(value)})"
 
-    text = re.sub(r"%([-+# 0]*\d{0,4}(?:\.\d{1,4})?)([a-zA-Z%])", one, layout)
+    text = VERB.sub(one, layout)
     return text + (f"%!(EXTRA {', '.join(f'{TYPES[type(each)]}={go_text(each)}' for each in left)})" if left else "")
 
 

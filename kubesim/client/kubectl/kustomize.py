@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import count
 from typing import Any
 
 from kubesim.api import meta
@@ -69,6 +70,7 @@ AROUND_NAME = {
 WITH_KIND = ("roleRef", "subjects", "scaleTargetRef")
 NEVER_RENAMED = ("Namespace", "CustomResourceDefinition", "APIService")
 DEPTH_MAX = 50  # Links may make a circle that no name shows.
+KUSTOMIZATIONS_MAX = 200  # In one build. Bases that each use the next one twice multiply without a cycle.
 
 
 @dataclass
@@ -109,7 +111,7 @@ async def kustomize(session: Session) -> None:
 
 def build(session: Session, folder: str) -> list[Object]:
     """The objects of a kustomization, in the order in which they can be applied."""
-    items = _gather(session, posixpath.normpath(folder), [], ())
+    items = _gather(session, posixpath.normpath(folder), [], (), count(1))
     for item in (item for item in items if item.needs_hash):
         item.rename(f"{item.name}-{content_hash(item.object, '')}")
     _follow_names(items)
@@ -122,10 +124,14 @@ def build(session: Session, folder: str) -> list[Object]:
     return sorted((item.object for item in items), key=rank)
 
 
-def _gather(session: Session, folder: str, items: list[Item], above: tuple[str, ...]) -> list[Item]:
+def _gather(
+    session: Session, folder: str, items: list[Item], above: tuple[str, ...], loaded: Iterator[int]
+) -> list[Item]:
     """What one kustomization makes. A component is given the `items` of the one that uses it."""
     if folder in above or len(above) > DEPTH_MAX:
         raise KubectlError(f"cycle detected: '{folder}' is a resource of itself")
+    if next(loaded) > KUSTOMIZATIONS_MAX:
+        raise KubectlError(f"the built-in kustomize loads at most {KUSTOMIZATIONS_MAX} kustomizations in one build")
     path, plan = _read_plan(session, folder)
     try:
         for name in [*plan.get("resources", ()), *plan.get("bases", ())]:
@@ -133,13 +139,13 @@ def _gather(session: Session, folder: str, items: list[Item], above: tuple[str, 
             if session.terminal.list_folder(inner) is None:
                 items += [Item(obj) for content in _load(session, folder, name) for obj in objects_in(content, inner)]
             else:
-                items += _gather(session, inner, [], (*above, folder))
+                items += _gather(session, inner, [], (*above, folder), loaded)
         _check_unique(items)
         for kind, key in (("ConfigMap", "configMapGenerator"), ("Secret", "secretGenerator")):
             for wish in plan.get(key, ()):
                 _generate(session, folder, kind, merged({"options": plan.get("generatorOptions", {})}, wish), items)
         for name in plan.get("components", ()):
-            items = _gather(session, posixpath.normpath(posixpath.join(folder, name)), items, (*above, folder))
+            items = _gather(session, posixpath.normpath(posixpath.join(folder, name)), items, (*above, folder), loaded)
         for patch, target in _patches(session, folder, plan):
             items = _patch(items, patch, target)
         for item in items:
