@@ -23,6 +23,7 @@ from kubesim.client.events import reference_to
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
 from kubesim.controllers.job.conditions import COMPLETE, FAILED, finished_condition
 from kubesim.controllers.ownership import is_controlled_by, is_namespace_terminating, owner_in
+from kubesim.sim.clock import bounded_duration
 
 ALREADY_ACTIVE = "Not starting job because prior execution is running and concurrency policy is Forbid"
 MANY_MISSED = "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew"
@@ -302,7 +303,7 @@ def most_recent(cron_job: CronJob, now: datetime, schedule: Schedule, *, with_de
     earliest = parse(cron_job.status.last_schedule_time or cron_job.metadata.creation_timestamp)
     deadline = cron_job.spec.starting_deadline_seconds
     if with_deadline and deadline is not None:
-        earliest = max(earliest, now - timedelta(seconds=deadline))
+        earliest = max(earliest, now - bounded_duration(deadline))
     first = schedule.next(earliest)
     if first is None:
         raise InvalidScheduleError("time difference between two schedules is less than 1 second")

@@ -13,6 +13,7 @@ from functools import lru_cache
 from kubesim.sim.loop import NANOSECONDS_PER_SECOND, SimLoop
 
 VIRTUAL_EPOCH = datetime(2024, 1, 13, 9, 0, 0, tzinfo=UTC)
+DURATION_SECONDS_MAX = 2**63 // NANOSECONDS_PER_SECOND  # 292 years, the maximum of Go's time.Duration.
 UNIX_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
@@ -74,6 +75,11 @@ class Clock:
     def since(self, timestamp: str) -> float:
         """Seconds from a date in an object until now."""
         return (self.unix_ns() - parse_timestamp_ns(timestamp)) / NANOSECONDS_PER_SECOND
+
+
+def bounded_duration(seconds: float) -> timedelta:
+    """A duration from an API object, which may be any int64, limited so that a date plus it is still a date."""
+    return timedelta(seconds=min(seconds, DURATION_SECONDS_MAX))
 
 
 @lru_cache(maxsize=4096)

@@ -8,10 +8,12 @@ from kubesim.api.errors import ConflictError
 from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, POD_DISRUPTION_BUDGETS, PODS
 from kubesim.client.informer import Informers
 from kubesim.cluster import SimCluster
+from kubesim.history.narration.words import date
 from kubesim.sim import LivelockError, PollingError
 
 KINDS = ("Deployment", "StatefulSet", "ReplicationController", "DaemonSet", "Job")
 INT32_MAX = 2**31 - 1
+INT64_MAX = 2**63 - 1
 
 
 def workload(kind, *, node="", cpu="1m", **spec):
@@ -209,3 +211,17 @@ async def test_an_oversized_workload_grows_by_20_pods_a_second(manifest, monkeyp
         before = len(await pods_of(cluster))
         await cluster.run_for(2)
         assert len(await pods_of(cluster)) == before + 40
+
+
+async def test_durations_of_the_largest_int64_do_not_overflow():
+    """The CronJob controller keeps running, and the Pod can be deleted."""
+    job = workload("Job")["spec"]
+    job["template"]["spec"]["terminationGracePeriodSeconds"] = INT64_MAX
+    spec = {"schedule": "* * * * *", "startingDeadlineSeconds": INT64_MAX, "jobTemplate": {"spec": job}}
+    async with SimCluster(nodes=1) as cluster:
+        await cluster.apply({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "web"}, "spec": spec})
+        await cluster.run_for(50.5)
+        (pod,) = await pods_of(cluster)
+        deleted = await cluster.client.delete(PODS, pod.name, "default")
+        assert deleted.metadata.deletion_timestamp.startswith("2316-")
+    assert date(0, INT64_MAX).startswith("2262-")

@@ -10,7 +10,7 @@ Upstream: rest.BeforeDelete, Store.updateForGracefulDeletionAndFinalizers, markA
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Any
 
 import msgspec
@@ -21,6 +21,7 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 from kubesim.api.validation.metadata import FOREGROUND, ORPHAN
 from kubesim.sim import Clock
+from kubesim.sim.clock import bounded_duration
 
 POLICY_FINALIZERS = {"Orphan": ORPHAN, "Foreground": FOREGROUND}
 
@@ -126,5 +127,5 @@ def _mark(metadata: Object, timestamp: str, grace: int) -> dict[str, Any]:
 
 
 def _in_seconds(clock: Clock, seconds: int) -> str:
-    moment = datetime.fromisoformat(clock.timestamp()) + timedelta(seconds=seconds)
+    moment = datetime.fromisoformat(clock.timestamp()) + bounded_duration(seconds)
     return moment.strftime("%Y-%m-%dT%H:%M:%SZ")

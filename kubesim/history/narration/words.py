@@ -28,7 +28,7 @@ from kubesim.history.narration.events import (
     Why,
     values,
 )
-from kubesim.sim.clock import UNIX_EPOCH
+from kubesim.sim.clock import DURATION_SECONDS_MAX, UNIX_EPOCH
 
 Item = TypeVar("Item", bound=Hashable)
 
@@ -336,6 +336,7 @@ def clock(seconds: float) -> str:
 
 def date(began_ns: int, seconds: float) -> str:
     """Virtual seconds as a date in UTC, with milliseconds."""
+    seconds = min(seconds, DURATION_SECONDS_MAX)  # A deadline may be any int64.
     moment = UNIX_EPOCH + timedelta(microseconds=began_ns // 1000 + round(seconds * 1e6))
     return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
