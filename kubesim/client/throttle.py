@@ -14,11 +14,12 @@ from kubesim.api.wire import Request, Response, Transport
 from kubesim.client.gate import WRITES
 from kubesim.client.loop_detector import LoopDetector
 from kubesim.client.rate_limit import TokenBucket
-from kubesim.sim import PollingError, Simulation
+from kubesim.sim import NANOSECONDS_PER_SECOND, PollingError, Simulation
 from kubesim.sim.network import LIFE
 
 UNLIMITED_RESOURCES = frozenset({"events", "leases"})
-REPEATS_PER_INSTANT_MAX = 25_000
+REPEATS_PER_SECOND_MAX = 25_000
+OPERATOR_REPEATS_PER_SECOND_MAX = 5_000  # A tested operator may use HTTP, where a request costs a hundred times more.
 
 
 class RateLimit(NamedTuple):
@@ -36,7 +37,13 @@ class ThrottledTransport:
     """Delays the requests of one client before it passes them to `transport`."""
 
     def __init__(
-        self, sim: Simulation, transport: Transport, detector: LoopDetector, limit: RateLimit | None = None
+        self,
+        sim: Simulation,
+        transport: Transport,
+        detector: LoopDetector,
+        limit: RateLimit | None,
+        *,
+        is_operator: bool,
     ) -> None:
         self.watch = transport.watch
         self.connect = transport.connect
@@ -44,8 +51,9 @@ class ThrottledTransport:
         self._transport = transport
         self._detector = detector
         self._bucket = None if limit is None else TokenBucket(sim.clock, limit.qps, limit.burst)
-        self._instant_ns = 0
-        self._repeats: dict[tuple[str, ...], int] = {}  # The requests at `_instant_ns`.
+        self._repeats_max = OPERATOR_REPEATS_PER_SECOND_MAX if is_operator else REPEATS_PER_SECOND_MAX
+        self._window_end_ns = 0
+        self._repeats: dict[tuple[str, ...], int] = {}  # The requests of the current second.
 
     async def request(self, request: Request) -> Response:
         """Any verb but watch."""
@@ -69,14 +77,20 @@ class ThrottledTransport:
         return response
 
     def _check_polling(self, request: Request) -> None:
-        if self._instant_ns != self._loop.now_ns:
-            self._instant_ns = self._loop.now_ns
+        # Per second and not per instant: a little time passes while an operator's threads are busy.
+        now_ns = self._loop.now_ns
+        if now_ns >= self._window_end_ns:
+            self._window_end_ns = now_ns + NANOSECONDS_PER_SECOND
             self._repeats.clear()
         key = (request.verb, request.resource.plural, request.namespace, request.name)
         count = self._repeats[key] = self._repeats.get(key, 0) + 1
-        if count > REPEATS_PER_INSTANT_MAX:
-            del self._repeats[key]  # The program may clean up with the same request.
-            raise PollingError(self._instant_ns, request.user_agent, describe(request), REPEATS_PER_INSTANT_MAX)
+        if count <= self._repeats_max:
+            return
+        del self._repeats[key]  # The program may clean up with the same request.
+        error = PollingError(now_ns, request.user_agent, describe(request), self._repeats_max)
+        if LIFE.get() is not None:  # An operator may catch every error and retry, so end the run as well.
+            self._loop.call_exception_handler({"message": str(error), "exception": error})
+        raise error
 
 
 def describe(request: Request) -> str:

@@ -491,8 +491,9 @@ class ApiServers(Entrance):
 
     def transport(self, source: str, limit: RateLimit | None = None) -> Transport:
         """The transport for one client at the endpoint `source`."""
-        way = ThrottledTransport(self._sim, self._way(source), self._loop_detector, limit)
-        return self.between[source](way) if source in self.between else way
+        is_operator = source in self.between  # Only kubesim.testing intercepts requests.
+        way = ThrottledTransport(self._sim, self._way(source), self._loop_detector, limit, is_operator=is_operator)
+        return self.between[source](way) if is_operator else way
 
     def front(self, transport: Transport, credential: ClientCertificate, login: Login) -> Front:
         """The server as kubectl needs it."""

@@ -40,9 +40,9 @@ class PollingError(LivelockError):
     def __init__(self, now_ns: int, client: str, request: str, count: int) -> None:
         super().__init__(now_ns, (client,))
         self.args = (
-            f'polling without sleeping: the client "{client}" sent "{request}" {count} times at virtual second '
+            f'polling without sleeping: the client "{client}" sent "{request}" {count} times by virtual second '
             f"{now_ns / 1e9:.3f}. Virtual time passes only while a program waits: add `await asyncio.sleep(1)` or "
-            "`cluster.run_for(1)` to the loop, or use `cluster.run_until(...)`",
+            "another sleep to the loop, or wait with `cluster.run_until(...)`",
         )
 
 

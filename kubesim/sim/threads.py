@@ -153,7 +153,7 @@ class Turns:
         if seconds is not None:  # Rounded up: what wakes a little early would wait for 0 ns again and again.
             timer = loop.call_at_ns(loop.now_ns + math.ceil(seconds * NANOSECONDS_PER_SECOND), self.wake)
         if file is not None:
-            add(file, self.wake)
+            add(file, self._wake_for_file, file, remove)
         self._is_waiting = True
         self._over.release()
         self._go.acquire()
@@ -162,6 +162,10 @@ class Turns:
         if file is not None:
             remove(file)
         self._die_if_killed()
+
+    def _wake_for_file(self, file: int, remove: Callable[[int], object]) -> None:
+        remove(file)  # The turn may be delayed, and a file that stays ready would keep time from passing until then.
+        self.wake()
 
     def _die_if_killed(self) -> None:
         if self.threads.is_killed:

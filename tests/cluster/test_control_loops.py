@@ -1,6 +1,7 @@
 """Components that undo each other's writes let virtual time pass, and bulk work still takes none."""
 
 import asyncio
+from contextlib import suppress
 
 import pytest
 
@@ -9,7 +10,7 @@ from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, POD_DISRUPTI
 from kubesim.client.informer import Informers
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.words import date
-from kubesim.sim import LivelockError, PollingError
+from kubesim.sim import LivelockError, PollingError, run
 
 KINDS = ("Deployment", "StatefulSet", "ReplicationController", "DaemonSet", "Job")
 INT32_MAX = 2**31 - 1
@@ -146,7 +147,7 @@ async def test_a_pdb_forgets_an_evicted_pod_that_was_not_deleted(cluster):
 
 async def test_polling_without_sleeping_is_an_error_that_names_the_request(monkeypatch):
     """The same requests are fine when time passes between them."""
-    monkeypatch.setattr("kubesim.client.throttle.REPEATS_PER_INSTANT_MAX", 20)
+    monkeypatch.setattr("kubesim.client.throttle.REPEATS_PER_SECOND_MAX", 20)
 
     async def poll(seconds):
         for _ in range(30):
@@ -154,12 +155,38 @@ async def test_polling_without_sleeping_is_an_error_that_names_the_request(monke
             await asyncio.sleep(seconds)
 
     async with SimCluster(nodes=1) as cluster:
-        await poll(0.01)
+        await poll(0.1)
         with pytest.raises(
             PollingError, match='"kubectl" sent "get serviceaccounts/default in namespace default"'
         ) as raised:
             await poll(0)
         assert isinstance(raised.value, LivelockError)
+
+
+class Poller:
+    """An operator that lists Pods without sleeping and ignores every error."""
+
+    def __init__(self, sim, client):
+        self.informers = Informers(sim, client)
+        self._client = client
+
+    async def run(self):
+        while True:
+            with suppress(Exception):
+                await self._client.list(PODS)
+
+
+def test_an_operator_that_polls_ends_the_run_even_if_it_ignores_errors(monkeypatch):
+    """Otherwise it would retry until the event loop reports a livelock, which names no request."""
+    monkeypatch.setattr("kubesim.client.throttle.REPEATS_PER_SECOND_MAX", 20)
+
+    async def main():
+        async with SimCluster(nodes=0) as cluster:
+            cluster.add("poller", lambda client: Poller(cluster.sim, client))
+            await cluster.run_for(1)
+
+    with pytest.raises(PollingError, match='"poller" sent "list pods" 20 times'):
+        run(main)
 
 
 @pytest.mark.parametrize(("rate_limits", "after_a_second"), [(False, 100), (True, 50)])

@@ -16,7 +16,7 @@ import pytest
 
 from kubesim.api.resources import CONFIG_MAPS
 from kubesim.cluster import SimCluster
-from kubesim.sim import run
+from kubesim.sim import PollingError, run
 from kubesim.testing import crd, eventually, faults, kopf_operator, program, simulate
 from kubesim.testing.clusters import checked_cluster
 from kubesim.testing.conditions import present
@@ -196,3 +196,25 @@ def test_a_verdict_does_not_depend_on_when_python_collects_garbage():
 
     explore = faults.crash_after_each_write() | faults.lost_answers() | faults.away_during_each_step()
     simulate(operator=kopf_operator(EXAMPLES / "kopf_sites.py"), explore=explore, runs=6, kinds=[SITE])(collecting)()
+
+
+def test_a_program_that_polls_without_sleeping_gets_an_error_that_names_its_request(monkeypatch) -> None:
+    """Teaches: after a thread's first turns time passes, but far too slowly to wait for anything in this way."""
+    monkeypatch.setattr("kubesim.sim.threads.POLLS_MAX", 10)
+    monkeypatch.setattr("kubesim.client.throttle.OPERATOR_REPEATS_PER_SECOND_MAX", 50)
+
+    def poll() -> None:
+        import kubernetes
+
+        kubernetes.config.load_kube_config()
+        api = kubernetes.client.CoreV1Api()
+        while not api.list_namespaced_pod("default").items:
+            pass
+
+    async def main() -> None:
+        async with checked_cluster(nodes=0) as cluster:
+            cluster.add("poller", program(poll))
+            await cluster.run_for(5)
+
+    with pytest.raises(PollingError, match='"list pods in namespace default" 50 times'):
+        run(main)
