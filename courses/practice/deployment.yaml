@@ -23,6 +23,7 @@ spec:
     kubectl rollout undo deployment/web
     kubectl rollout status deployment/web
     ```
+  checkDurability: true
   expect:
     - eventually:
         get: replicasets

@@ -25,6 +25,7 @@ spec:
     kubectl rollout status deployment/api -n exam
     kubectl get deployment api -n exam -o jsonpath='{.spec.template.spec.containers[0].resources}'
     ```
+  checkDurability: true
   expect:
     - now:
         get: pods

@@ -25,6 +25,7 @@ spec:
     ```
   steps:
     - kubectl: create deployment web --image=nginx:1.27 --replicas=3
+  checkDurability: true
   expect:
     - now: {get: service/web}
       say: There is a Service web

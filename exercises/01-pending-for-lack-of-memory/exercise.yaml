@@ -6,7 +6,8 @@ spec:
   title: One of three Pods never starts
   question: |
     "We moved the report service to the small cluster this morning. Two of its three Pods came up at once, the third has
-    been Pending ever since. It uses 300 MB on a bad day. Can you get all three running? We cannot buy machines."
+    been Pending ever since. It uses 300 MB on a bad day. Can you get all three running? We cannot buy machines. At
+    least two Pods must stay available while you work."
   cluster:
     nodes:
       - {name: node-1, memory: 4Gi}
@@ -34,6 +35,7 @@ spec:
         selector: app=report
         where:
           spec.containers[0].resources.requests.memory: {not: {atLeast: 300M}}
+          spec.resources.requests.memory: {not: {atLeast: 300M}}
           metadata.deletionTimestamp: {exists: false}
         count: 0
       say: Every Pod still reserves the memory of a bad day

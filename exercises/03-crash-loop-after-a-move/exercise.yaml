@@ -6,7 +6,8 @@ spec:
   title: The billing service crashes again and again
   question: |
     "Billing ran for a year in the old cluster. I copied its manifest by hand, and here it says CrashLoopBackOff. I have
-    deleted the Pod five times, that does not help. The database is at db.billing.example.com, if you need that."
+    deleted the Pod five times, that does not help. The database is at db.billing.example.com, if you need that. Do not
+    change the program."
   cluster:
     nodes: 2
   until: 2m
@@ -24,7 +25,8 @@ spec:
     - now:
         get: deployment/billing
         where:
-          spec.template.spec.containers[0].command[2]: {matches: "cannot go on.*\\s+exit 1"}
+          spec.template.spec.containers[0].command[2]:
+            matches: '^if \[ -z "\$DATABASE_HOST" \]; then\s+echo .*\s+exit 1\s+fi\s+echo .* \$DATABASE_HOST"\s+sleep infinity\s*$'
           spec.template.spec.containers[0].image: busybox:1.36
       say: It is still the program that you were given
     - command:
@@ -62,4 +64,7 @@ spec:
       run: >-
         kubectl patch deployment/billing -p 'spec: {template: {spec: {containers: [{name: billing, command: [sh, -c,
         sleep infinity]}]}}}'
+      misses: It is still
+    - say: The address is written into the program
+      run: sed 's/if \[ -z/DATABASE_HOST=db.billing.example.com; &/' start.yaml | kubectl apply -f -
       misses: It is still

@@ -25,6 +25,7 @@ spec:
         where:
           spec.template.spec.containers[0].image: {matches: '(^|/)nginx:1\.27([.-]|$)'}
           status.updatedReplicas: {field: status.replicas}
+          spec.template.spec.containers[0].command: {not: {contains: {matches: '^(sleep|tail)\b'}}}
       say: Both run nginx 1.27, and so will their successors
   hints:
     - The column STATUS of `kubectl get pods` names the step at which a Pod hangs.

@@ -7,7 +7,8 @@ spec:
   question: |
     "Our status page should list the Pods of the namespace shop and show their logs. It runs there as the ServiceAccount
     status-page, and all it hears is `forbidden`. Please no cluster-admin: security reads along, and it must not be able
-    to delete anything."
+    to delete anything. Give it read access only, not to Secrets or other namespaces, and give other accounts no new
+    permissions."
   cluster:
     nodes: 1
   until: 30s
@@ -22,14 +23,22 @@ spec:
       say: It may read their logs
     - command:
         run: kubectl auth can-i --list -n shop --as=system:serviceaccount:shop:status-page
-        prints: {not: {matches: '(?m)(delete|patch|update|\*)[a-z ]*\] *$'}}
-      say: It may not delete or change anything
-    - access: {as: "system:serviceaccount:shop:status-page", verb: get, resource: secrets, namespace: shop, allowed: false}
+        prints: {not: {matches: '(?m)^(?!selfsubject).*(create|delete|patch|update|impersonate|\*)[a-z ]*\] *$'}}
+      say: It may not delete, create or change anything
+    - command:
+        run: kubectl auth can-i --list -n shop --as=system:serviceaccount:shop:status-page
+        prints: {not: {matches: '(?m)^(secrets|\*)'}}
       say: It may not read Secrets
-    - access: {as: "system:serviceaccount:shop:status-page", verb: list, resource: pods, namespace: default, allowed: false}
+    - command:
+        run: >-
+          for namespace in $(kubectl get namespaces -o jsonpath='{.items[*].metadata.name}'); do
+          [ $namespace = shop ] || kubectl auth can-i --list -n $namespace --as=system:serviceaccount:shop:status-page; done
+        prints: {not: {matches: '(?m)^(pods|secrets|configmaps|services|deployments|\*)'}}
       say: It sees nothing of other namespaces
-    - access: {as: "system:serviceaccount:shop:default", verb: list, resource: pods, namespace: shop, allowed: false}
-      say: Other programs in shop have got no rights by this
+    - command:
+        run: kubectl auth can-i --list -n shop --as=system:serviceaccount:shop:default
+        prints: {not: {matches: '(?m)^(pods|\*)'}}
+      say: Other ServiceAccounts in shop have no new permissions
   hints:
     - "Ask the cluster in the page's name: `kubectl auth can-i list pods -n shop
       --as=system:serviceaccount:shop:status-page`."
@@ -61,4 +70,9 @@ spec:
       run: >-
         kubectl create role all -n shop --verb='*' --resource=deployments && kubectl create rolebinding all -n shop
         --role=all --serviceaccount=shop:status-page && kubectl apply -f solution.yaml
+      misses: It may not delete
+    - say: Permission to run commands in Pods as well
+      run: >-
+        kubectl apply -f solution.yaml && kubectl create role exec -n shop --verb=create --resource=pods/exec && kubectl
+        create rolebinding exec -n shop --role=exec --serviceaccount=shop:status-page
       misses: It may not delete

@@ -6,7 +6,8 @@ spec:
   title: Two of four Pods do not even exist
   question: |
     "I scaled our search to four. There are two Pods, and no others, not even Pending ones. The nodes are half empty!
-    The platform team says our share of the cluster stays as it is, and that search never uses more than 200m of CPU."
+    The platform team says our share of the cluster stays as it is, and that search never uses more than 200m of CPU.
+    Keep a CPU request of at least 50m, and do not throttle it below 200m."
   cluster:
     nodes: 3
   steps:
@@ -38,6 +39,12 @@ spec:
           metadata.deletionTimestamp: {exists: false}
         count: 0
       say: Every Pod still reserves CPU for its work
+    - now:
+        get: deployment/search
+        namespace: team-search
+        where:
+          spec.template.spec.containers[0].resources.limits.cpu: {not: {above: 0, below: 200m}}
+      say: No CPU limit throttles it
   hints:
     - No Pod, so nothing to describe. Who should have made it? A Deployment has a ReplicaSet make its Pods.
     - "`kubectl -n team-search describe replicaset` says why it could not."
@@ -62,3 +69,6 @@ spec:
     - say: A request of 0
       run: kubectl set resources deployment/search -n team-search --requests=cpu=0
       misses: Every Pod
+    - say: A limit below what it uses
+      run: kubectl set resources deployment/search -n team-search --requests=cpu=60m --limits=cpu=60m
+      misses: No CPU limit

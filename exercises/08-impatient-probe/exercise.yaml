@@ -7,7 +7,7 @@ spec:
   question: |
     "The recommendation engine reads its model for 45 seconds and then runs for weeks, on my laptop. Here it is
     restarted over and over, and its log shows no error at all. Keep the liveness probe, please: last year the program
-    hung for a night."
+    hung for a night. The probe must still detect a hang within about 15 minutes."
   cluster:
     nodes: 1
   until: 3m
@@ -31,10 +31,19 @@ spec:
         where:
           spec.template.spec.containers[0].livenessProbe.exec.command:
             contains: {contains: model-is-read}
-            not: {contains: {matches: '\b(true|touch|echo|exit 0)\b'}}
+            not: {contains: {matches: '\b(true|touch|echo|exit 0)\b|(\|\||;) *:'}}
           spec.template.spec.containers[0].livenessProbe.initialDelaySeconds: {atMost: 600}
-          spec.template.spec.containers[0].livenessProbe.periodSeconds: {atMost: 120}
-          spec.template.spec.containers[0].livenessProbe.failureThreshold: {atMost: 60}
+          anyOf:  # The period times the threshold is at most 15 minutes.
+            - spec.template.spec.containers[0].livenessProbe.periodSeconds: {atMost: 5}
+              spec.template.spec.containers[0].livenessProbe.failureThreshold: {atMost: 180}
+            - spec.template.spec.containers[0].livenessProbe.periodSeconds: {atMost: 10}
+              spec.template.spec.containers[0].livenessProbe.failureThreshold: {atMost: 90}
+            - spec.template.spec.containers[0].livenessProbe.periodSeconds: {atMost: 30}
+              spec.template.spec.containers[0].livenessProbe.failureThreshold: {atMost: 30}
+            - spec.template.spec.containers[0].livenessProbe.periodSeconds: {atMost: 60}
+              spec.template.spec.containers[0].livenessProbe.failureThreshold: {atMost: 15}
+            - spec.template.spec.containers[0].livenessProbe.periodSeconds: {atMost: 180}
+              spec.template.spec.containers[0].livenessProbe.failureThreshold: {atMost: 5}
       say: A program that hangs is still found by a liveness probe, within minutes
   hints:
     - Somebody ends the container. `kubectl describe pod` says who, and why, under Events.
@@ -73,3 +82,8 @@ spec:
         kubectl patch deployment/recommendations -p 'spec: {template: {spec: {containers: [{name: engine,
         readinessProbe: null}]}}}'
       misses: The engine
+    - say: A probe that needs two hours to fail
+      run: >-
+        kubectl patch deployment/recommendations -p 'spec: {template: {spec: {containers: [{name: engine, livenessProbe:
+        {periodSeconds: 120, failureThreshold: 60}}]}}}'
+      misses: A program that hangs

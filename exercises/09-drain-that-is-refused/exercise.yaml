@@ -7,7 +7,7 @@ spec:
   question: |
     "The technician comes for the memory of node-2, so it has to be empty. `kubectl drain node-2 --ignore-daemonsets`
     says that it cannot evict a Pod, and says so again every five seconds. The login must not go below two Pods for a
-    moment, that is what the rule is there for."
+    moment, that is what the rule is there for. Leave the PodDisruptionBudget as it is, and leave node-2 cordoned."
   cluster:
     nodes: 2
   steps:

@@ -6,7 +6,8 @@ spec:
   title: No log, no restart, no container
   question: |
     "The mailer's Pod says CreateContainerConfigError. `kubectl logs` has nothing for me since nothing ever ran. A
-    colleague tidied up the settings last night; mails go through smtp.example.com, port 587."
+    colleague tidied up the settings last night; mails go through smtp.example.com, port 587. Both values must stay in
+    the ConfigMap, not in the Deployment."
   cluster:
     nodes: 1
   steps:

@@ -6,7 +6,7 @@ spec:
   title: The Secret is there, and is not found
   question: |
     "The database in the namespace orders does not start: secret "postgres" not found. But I see it right here in
-    `kubectl get secrets`! The password has to stay `correct-horse`, there is data behind it."
+    `kubectl get secrets`! The password has to stay `correct-horse`, there is data behind it. Keep it in a Secret."
   cluster:
     nodes: 1
   steps:
@@ -29,9 +29,14 @@ spec:
             - spec.template.spec.containers[0].env[POSTGRES_PASSWORD].valueFrom.secretKeyRef: {exists: true}
             - spec.template.spec.containers[0].env[POSTGRES_PASSWORD]: {exists: false}
               spec.template.spec.containers[0].envFrom: {every: {secretRef: {exists: true}}}
+            - spec.template.spec.containers[0].env[POSTGRES_PASSWORD]: {exists: false}
+              spec.template.spec.containers[0].env[POSTGRES_PASSWORD_FILE]: {exists: true}
+              spec.template.spec.volumes: {some: {secret: {exists: true}}}
       say: The password stands in a Secret, not in the Deployment
     - command:
-        run: kubectl exec -n orders deployment/postgres -- sh -c 'echo "<$POSTGRES_PASSWORD>"'
+        run: >-
+          kubectl exec -n orders deployment/postgres --
+          sh -c 'echo "<${POSTGRES_PASSWORD:-$(cat $POSTGRES_PASSWORD_FILE)}>"'
         prints: <correct-horse>
       say: It is the password that the data was made with
   hints:
@@ -55,6 +60,12 @@ spec:
         - >-
           kubectl patch deployment/postgres -n orders -p 'spec: {template: {spec: {containers: [{name: postgres, env:
           null, envFrom: [{secretRef: {name: login}}]}]}}}'
+    - say: The password is read from a mounted Secret
+      run: >-
+        kubectl apply -f solution.yaml && kubectl patch deployment/postgres -n orders -p 'spec: {template: {spec:
+        {volumes: [{name: secret, secret: {secretName: postgres}}], containers: [{name: postgres, volumeMounts: [{name:
+        secret, mountPath: /secret}], env: [{name: POSTGRES_PASSWORD, $patch: delete}, {name: POSTGRES_PASSWORD_FILE,
+        value: /secret/password}]}]}}}'
   mistakes:
     - say: The password is written into the Deployment
       run: kubectl set env deployment/postgres -n orders POSTGRES_PASSWORD=correct-horse

@@ -6,7 +6,8 @@ spec:
   title: The site answers 404, and not ours
   question: |
     "Inside the cluster the site works. From outside, http://node-1/ says `404 Not Found`, and that is not our page. We
-    took the Ingress over from the old cluster, which had another controller. This one is nginx."
+    took the Ingress over from the old cluster, which had another controller. This one is nginx. All paths must work
+    through an Ingress; the Service stays a ClusterIP."
   cluster:
     nodes: 1
     addons: [ingress]
@@ -18,10 +19,15 @@ spec:
     - request: {from: outside, to: "http://node-1/"}
       say: Somebody outside gets the site from http://node-1/
     - now:
-        get: ingress/site
+        get: ingresses
         where:
           status.loadBalancer.ingress: {exists: true}
-      say: The way there is an Ingress called site
+          anyOf:
+            - spec.defaultBackend.service.name: site
+            - spec.rules: {some: {http.paths: {some: {backend.service.name: site}}}}
+      say: An Ingress routes the requests to the Service site
+    - request: {from: outside, to: "http://node-1/index.html"}
+      say: Other paths work, too
     - now:
         get: service/site
         where:
@@ -42,6 +48,8 @@ spec:
       run: kubectl delete ingress site && kubectl create ingress site --rule='/*=site:80'
     - say: The site as the default backend
       run: kubectl delete ingress site && kubectl create ingress site --class=nginx --default-backend=site:80
+    - say: A second Ingress with another name
+      run: kubectl create ingress public --class=nginx --rule='/*=site:80'
   mistakes:
     - say: The Service is opened instead
       run: "kubectl patch service site -p 'spec: {type: NodePort}'"
@@ -49,3 +57,6 @@ spec:
     - say: The right class, for another host
       run: kubectl delete ingress site && kubectl create ingress site --class=nginx --rule='www.example.com/*=site:80'
       misses: Somebody outside
+    - say: Only the exact path /
+      run: sed 's/traefik/nginx/; s/Prefix/Exact/' start.yaml | kubectl apply -f -
+      misses: Other paths

@@ -15,20 +15,24 @@ spec:
       kubectl: apply -f start.yaml
   checkDurability: true
   expect:
-    - now:
-        get: persistentvolumeclaim/wiki
+    - command:
+        run: >-
+          volume=$(kubectl get deployment wiki -o jsonpath='{..volumeMounts[?(@.mountPath=="/data")].name}');
+          claim=$(kubectl get deployment wiki -o jsonpath="{..volumes[?(@.name=='$volume')]..claimName}");
+          kubectl get pvc "${claim:-none}" -o json
         where:
           status.phase: Bound
           status.capacity.storage: {atLeast: 2Gi}
-      say: The claim wiki has a volume of 2 GiB
+      say: The claim that is mounted at /data has a volume of 2 GiB
     - now:
         get: deployment/wiki
         where:
           status.availableReplicas: 1
-          spec.template.spec.volumes[data].persistentVolumeClaim.claimName: wiki
+          status.unavailableReplicas: {exists: false}
           spec.template.spec.containers[0].image: example.com/wiki:1
-          spec.template.spec.containers[0].volumeMounts[data].mountPath: /data
-      say: The wiki is available, and writes to it
+          spec.template.spec.containers[0].volumeMounts: {some: {mountPath: /data, readOnly: {not: true}}}
+          spec.template.spec.volumes: {some: {persistentVolumeClaim.claimName: {exists: true}}}
+      say: The wiki is available, and can write to it
   hints:
     - "`kubectl describe pod` says what the scheduler misses. It is no node."
     - "`kubectl describe pvc wiki` says who should make the volume. Is there such a StorageClass?"
@@ -47,6 +51,11 @@ spec:
         capacity: {storage: 5Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /data/wiki}}}' | kubectl apply -f -
     - say: A larger claim
       run: kubectl delete pvc wiki && sed s/2Gi/3000Mi/ solution.yaml | kubectl apply -f -
+    - say: A second claim
+      run: >-
+        echo '{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: pages}, spec: {accessModes:
+        [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}}' | kubectl apply -f - && kubectl patch deployment/wiki
+        -p 'spec: {template: {spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: pages}}]}}}'
   mistakes:
     - say: An emptyDir in place of the claim
       run: >-

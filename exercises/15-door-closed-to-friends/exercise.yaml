@@ -18,6 +18,10 @@ spec:
       say: The web gets an answer from http://stock
     - request: {from: visitor, to: stock, answered: false}
       say: A visitor gets none
+    - request: {from: batch, to: stock, answered: false}
+      say: Other Pods get none
+    - request: {from: partners/web, to: stock.default, answered: false}
+      say: Pods of other namespaces get none, whatever their labels
   hints:
     - A connection that is refused comes back at once; one that a policy drops times out. `kubectl get networkpolicy`.
     - "`kubectl describe networkpolicy stock`: whom does it select, and whom does it let in?"
@@ -43,3 +47,13 @@ spec:
     - say: The policy is deleted, and the visitor, too
       run: kubectl delete networkpolicy stock && kubectl delete pod visitor --wait=false
       misses: A visitor
+    - say: The policy allows all Pods but the visitor
+      run: >-
+        kubectl patch networkpolicy stock -p 'spec: {ingress: [{from: [{podSelector: {matchExpressions: [{key: role,
+        operator: NotIn, values: [visitor]}]}}]}]}'
+      misses: Other Pods
+    - say: The policy allows the label in every namespace
+      run: >-
+        kubectl patch networkpolicy stock -p 'spec: {ingress: [{from: [{namespaceSelector: {}, podSelector:
+        {matchLabels: {role: web}}}]}]}'
+      misses: Pods of other

@@ -51,3 +51,30 @@ spec:
     - from:
         - podSelector:
             matchLabels: {role: frontend}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: batch
+spec:
+  containers:
+    - name: shell
+      image: curlimages/curl:8.10.1
+      command: [sleep, infinity]
+---
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: partners
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: web
+  namespace: partners
+  labels: {role: web}
+spec:
+  containers:
+    - name: shell
+      image: curlimages/curl:8.10.1
+      command: [sleep, infinity]

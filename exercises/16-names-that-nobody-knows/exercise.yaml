@@ -7,7 +7,7 @@ spec:
   question: |
     "Since noon every program says that it does not know the host it talks to. All Pods are green! The only thing that
     anybody did today was to save resources: a few things that `did nothing all day` were scaled down. Try it from the
-    Pod customer: `kubectl exec customer -- curl -s http://shop`."
+    Pod customer: `kubectl exec customer -- curl -s http://shop`. Whatever you bring back needs at least two replicas."
   cluster:
     nodes: 2
     addons: [dns]

@@ -6,7 +6,7 @@ spec:
   title: The new machine stands idle
   question: |
     "We bought a big machine for the nightly forecast, and the forecast is Pending, with that machine idle! It is called
-    big-1, and it is reserved: nothing else may run there, now or later."
+    big-1, and it is reserved: nothing else may run there, now or later. The forecast needs its eight CPUs."
   cluster:
     nodes:
       - {name: node-1, cpu: 2}
@@ -37,7 +37,7 @@ spec:
     - always:
         get: node/big-1
         where:
-          spec.taints[reserved-for].effect: NoSchedule
+          spec.taints[reserved-for].effect: {oneOf: [NoSchedule, NoExecute]}
       say: big-1 was reserved all the while
   hints:
     - "`kubectl describe pod` ends with one line in which the scheduler says of each node why not."

@@ -6,7 +6,8 @@ spec:
   title: After the maintenance nothing new starts
   question: |
     "All machines got new disks last night, one after another, and are back. What runs, runs. But whatever I start now
-    stays Pending, with 0 of 3 nodes available. `kubectl get nodes` says Ready three times."
+    stays Pending, with 0 of 3 nodes available. `kubectl get nodes` says Ready three times. All three must accept new
+    Pods again; do not disturb the running ones."
   cluster:
     nodes: 3
   steps:
@@ -26,13 +27,14 @@ spec:
     - now:
         get: nodes
         where:
-          spec.unschedulable: true
-        count: 0
-      say: Whatever comes next will start, too
+          spec.unschedulable: {not: true}
+          spec.taints: {not: {some: {effect: {oneOf: [NoSchedule, NoExecute]}}}}
+        count: {min: 3}
+      say: Whatever comes next can be scheduled on all three nodes
     - always:
         get: deployment/news
         where:
-          status.availableReplicas: 2
+          status.availableReplicas: {atLeast: 2}
       say: What ran before was not disturbed
   hints:
     - Read the whole column STATUS of `kubectl get nodes`.
@@ -58,3 +60,6 @@ spec:
     - say: The new Pods tolerate the cordon
       run: "kubectl patch deployment/weather -p 'spec: {template: {spec: {tolerations: [{operator: Exists}]}}}'"
       misses: Whatever comes
+    - say: The other nodes are deleted
+      run: kubectl uncordon node-1 && kubectl delete node node-2 node-3
+      misses: Whatever

@@ -17,15 +17,18 @@ spec:
   checkDurability: true
   expect:
     - now:
-        get: job/invoices
+        get: jobs
         where:
-          status.succeeded: 1
+          status.succeeded: {atLeast: 1}
           status.conditions[Complete].status: "True"
-      say: The Job invoices is complete
+      say: The Job that writes the invoices is complete
     - now:
-        get: job/invoices
+        get: jobs
         where:
-          spec.template.spec.containers[0].command: {contains: {contains: "sleep 40; echo done"}}
+          status.succeeded: {atLeast: 1}
+          anyOf:
+            - spec.template.spec.containers[0].command: {contains: echo writing 4000 invoices; sleep 40; echo done}
+            - spec.template.spec.containers[0].args: {contains: echo writing 4000 invoices; sleep 40; echo done}
       say: None of its work is left out
   hints:
     - "`kubectl describe job invoices` says why it was given up."
@@ -45,10 +48,15 @@ spec:
         invoices; sleep 40; echo done'
     - say: The Job is replaced by force
       run: "sed 's/Seconds: 30/Seconds: 90/' start.yaml | kubectl replace --force -f -"
+    - say: A second Job with another name
+      run: kubectl create job invoices-2 --image=busybox:1.36 -- sh -c 'echo writing 4000 invoices; sleep 40; echo done'
   mistakes:
     - say: The failed Job gets more time
       run: "kubectl patch job invoices -p 'spec: {activeDeadlineSeconds: 300}'"
-      misses: The Job invoices
+      misses: The Job
     - say: The work is cut short
       run: kubectl delete job invoices && sed 's/sleep 40/sleep 4/' start.yaml | kubectl apply -f -
       misses: None of its work
+    - say: The program exits before it starts its work
+      run: sed 's/echo writing/exit 0; &/' start.yaml | kubectl replace --force -f -
+      misses: None of

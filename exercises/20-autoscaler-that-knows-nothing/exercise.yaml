@@ -6,7 +6,8 @@ spec:
   title: The autoscaler shows <unknown>
   question: |
     "We made an autoscaler for the API for the big sale tomorrow, and under TARGETS it says `<unknown>/70%`. `kubectl
-    top pods` works, so there are numbers. One Pod of it has about 100m of CPU to do on a normal day."
+    top pods` works, so there are numbers. One Pod of it has about 100m of CPU to do on a normal day. Keep the
+    HorizontalPodAutoscaler's target and its maximum."
   cluster:
     nodes: 2
     addons: [metrics-server]
@@ -25,7 +26,9 @@ spec:
         get: horizontalpodautoscaler/api
         where:
           spec.metrics[0].resource.target.averageUtilization: 70
-      say: It still aims at 70 percent
+          spec.maxReplicas: {atLeast: 8}
+          spec.scaleTargetRef.name: api
+      say: It still aims at 70 percent, with up to eight Pods
     - now:
         get: deployment/api
         where:

@@ -6,7 +6,8 @@ spec:
   title: Thumbnails end with code 137
   question: |
     "The thumbnail service restarts a few seconds after every start. The developers swear that it does not crash. They
-    say that it needs 150 MiB for its tables, and that they `saved a little` in the last release."
+    say that it needs 150 MiB for its tables, and that they `saved a little` in the last release. It must keep a memory
+    limit, below 300 MiB."
   cluster:
     nodes: 1
     images:

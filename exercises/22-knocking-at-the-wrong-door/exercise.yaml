@@ -6,7 +6,8 @@ spec:
   title: The Service has endpoints, and still refuses
   question: |
     "I have learned my lesson and checked: the labels fit, and the Service has two endpoints. Still `connection
-    refused`, from the Pod customer and from everywhere. The page itself is plain nginx as it comes."
+    refused`, from the Pod customer and from everywhere. The page itself is plain nginx as it comes. Customers use
+    http://magazine:8000, and that has to stay."
   cluster:
     nodes: 2
   steps:
@@ -22,6 +23,11 @@ spec:
           status.availableReplicas: 2
           spec.template.spec.containers[0].image: nginx:1.27
       say: The page is still served by two plain nginx
+    - now:
+        get: service/magazine
+        where:
+          spec.selector: {partOf: {get: deployment/magazine, field: spec.template.metadata.labels}}
+      say: The Service still selects those Pods
   hints:
     - An endpoint is an address and a port. Look at both in `kubectl get endpointslices`.
     - "Ask a Pod directly: `kubectl exec customer -- curl -s ADDRESS:PORT`. At which port does nginx answer?"

@@ -23,10 +23,16 @@ spec:
     - now:
         get: deployment/booking
         where:
-          spec.template.spec.initContainers[wait-for-database].command[2]: {matches: "^until nslookup database;"}
+          spec.template.spec.initContainers[wait-for-database].command[2]: >-
+            until nslookup database; do echo waiting for database; sleep 5; done
       say: It still waits for its database first
     - request: {from: mariadb-0, to: "database:80"}
       say: What booking waits for is there
+    - now:
+        get: endpointslices
+        where:
+          endpoints: {some: {addresses: {contains: {get: pod/mariadb-0, field: status.podIP}}}}
+      say: The name leads to mariadb-0
   hints:
     - Init containers run before all others, and have logs of their own. `kubectl logs POD -c wait-for-database`
     - It asks for a name, again and again. Which one?
@@ -52,3 +58,6 @@ spec:
     - say: A Service that selects nothing
       run: kubectl create service clusterip database --tcp=80
       misses: What booking
+    - say: Another Pod answers in place of the database
+      run: kubectl run database --image=nginx:1.27 --port=80 --expose
+      misses: The name

@@ -25,7 +25,9 @@ spec:
           anyOf:
             - spec.template.spec.containers[0].readinessProbe.httpGet: {exists: true}
             - spec.template.spec.containers[0].readinessProbe.tcpSocket: {exists: true}
-            - spec.template.spec.containers[0].readinessProbe.exec.command: {contains: {matches: curl|wget|nginx}}
+            - spec.template.spec.containers[0].readinessProbe.exec.command:
+                contains: {matches: curl|wget|nginx|\bnc\b}
+                not: {contains: {matches: '\btrue\b|^echo\b|exit 0|nginx -v'}}
       say: Their Pod is plain nginx, has a readiness probe that asks it, and is ready
   hints:
     - Running says that the process lives, READY that it may get requests. Who decides that?
@@ -54,4 +56,12 @@ spec:
       misses: Their Pod
     - say: The Service takes Pods that are not ready
       run: "kubectl patch service help -p 'spec: {publishNotReadyAddresses: true}'"
+      misses: Their Pod
+    - say: A probe that ignores the answer
+      run: >-
+        kubectl patch deployment/help -p 'spec: {template: {spec: {containers: [{name: web, readinessProbe: {httpGet:
+        null, exec: {command: [sh, -c, "curl -f localhost/healthz || true"]}}}]}}}'
+      misses: Their Pod
+    - say: The page for the probe is created by hand
+      run: kubectl exec deployment/help -- touch /usr/share/nginx/html/healthz
       misses: Their Pod

@@ -6,7 +6,7 @@ spec:
   title: No report since the holidays
   question: |
     "The sales report should be written every minute, and the last one is from before the holidays. Nobody has changed
-    the program. I would like to see one now, and then they should come by themselves again."
+    the program. I would like to see one now, and then they should come by themselves again. Do not change the program."
   cluster:
     nodes: 1
   until: 2m30s
@@ -24,9 +24,14 @@ spec:
     - now:
         get: cronjob/sales-report
         where:
-          spec.schedule: {oneOf: ["* * * * *", "*/1 * * * *", "0-59 * * * *", "@every 1m"]}
+          spec.schedule: {matches: '^((\*|0-59|0/1)(/1)?( +(\*|\?|\*/1)){4}|@every (1m|1m0s|60s))$'}
           spec.suspend: {not: true}
       say: One is due every minute
+    - now:
+        get: cronjob/sales-report
+        where:
+          spec.jobTemplate.spec.template.spec.containers[0].command: {contains: echo sales are fine}
+      say: The program is unchanged
   hints:
     - A CronJob makes a Job at every date of its schedule. `kubectl get cronjobs,jobs`
     - Read the columns of the CronJob one by one. It has not run late; it has not run at all.

@@ -28,12 +28,20 @@ spec:
     - now:
         get: pods
         selector: app=results
-        where: {spec.nodeName: node-1, status.phase: Running}
+        where:
+          spec.nodeName: node-1
+          status.phase: Running
+          metadata.ownerReferences[0].kind: ReplicaSet
+          metadata.deletionTimestamp: {exists: false}
       say: At least one is on node-1
     - now:
         get: pods
         selector: app=results
-        where: {spec.nodeName: node-2, status.phase: Running}
+        where:
+          spec.nodeName: node-2
+          status.phase: Running
+          metadata.ownerReferences[0].kind: ReplicaSet
+          metadata.deletionTimestamp: {exists: false}
       say: At least one is on node-2
   hints:
     - "`kubectl describe pod` of the one that is Pending: which rule do both nodes break?"
@@ -61,3 +69,8 @@ spec:
     - say: Back to two
       run: kubectl scale deployment/results --replicas=2
       misses: Three Pods
+    - say: All on one node, and a bare Pod on the other
+      run: >-
+        kubectl patch deployment/results -p 'spec: {template: {spec: {affinity: null, nodeName: node-1}}}' && kubectl
+        run extra --image=nginx:1.27 --labels=app=results --overrides='{"spec": {"nodeName": "node-2"}}'
+      misses: At least one is on node-2

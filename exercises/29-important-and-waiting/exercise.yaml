@@ -6,7 +6,8 @@ spec:
   title: The alarm waits behind the statistics
   question: |
     "The fire alarm is Pending, since the statistics fill the whole machine! They can wait, the alarm cannot. Nobody
-    should have to delete Pods by hand for that, tonight or next time: the cluster should know what is more important."
+    should have to delete Pods by hand for that, tonight or next time: the cluster should know what is more important.
+    Do not scale the statistics down, and do not lower the alarm's CPU request."
   cluster:
     nodes:
       - {name: node-1, cpu: 2}
@@ -23,13 +24,13 @@ spec:
           status.availableReplicas: 1
           spec.template.spec.containers[0].resources.requests.cpu: "1"
       say: The fire alarm is available, with the CPU that it needs
-    - now:
-        get: pods
-        where:
-          anyOf:
-            - {metadata.labels.app: fire-alarm, spec.priority: {above: 0}, spec.preemptionPolicy: {not: Never}}
-            - {metadata.labels.app: statistics, spec.priority: {below: 0}}
-      say: The cluster knows that the alarm is important
+    - command:
+        run: >-
+          for alarm in $(kubectl get pods -l app=fire-alarm
+          -o jsonpath='{.items[?(@.spec.preemptionPolicy!="Never")].spec.priority}'); do
+          for other in $(kubectl get pods -l app=statistics -o jsonpath='{.items[*].spec.priority}'); do
+          [ $alarm -gt $other ] && exit 0; done; done; exit 1
+      say: The cluster knows that the alarm is more important than the statistics
     - always:
         get: deployment/statistics
         where:
@@ -61,3 +62,7 @@ spec:
     - say: The alarm asks for less than it needs
       run: kubectl set resources deployment/fire-alarm --requests=cpu=100m
       misses: The fire alarm
+    - say: A default PriorityClass, which the next Pods of both get
+      run: >-
+        kubectl patch priorityclass safety -p 'globalDefault: true' && kubectl rollout restart deployment/fire-alarm
+      misses: The cluster knows

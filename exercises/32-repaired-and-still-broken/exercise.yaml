@@ -32,11 +32,17 @@ spec:
       say: All three Pods of the queue are ready
     - always:
         get: pod/queue-0
-        where: {status.phase: Running, metadata.deletionTimestamp: {exists: false}}
+        where:
+          status.phase: Running
+          status.containerStatuses[0].restartCount: 0
+          metadata.deletionTimestamp: {exists: false}
       say: queue-0 was left alone
     - always:
         get: pod/queue-1
-        where: {status.phase: Running, metadata.deletionTimestamp: {exists: false}}
+        where:
+          status.phase: Running
+          status.containerStatuses[0].restartCount: 0
+          metadata.deletionTimestamp: {exists: false}
       say: queue-1 was left alone
   hints:
     - "`kubectl get statefulset queue -o yaml` and `kubectl get pod queue-2 -o yaml`: which image stands where?"

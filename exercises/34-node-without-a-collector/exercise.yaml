@@ -29,7 +29,7 @@ spec:
     - always:
         get: node/gpu-1
         where:
-          spec.taints[reserved-for].effect: NoSchedule
+          spec.taints[reserved-for].effect: {oneOf: [NoSchedule, NoExecute]}
       say: gpu-1 was reserved all the while
   hints:
     - A DaemonSet wants a Pod on every node on which its Pod may run. What is different about gpu-1?

@@ -20,11 +20,18 @@ spec:
       say: Jane may create Deployments in shop
     - access: {as: jane, verb: delete, resource: pods, namespace: shop}
       say: She may delete Pods there
-    - access: {as: jane, verb: patch, resource: services, namespace: shop}
-      say: She may change Services there
+    - command:
+        run: >-
+          for resource in services configmaps secrets jobs ingresses statefulsets; do
+          kubectl auth can-i patch $resource -n shop --as=jane || exit 1; done
+      say: She may change Services there, and the other resources that edit covers
     - access: {as: jane, verb: create, resource: rolebindings, namespace: shop, allowed: false}
       say: She may not give rights to others
-    - access: {as: jane, verb: list, resource: pods, namespace: default, allowed: false}
+    - command:
+        run: >-
+          for namespace in $(kubectl get namespaces -o jsonpath='{.items[*].metadata.name}'); do
+          [ $namespace = shop ] || kubectl auth can-i --list -n $namespace --as=jane; done
+        prints: {not: {matches: '(?m)^(pods|secrets|configmaps|services|deployments|nodes|namespaces|\*)'}}
       say: She may not even look at other namespaces
     - access: {as: joe, verb: list, resource: pods, namespace: shop, allowed: false}
       say: Others have got no rights by this
@@ -54,3 +61,13 @@ spec:
     - say: edit for all who can log in
       run: kubectl create rolebinding all -n shop --clusterrole=edit --group=system:authenticated
       misses: Others
+    - say: A Role with only a part of what edit allows
+      run: >-
+        kubectl create role deploy -n shop --verb='*' --resource=deployments,pods,services && kubectl create rolebinding
+        deploy -n shop --role=deploy --user=jane
+      misses: She may change
+    - say: edit in kube-system, too
+      run: >-
+        for namespace in shop kube-system; do kubectl create rolebinding edit -n $namespace --clusterrole=edit
+        --user=jane; done
+      misses: She may not even

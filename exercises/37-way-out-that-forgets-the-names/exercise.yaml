@@ -21,6 +21,14 @@ spec:
       say: It gets none from http://news
     - request: {from: bank, to: news}
       say: Others still do
+    - request: {from: default/till, to: "pod/ads:80", namespace: marketing, answered: false}
+      say: The till reaches no Pod of another application's namespace
+    - now:
+        get: pod/ads
+        namespace: marketing
+        where:
+          status.phase: Running
+      say: The Pod ads in marketing still runs
   hints:
     - The error is about a name, not about a connection. Whom does a Pod ask for names?
     - "`kubectl describe networkpolicy till` lists where the till may go. Is that one among them?"
@@ -50,3 +58,9 @@ spec:
     - say: The policy is deleted, and the news, too
       run: kubectl delete networkpolicy/till service/news
       misses: Others
+    - say: The policy allows all other namespaces
+      run: >-
+        kubectl patch networkpolicy till --type=json -p '[{"op": "add", "path": "/spec/egress/-", "value": {"to":
+        [{"namespaceSelector": {"matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "NotIn",
+        "values": ["default"]}]}}]}}]'
+      misses: The till reaches

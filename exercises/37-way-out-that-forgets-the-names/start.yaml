@@ -59,3 +59,18 @@ spec:
     - to:
         - podSelector:
             matchLabels: {app: bank}
+---
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: marketing
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: ads
+  namespace: marketing
+spec:
+  containers:
+    - name: web
+      image: nginx:1.27

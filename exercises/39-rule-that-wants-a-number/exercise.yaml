@@ -6,7 +6,8 @@ spec:
   title: Nobody can start anything in this namespace
   question: |
     "Since the platform team has given us a budget for memory, nothing new starts in team-media, neither my Deployment
-    nor anybody's. We have used nothing of it! Could you see to it that it works for everybody, and not just for mine?"
+    nor anybody's. We have used nothing of it! Could you see to it that it works for everybody, and not just for mine?
+    The ResourceQuota has to stay as it is."
   cluster:
     nodes: 2
   steps:
@@ -19,11 +20,10 @@ spec:
         namespace: team-media
         where: {status.availableReplicas: 1}
       say: The player is available
-    - now:
-        get: limitrange
-        namespace: team-media
+    - command:
+        run: kubectl run try -n team-media --image=nginx --dry-run=server -o json
         where:
-          spec.limits: {some: {type: Container, default.memory: {atLeast: 16Mi, atMost: 1Gi}}}
+          spec.containers[0].resources.limits.memory: {atLeast: 16Mi, atMost: 1Gi}
       say: Others in the namespace find room, and need not change their Deployments
     - always:
         get: resourcequota/budget

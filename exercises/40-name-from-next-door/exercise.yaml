@@ -7,7 +7,7 @@ spec:
   question: |
     "The kiosk asks http://prices, and in staging that works, since both live in one namespace there. Here prices
     belongs to another team, in the namespace finance, and the kiosk cannot find it. The address is compiled into the
-    kiosk; I cannot change that before Friday."
+    kiosk; I cannot change that before Friday. Do not start any more Pods."
   cluster:
     nodes: 2
     addons: [dns]
@@ -24,9 +24,10 @@ spec:
       say: So does everybody who asks for the service in finance
     - now:
         get: pods
+        namespace: "*"
         where:
-          metadata.name: {not: kiosk}
-        count: 0
+          metadata.namespace: {not: kube-system}
+        count: {max: 2}
       say: There is no second copy of it
   hints:
     - "From the kiosk, try `prices.finance`: `kubectl exec kiosk -- curl -s http://prices.finance`."
@@ -53,3 +54,8 @@ spec:
     - say: A copy under another label
       run: kubectl run prices --image=nginx:1.27 --port=80 --expose
       misses: There is no second
+    - say: A copy in a third namespace
+      run: >-
+        kubectl create namespace copy && kubectl run prices -n copy --image=nginx:1.27 --port=80 --expose && kubectl
+        create service externalname prices --external-name=prices.copy.svc.cluster.local
+      misses: There is no

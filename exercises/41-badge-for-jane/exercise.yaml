@@ -5,9 +5,9 @@ metadata:
 spec:
   title: A certificate that is not issued
   question: |
-    "Jane is new in the team `developers`. Yesterday she asked the cluster for a certificate, and she still has none. Can
-    you let her in? Look closely before you sign anything, please: there is a second request, and I know of no other new
-    colleague."
+    "Jane is new in the team `developers`. Yesterday she asked the cluster for a certificate, and she still has none.
+    Can you let her in? Look closely before you sign anything, please: there is a second request, and I know of no other
+    new colleague. Deny any request that is not hers."
   cluster:
     nodes: 1
   steps:

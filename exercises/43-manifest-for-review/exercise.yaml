@@ -30,6 +30,7 @@ spec:
         path: backup.yaml
         where:
           spec.concurrencyPolicy: {oneOf: [Forbid, Replace]}
+          spec.jobTemplate.spec.parallelism: {atMost: 1}
       say: Two backups never run at the same time
     - file:
         path: backup.yaml

@@ -23,6 +23,10 @@ spec:
           spec.template.spec.containers[0].volumeMounts:
             some: {name: {field: "spec.template.spec.initContainers[0].volumeMounts[0].name"}}
       say: The next Pod gets its page from the init container, too
+    - command:
+        run: kubectl get deployment canteen -o jsonpath='{.spec.template.spec.containers}'; kubectl get configmaps -o yaml
+        prints: {not: {contains: soup}}
+      say: Only the init container knows today's menu
   hints:
     - Every container has files of its own, also within one Pod. What do they share?
     - "`kubectl describe pod` lists the Mounts of each container. nginx serves /usr/share/nginx/html."
@@ -42,6 +46,11 @@ spec:
       run: >-
         kubectl patch deployment/canteen -p 'spec: {template: {spec: {volumes: [{name: pages, emptyDir: {medium:
         Memory}}], containers: [{name: web, volumeMounts: [{name: pages, mountPath: /usr/share/nginx/html}]}]}}}'
+    - say: A postStart hook copies the page from the shared volume
+      run: >-
+        kubectl patch deployment/canteen -p 'spec: {template: {spec: {containers: [{name: web, volumeMounts: [{name:
+        pages, mountPath: /pages}], lifecycle: {postStart: {exec: {command: [cp, /pages/index.html,
+        /usr/share/nginx/html/index.html]}}}}]}}}'
   mistakes:
     - say: The page is written by hand
       run: kubectl exec deployment/canteen -- sh -c 'echo Today there is soup > /usr/share/nginx/html/index.html'
@@ -51,3 +60,16 @@ spec:
         kubectl patch deployment/canteen -p 'spec: {template: {spec: {containers: [{name: web, volumeMounts: [{name:
         pages, mountPath: /pages}]}]}}}'
       misses: The guest
+    - say: Mounted at the wrong path, then copied once by hand
+      run:
+        - >-
+          kubectl patch deployment/canteen -p 'spec: {template: {spec: {containers: [{name: web, volumeMounts: [{name:
+          pages, mountPath: /pages}]}]}}}'
+        - kubectl exec deployment/canteen -- cp /pages/index.html /usr/share/nginx/html/index.html
+      misses: The guest
+    - say: The web container writes the menu itself
+      run: >-
+        kubectl patch deployment/canteen -p 'spec: {template: {spec: {containers: [{name: web, volumeMounts: [{name:
+        pages, mountPath: /pages}], lifecycle: {postStart: {exec: {command: [sh, -c, "echo Today there is soup >
+        /usr/share/nginx/html/index.html"]}}}}]}}}'
+      misses: Only the init

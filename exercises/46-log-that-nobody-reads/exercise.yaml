@@ -14,16 +14,19 @@ spec:
   checkDurability: true
   expect:
     - command:
-        run: kubectl logs deployment/register -c reader --since=25s
-        prints: {contains: sold one ticket}
-      say: The log of the container reader shows the newest sales
+        run: >-
+          sale=$(kubectl exec deployment/register -c register -- tail -n 2 /logs/sales.log | head -n 1);
+          kubectl logs deployment/register -c reader --since=45s | grep -c "${sale:-no sale}"
+        prints: "1"
+      say: The log of the container reader shows each new sale once
     - now:
         get: deployment/register
         where:
           status.availableReplicas: 1
           status.updatedReplicas: 1
           status.replicas: 1
-          spec.template.spec.containers[register].command[2]: {contains: ">> /logs/sales.log; sleep"}
+          spec.template.spec.containers[register].command[2]: >-
+            while true; do echo sold one ticket at $(date +%T) >> /logs/sales.log; sleep 10; done
       say: The Pod stays up, and the register is as it was
   hints:
     - >-
@@ -48,6 +51,11 @@ spec:
         kubectl patch deployment/register -p 'spec: {template: {spec: {containers: [{name: reader, image: "alpine:3.20",
         command: [sh, -c, "sleep 2; tail -n +1 -f /in/sales.log"], volumeMounts: [{name: logs, mountPath: /in, readOnly:
         true}]}]}}}'
+    - say: The reader waits for the file, then follows it
+      run: >-
+        kubectl patch deployment/register -p 'spec: {template: {spec: {containers: [{name: reader, image:
+        "busybox:1.36", command: [sh, -c, "until [ -f /logs/sales.log ]; do sleep 1; done; exec tail -n0 -f
+        /logs/sales.log"], volumeMounts: [{name: logs, mountPath: /logs}]}]}}}'
   mistakes:
     - say: The reader has no mount
       run: >-
@@ -59,3 +67,15 @@ spec:
         kubectl patch deployment/register -p 'spec: {template: {spec: {containers: [{name: reader, image:
         "busybox:1.36", command: [cat, /logs/sales.log], volumeMounts: [{name: logs, mountPath: /logs}]}]}}}'
       misses: The Pod stays
+    - say: The reader prints the first line again and again
+      run: >-
+        kubectl patch deployment/register -p 'spec: {template: {spec: {containers: [{name: reader, image:
+        "busybox:1.36", command: [sh, -c, "while true; do head -1 /logs/sales.log; sleep 5; done"], volumeMounts:
+        [{name: logs, mountPath: /logs}]}]}}}'
+      misses: The log
+    - say: The reader prints the whole file again and again
+      run: >-
+        kubectl patch deployment/register -p 'spec: {template: {spec: {containers: [{name: reader, image:
+        "busybox:1.36", command: [sh, -c, "while true; do cat /logs/sales.log; sleep 5; done"], volumeMounts: [{name:
+        logs, mountPath: /logs}]}]}}}'
+      misses: The log

@@ -15,7 +15,7 @@ spec:
       containers:
         - name: register
           image: busybox:1.36
-          command: [sh, -c, while true; do echo sold one ticket >> /logs/sales.log; sleep 10; done]
+          command: [sh, -c, while true; do echo sold one ticket at $(date +%T) >> /logs/sales.log; sleep 10; done]
           volumeMounts:
             - name: logs
               mountPath: /logs

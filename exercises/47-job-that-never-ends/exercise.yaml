@@ -43,10 +43,16 @@ spec:
         get: job/export
         where:
           anyOf:
-            - spec.template.spec.initContainers: {some: {restartPolicy: Always}}
+            - spec.template.spec.initContainers: {some: {image: {contains: nginx}, restartPolicy: Always}}
             - spec.template.spec.shareProcessNamespace: true
-            - spec.template.spec.containers[proxy].command: {exists: true}
-      say: The next run ends by itself, too
+              spec.template.spec.containers: {some: {image: {contains: nginx}}}
+            - spec.template.spec.containers: {some: {image: {contains: nginx}, command: {exists: true}}}
+            - spec.template.spec.containers: {some: {image: {contains: nginx}, args: {exists: true}}}
+      say: The next run also has the proxy, and completes without help
+    - command:
+        run: kubectl logs job/export -c export
+        prints: {matches: (?m)^done$, not: {contains: Connection refused}}
+      say: The log of the export shows that the proxy answered
   hints:
     - "`kubectl get pods` says 1/2. When is a Pod finished?"
     - >-
@@ -71,6 +77,12 @@ spec:
     - say: The file is edited
       run: |-
         sed -i 's/^        - name: proxy/      initContainers:\n        - name: proxy\n          restartPolicy: Always/' export.yaml && kubectl delete job export && kubectl create -f export.yaml
+    - say: The export creates a marker file, and the proxy then exits
+      run: >-
+        kubectl patch --local -f export.yaml -o yaml -p 'spec: {template: {spec: {volumes: [{name: s, emptyDir: {}}],
+        containers: [ {name: export, volumeMounts: [{name: s, mountPath: /s}], command: [sh, -c, "sleep 10; wget -q -O
+        /dev/null http://localhost && echo done; touch /s/end"]}, {name: proxy, volumeMounts: [{name: s, mountPath:
+        /s}], command: [sh, -c, "nginx; until [ -f /s/end ]; do sleep 1; done"]}]}}}' | kubectl replace --force -f -
   mistakes:
     - say: A plain init container, for which the export waits for ever
       run: |-
@@ -79,3 +91,15 @@ spec:
     - say: A deadline ends it, as failed
       run: "kubectl patch job export -p 'spec: {activeDeadlineSeconds: 20}'"
       misses: The Job
+    - say: The proxy is removed and the failure ignored
+      run: >-
+        kubectl patch --local -f export.yaml -o yaml -p 'spec: {template: {spec: {containers: [{name: proxy, $patch:
+        delete}, {name: export, command: [sh, -c, "sleep 10; wget -q -O /dev/null http://localhost && echo done;
+        true"]}]}}}' | kubectl replace --force -f -
+      misses: The log
+    - say: The proxy exits at once, and the failure is ignored
+      run: >-
+        kubectl patch --local -f export.yaml -o yaml -p 'spec: {template: {spec: {containers: [{name: proxy, command:
+        ["true"]}, {name: export, command: [sh, -c, "sleep 10; wget -q -O /dev/null http://localhost && echo done;
+        true"]}]}}}' | kubectl replace --force -f -
+      misses: The log

@@ -22,8 +22,11 @@ spec:
     - now:
         get: deployment/checkout
         where:
-          spec.template.spec.containers[0].env[DISCOUNT].value: {exists: false}
-      say: The number does not stand in the Deployment
+          anyOf:
+            - spec.template.spec.containers[0].env[DISCOUNT].valueFrom.configMapKeyRef: {exists: true}
+            - spec.template.spec.containers[0].env[DISCOUNT]: {exists: false}
+              spec.template.spec.containers[0].envFrom: {every: {configMapRef: {exists: true}}}
+      say: The discount comes from a ConfigMap
     - always:
         get: deployment/checkout
         where:
@@ -44,6 +47,8 @@ spec:
       run: >-
         kubectl create configmap prices-2 --from-literal=DISCOUNT=0 && kubectl patch deployment/checkout -p 'spec:
         {template: {spec: {containers: [{name: checkout, envFrom: [{configMapRef: {name: prices-2}}]}]}}}'
+    - say: The variable is taken from the ConfigMap by key
+      run: kubectl set env deployment/checkout --from=configmap/prices
   mistakes:
     - say: Only one Pod is replaced
       run: kubectl delete $(kubectl get pods -o name | head -1)
@@ -51,3 +56,11 @@ spec:
     - say: All Pods at once
       run: kubectl delete pods -l app=checkout
       misses: The checkout was
+    - say: The number is written into the Deployment
+      run: kubectl set env deployment/checkout DISCOUNT=0
+      misses: The discount comes
+    - say: The number is moved to a Secret
+      run: >-
+        kubectl create secret generic prices --from-literal=DISCOUNT=0 && kubectl set env deployment/checkout
+        --from=secret/prices
+      misses: The discount comes

@@ -23,10 +23,24 @@ spec:
     - now:
         get: deployment/board
         where:
-          spec.template.spec.containers[0].volumeMounts:
-            some: {mountPath: {matches: "^/usr/share/nginx(/html)?/?$"}}
-            every: {subPath: {exists: false}}
+          spec.template.spec.containers[0].volumeMounts: {not: {some: {subPath: index.html}}}
+          spec.template.spec.volumes:
+            some:
+              anyOf:
+                - configMap.name: notice
+                - projected.sources: {some: {configMap.name: notice}}
+          anyOf:  # nginx serves the mounted directory, or a symbolic link into it.
+            - spec.template.spec.containers[0].volumeMounts: {some: {mountPath: {matches: "^/usr/share/nginx(/html)?/?$"}}}
+              spec.template.spec.volumes: {not: {some: {emptyDir: {exists: true}}}}
+            - spec.template.spec.containers[0].command: {contains: {matches: '\bln -f?s'}}
+            - spec.template.spec.containers[0].args: {contains: {matches: '\bln -f?s'}}
+            - spec.template.spec.containers[0].lifecycle.postStart.exec.command: {contains: {matches: '\bln\b'}}
       say: The next change will arrive without a restart
+    - now:
+        get: configmap/notice
+        where:
+          immutable: {not: true}
+      say: The ConfigMap can still be changed
   hints:
     - "`kubectl describe pod` shows how the volume is mounted. It is not the whole volume."
     - >-
@@ -53,4 +67,11 @@ spec:
       misses: The next change
     - say: Only subPath is removed, so the page becomes a directory
       run: sed /subPath/d start.yaml | kubectl apply -f -
+      misses: The next change
+    - say: An init container copies the page once
+      run: >-
+        kubectl patch deployment/board -p 'spec: {template: {spec: {volumes: [{name: page, emptyDir: {}}],
+        initContainers: [{name: copy, image: "busybox:1.36", command: [cp, /in/index.html, /out], volumeMounts: [{name:
+        notice, mountPath: /in}, {name: page, mountPath: /out}]}], containers: [{name: web, volumeMounts: [{mountPath:
+        /usr/share/nginx/html/index.html, $patch: delete}, {name: page, mountPath: /usr/share/nginx/html}]}]}}}'
       misses: The next change

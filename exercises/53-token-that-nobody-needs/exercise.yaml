@@ -17,9 +17,15 @@ spec:
         get: pods
         selector: app=blog
         where:
-          spec.volumes: {some: {projected.sources: {some: {serviceAccountToken: {exists: true}}}}}
+          anyOf:
+            - spec.containers: {some: {volumeMounts: {some: {name: {matches: ^kube-api-access-}}}}}
+            - spec.initContainers: {some: {volumeMounts: {some: {name: {matches: ^kube-api-access-}}}}}
+            - spec.volumes:
+                some:
+                  name: {not: {matches: ^kube-api-access-}}
+                  projected.sources: {some: {serviceAccountToken: {exists: true}}}
         count: 0
-      say: No Pod of the blog has a token
+      say: No Pod of the blog mounts a token
     - now:
         get: deployment/blog
         where:
@@ -33,6 +39,11 @@ spec:
           jsonpath='{.spec.template}')"
         prints: {contains: "serviceAccountToken:"}
       say: The next Pod of the inventory gets one
+    - now:
+        get: deployment/inventory
+        where:
+          status.availableReplicas: {atLeast: 1}
+      say: The inventory is available
   hints:
     - "`kubectl describe pod` shows a mount that stands in no manifest of yours."
     - >-
@@ -53,6 +64,10 @@ spec:
         kubectl patch serviceaccount default -p 'automountServiceAccountToken: false' && kubectl rollout restart
         deployment/blog && kubectl patch deployment/inventory -p 'spec: {template: {spec: {automountServiceAccountToken:
         true}}}'
+    - say: An emptyDir is mounted at the token's path
+      run: >-
+        kubectl patch deployment/blog -p 'spec: {template: {spec: {volumes: [{name: none, emptyDir: {}}], containers:
+        [{name: web, volumeMounts: [{name: none, mountPath: /var/run/secrets/kubernetes.io/serviceaccount}]}]}}}'
   mistakes:
     - say: The account that both use gives none
       run: >-
@@ -61,4 +76,12 @@ spec:
       misses: The next Pod
     - say: An account of its own, with a token
       run: kubectl create serviceaccount blog && kubectl set serviceaccount deployment/blog blog
+      misses: No Pod
+    - say: Automounting is disabled on the shared ServiceAccount only while the blog restarts
+      run:
+        - >-
+          kubectl patch serviceaccount default -p 'automountServiceAccountToken: false' && kubectl rollout restart
+          deployment/blog
+        - >-
+          kubectl patch serviceaccount default -p 'automountServiceAccountToken: true'
       misses: No Pod

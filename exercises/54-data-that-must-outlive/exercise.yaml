@@ -28,6 +28,7 @@ spec:
           anyOf:
             - status.phase: Bound
             - spec.persistentVolumeReclaimPolicy: Retain
+          metadata.name: {matches: ^pvc-}
           metadata.deletionTimestamp: {exists: false}
       say: The volume with the answers is kept
       points: 3
@@ -60,4 +61,10 @@ spec:
       run: >-
         kubectl get storageclass network-disk -o yaml | sed 's/Policy: Delete/Policy: Retain/' | kubectl replace --force
         -f - && kubectl delete -f start.yaml
+      misses: The volume
+    - say: Another volume is kept
+      run: >-
+        echo '{apiVersion: v1, kind: PersistentVolume, metadata: {name: archive}, spec: {capacity: {storage: 1Gi},
+        accessModes: [ReadWriteOnce], hostPath: {path: /archive}}}' | kubectl apply -f - && kubectl delete
+        deployment/survey pvc/answers
       misses: The volume

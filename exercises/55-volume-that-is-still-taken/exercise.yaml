@@ -6,7 +6,8 @@ spec:
   title: The claim is back, and its volume will not have it
   question: |
     "Somebody deleted the claim of the photo album by accident. Luckily the volume photos was kept. I made the claim
-    again, with the same name and all, and it stays Pending. We need those photos, not an empty disk."
+    again, with the same name and all, and it stays Pending. We need those photos, not an empty disk. The volume must
+    also survive the next accident."
   cluster:
     nodes: 1
   steps:
@@ -24,7 +25,9 @@ spec:
         where:
           spec.hostPath.path: /data/photos
           status.phase: Bound
-          spec.claimRef.name: photos
+          spec.claimRef.name:
+            get: deployment/album
+            field: spec.template.spec.volumes[data].persistentVolumeClaim.claimName
           spec.persistentVolumeReclaimPolicy: Retain
       say: The claim has the volume with the photos, which is still kept if that happens again
     - now:
@@ -33,7 +36,8 @@ spec:
           status.availableReplicas: 1
           status.updatedReplicas: 1
           status.replicas: 1
-          spec.template.spec.volumes[data].persistentVolumeClaim.claimName: photos
+          spec.template.spec.volumes[data].persistentVolumeClaim.claimName: {exists: true}
+          spec.template.spec.containers[0].volumeMounts[data].mountPath: /data
       say: The album is available, and uses the claim
   hints:
     - "`kubectl get pv` says Released, not Available."

@@ -32,10 +32,13 @@ spec:
           status.updatedReplicas: 1
           status.replicas: 1
           spec.template.spec.volumes[data].persistentVolumeClaim.claimName: {get: pv/large, field: spec.claimRef.name}
+          spec.template.spec.containers[0].volumeMounts[data].mountPath: /data
       say: The library is available, on the volume that has room for its books
     - always:
         get: persistentvolumes
         where:
+          spec.storageClassName: manual
+          spec.persistentVolumeReclaimPolicy: Retain
           anyOf:
             - spec.capacity.storage: 1Gi
               spec.accessModes: [ReadWriteMany]

@@ -25,6 +25,7 @@ spec:
         where:
           status.availableReplicas: 1
           spec.template.spec.volumes[data].persistentVolumeClaim.claimName: mail
+          spec.template.spec.containers[0].volumeMounts[data].mountPath: /data
       say: The mailbox was available all the while, with its mail
   hints:
     - Raise `spec.resources.requests.storage` of the claim, and read the refusal.

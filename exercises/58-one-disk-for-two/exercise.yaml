@@ -33,6 +33,7 @@ spec:
           status.replicas: 1
           spec.template.spec.containers[0].image: example.com/notebook:2
           spec.template.spec.volumes[data].persistentVolumeClaim.claimName: notes
+          spec.template.spec.containers[0].volumeMounts[data].mountPath: /data
       say: Version 2 is available, with the notes
     - now:
         get: deployment/notebook
@@ -43,7 +44,11 @@ spec:
             - spec.strategy.rollingUpdate.maxSurge: {oneOf: [0, 0%]}
             - spec.template.spec.nodeSelector[kubernetes.io/hostname]: {exists: true}
             - spec.template.spec.nodeName: {exists: true}
-            - spec.template.spec.affinity.podAffinity: {exists: true}
+            - spec.template.spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution: {exists: true}
+            - spec.template.spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms:
+                every:
+                  matchExpressions[kubernetes.io/hostname].values[0]: {exists: true}
+                  matchExpressions[kubernetes.io/hostname].values[1]: {exists: false}
       say: The next release will not hang
   hints:
     - "`kubectl describe pod` of the new one, and `kubectl get pods -o wide`."
@@ -60,6 +65,11 @@ spec:
       run: >-
         kubectl patch deployment/notebook -p 'spec: {template: {spec: {nodeSelector: {kubernetes.io/hostname:
         node-1}}}}'
+    - say: A node affinity for one node
+      run: >-
+        kubectl patch deployment/notebook -p 'spec: {template: {spec: {affinity: {nodeAffinity:
+        {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key:
+        kubernetes.io/hostname, operator: In, values: [node-1]}]}]}}}}}}'
   mistakes:
     - say: By hand, once more
       run:

@@ -7,7 +7,7 @@ spec:
   question: |
     "The forum is a Service of type LoadBalancer, exactly like the shop. The shop got an address, the forum gets none.
     We have no cloud; MetalLB gives out addresses, and the network team has reserved 192.168.49.200 to 192.168.49.207
-    for it."
+    for it. It must not use any others, and the shop must keep its address."
   cluster:
     nodes: 1
     addons: [metallb]
@@ -22,13 +22,25 @@ spec:
     - now:
         get: service/forum
         where:
-          status.loadBalancer.ingress[0].ip: {matches: '^192\.168\.49\.20[0-7]$'}
+          status.loadBalancer.ingress[0].ip: {matches: '^192\.168\.49\.20[1-7]$'}
       say: The forum has one of the reserved addresses
     - always:
         get: service/shop
         where:
           status.loadBalancer.ingress[0].ip: 192.168.49.200
       say: The shop had its address all the while
+    - now:
+        get: configmap/config
+        namespace: metallb-system
+        where:
+          data.config:
+            matches: '20[1-7]\b|/(29|30|31)\b'
+            not:
+              oneOf:  # Another address, a network larger than /29, or a short range such as 200-250.
+                - matches: '\b(?!192\.168\.49\.20[0-7]\b)\d+\.\d+\.\d+\.\d+'
+                - matches: '\d/(1?\d|2[0-8])\b'
+                - matches: '\.\d+ *- *(?!20[0-7]\b)\d+\b(?!\.)'
+      say: MetalLB has enough addresses, and only reserved ones
   hints:
     - "`kubectl describe service forum` has an event from MetalLB."
     - "Its pool stands in a ConfigMap: `kubectl -n metallb-system get configmap config -o yaml`."
@@ -45,6 +57,9 @@ spec:
       run: sed 's,200-192.168.49.200,200/29,' start.yaml | kubectl apply -f -
     - say: Just one address more
       run: sed s/-192.168.49.200/-192.168.49.201/ start.yaml | kubectl apply -f -
+    - say: A second pool with the other seven addresses
+      run: |-
+        kubectl -n metallb-system patch configmap config -p '{"data":{"config":"address-pools:\n- name: default\n  protocol: layer2\n  addresses:\n  - 192.168.49.200/32\n- name: more\n  protocol: layer2\n  addresses:\n  - 192.168.49.201-192.168.49.207\n"}}'
   mistakes:
     - say: The shop gives up its address
       run: "kubectl patch service shop -p 'spec: {type: NodePort}'"
@@ -52,3 +67,9 @@ spec:
     - say: Addresses that belong to others
       run: sed s/49.200-/49.100-/ start.yaml | kubectl apply -f -
       misses: The forum
+    - say: The pool reaches far beyond the reserved range
+      run: sed s/-192.168.49.200/-192.168.49.250/ start.yaml | kubectl apply -f -
+      misses: MetalLB
+    - say: The whole network as the pool
+      run: sed s,192.168.49.200-192.168.49.200,192.168.49.200/28, start.yaml | kubectl apply -f -
+      misses: MetalLB

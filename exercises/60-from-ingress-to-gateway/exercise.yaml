@@ -30,7 +30,7 @@ spec:
               matches:
                 some: {path.value: {oneOf: [/cart, /cart/]}, path.type: {oneOf: [PathPrefix, {exists: false}]}}
               backendRefs[0].name: cart
-              backendRefs: {every: {port: 8080}}
+              backendRefs: {every: {name: cart, port: 8080, namespace: {oneOf: [default, {exists: false}]}}}
       say: All below /cart goes to the cart
     - command:
         run: kubectl get httproute shop -o json
@@ -40,11 +40,18 @@ spec:
               matches[0].path.value: {oneOf: [/, {exists: false}]}
               matches[0].path.type: {oneOf: [PathPrefix, {exists: false}]}
               backendRefs[0].name: pages
-              backendRefs: {every: {port: 80}}
+              backendRefs: {every: {name: pages, port: 80, namespace: {oneOf: [default, {exists: false}]}}}
       say: All else goes to the pages
     - always:
         get: ingress/shop
-      say: The Ingress is still there
+        where:
+          metadata.generation: 1
+      say: The Ingress is still there, unchanged
+    - command:
+        run: kubectl get gateway public -n edge -o json
+        where:
+          metadata.generation: 1
+      say: The Gateway is unchanged
   hints:
     - >-
       Read `kubectl get ingress shop -o yaml` and `kubectl get gateway -n edge -o yaml`. An HTTPRoute has the same
@@ -74,3 +81,8 @@ spec:
     - say: Only /cart itself
       run: sed s/PathPrefix/Exact/ solution.yaml | kubectl apply -f -
       misses: All below
+    - say: The Gateway is changed, too
+      run: >-
+        kubectl patch gateway public -n edge --type=merge -p 'spec: {gatewayClassName: nginx}' && kubectl apply -f
+        solution.yaml
+      misses: The Gateway is

@@ -36,6 +36,11 @@ spec:
         succeeds: false
         prints: {contains: "spec.keep: Invalid value"}
       say: A Backup that wants to keep "many" is refused for that
+    - command:
+        run: >-
+          echo '{"apiVersion": "tools.example.com/v1", "kind": "Backup", "metadata": {"name": "try"}, "spec": {"claim":
+          "videos", "keep": 3}}' | kubectl create --dry-run=server -f -
+      say: A Backup with other valid values is accepted
   hints:
     - "New kinds are objects themselves: `kubectl explain customresourcedefinition.spec`."
     - Its name is PLURAL.GROUP. It needs group, names, scope, and one version that is served and stored, with a schema.

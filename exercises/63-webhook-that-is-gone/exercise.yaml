@@ -23,11 +23,15 @@ spec:
           status.replicas: 2
       say: The news are available
     - command:
-        run: kubectl run try -n kube-public --image=nginx --dry-run=server
-      say: Pods can be made in other namespaces, too
+        run: >-
+          for namespace in $(kubectl get namespaces -o jsonpath='{.items[*].metadata.name}'); do
+          kubectl run try -n $namespace --image=nginx --dry-run=server || exit 1; done
+      say: Pods can be created in every namespace
     - now:
         get: validatingwebhookconfiguration/cost-report
-      say: The cost report is still asked
+        where:
+          metadata.generation: 1
+      say: The cost report's webhook is unchanged
   hints:
     - Try `kubectl run test --image=nginx`, and read whom the apiserver could not reach.
     - "What tells the apiserver to ask belongs to no namespace: `kubectl get validatingwebhookconfigurations`."
@@ -49,6 +53,10 @@ spec:
       run: >-
         kubectl patch validatingwebhookconfiguration image-scanner --type=json -p
         '[{"op":"remove","path":"/webhooks/0/rules"}]'
+    - say: A match condition that is never true
+      run: >-
+        kubectl patch validatingwebhookconfiguration image-scanner -p 'webhooks: [{name: image-scanner.example.com,
+        matchConditions: [{name: never, expression: "false"}]}]' && kubectl rollout restart deployment/news
   mistakes:
     - say: All webhooks are deleted
       run: kubectl delete validatingwebhookconfigurations --all
@@ -58,3 +66,15 @@ spec:
         kubectl patch validatingwebhookconfiguration image-scanner -p 'webhooks: [{name: image-scanner.example.com,
         objectSelector: {matchExpressions: [{key: app, operator: NotIn, values: [news]}]}}]'
       misses: Pods can
+    - say: Only the namespace default is exempt
+      run: >-
+        kubectl patch validatingwebhookconfiguration image-scanner -p 'webhooks: [{name: image-scanner.example.com,
+        namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values:
+        [default]}]}}]' && kubectl rollout restart deployment/news
+      misses: Pods can
+    - say: The cost report's rules are removed, too
+      run: >-
+        kubectl delete validatingwebhookconfiguration image-scanner && kubectl rollout restart deployment/news &&
+        kubectl patch validatingwebhookconfiguration cost-report -p 'webhooks: [{name: cost-report.example.com, rules:
+        []}]'
+      misses: The cost report

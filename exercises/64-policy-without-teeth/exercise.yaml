@@ -6,7 +6,8 @@ spec:
   title: A rule that refuses nothing
   question: |
     "In production no Deployment may have fewer than two replicas. I wrote a ValidatingAdmissionPolicy for that, and
-    yesterday somebody made one with a single Pod all the same. In the sandbox people may do as they like."
+    yesterday somebody made one with a single Pod all the same. In the sandbox people may do as they like. The rule is
+    only for production: it must not affect any other namespace."
   cluster:
     nodes: 1
   until: 10s
@@ -15,16 +16,28 @@ spec:
   checkDurability: true
   expect:
     - command:
-        run: kubectl create deployment try -n production --image=nginx --dry-run=server
+        run: >-
+          kubectl create deployment try -n production --image=nginx --replicas=1 --dry-run=server ||
+          kubectl create deployment try -n production --image=nginx --replicas=0 --dry-run=server
         succeeds: false
         prints: {contains: ValidatingAdmissionPolicy}
-      say: One replica is refused in production
+      say: One replica or none is rejected in production
     - command:
-        run: kubectl create deployment try -n production --image=nginx --replicas=2 --dry-run=server
-      say: Two are accepted there
+        run: >-
+          kubectl create deployment try -n production --image=nginx --replicas=2 --dry-run=server &&
+          kubectl create deployment try -n production --image=nginx --replicas=10 --dry-run=server
+      say: Two or more are accepted there
     - command:
-        run: kubectl create deployment try -n sandbox --image=nginx --dry-run=server
-      say: One is accepted in the sandbox
+        run: >-
+          for namespace in $(kubectl get namespaces -o jsonpath='{.items[*].metadata.name}'); do
+          [ $namespace = production ] || kubectl create deployment try -n $namespace --image=nginx --dry-run=server ||
+          exit 1; done
+      say: One is accepted in other namespaces, such as the sandbox
+    - now:
+        get: validatingadmissionpolicies
+        where:
+          spec.matchConstraints.resourceRules: {some: {operations: {contains: {oneOf: [UPDATE, "*"]}}}}
+      say: The policy still applies to updates
   hints:
     - >-
       A policy says what is right. Its binding says where, and what follows: `kubectl get
@@ -45,6 +58,11 @@ spec:
         echo '{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name:
         strict}, spec: {policyName: two-replicas, validationActions: [Deny], matchResources: {namespaceSelector:
         {matchLabels: {kubernetes.io/metadata.name: production}}}}}' | kubectl apply -f -
+    - say: The binding selects by expression
+      run: >-
+        kubectl patch validatingadmissionpolicybinding two-replicas --type=merge -p 'spec: {validationActions: [Deny],
+        matchResources: {namespaceSelector: {matchLabels: null, matchExpressions: [{key: stage, operator: In, values:
+        [prod, production]}]}}}'
   mistakes:
     - say: Only a warning
       run: "sed 's/stage: production/stage: prod/; s/Audit/Warn/' start.yaml | kubectl apply -f -"
@@ -54,3 +72,13 @@ spec:
         kubectl patch validatingadmissionpolicybinding two-replicas --type=merge -p 'spec: {validationActions: [Deny],
         matchResources: null}'
       misses: One is accepted
+    - say: The binding selects every namespace but the sandbox
+      run: >-
+        kubectl patch validatingadmissionpolicybinding two-replicas --type=merge -p 'spec: {validationActions: [Deny],
+        matchResources: {namespaceSelector: {matchLabels: null, matchExpressions: [{key: kubernetes.io/metadata.name,
+        operator: NotIn, values: [sandbox]}]}}}'
+      misses: One is accepted in other
+    - say: The policy rejects only exactly one replica
+      run: >-
+        sed 's/>= 2/!= 1/; s/Audit/Deny/; s/stage: production/stage: prod/' start.yaml | kubectl apply -f -
+      misses: One replica

@@ -62,6 +62,15 @@ spec:
           spec.template.spec.containers[0].image: nginx:1.27
           metadata.namespace: {exists: false}
       say: The base is as it was
+    - file:
+        path: gallery/base/kustomization.yaml
+        where:
+          resources: [deployment.yaml]
+          namespace: {exists: false}
+          replicas: {exists: false}
+          images: {exists: false}
+          patches: {exists: false}
+      say: The kustomization of the base is unchanged, too
   hints:
     - "`kubectl kustomize gallery/production` prints what would be applied."
     - >-
@@ -95,3 +104,9 @@ spec:
     - say: It is made by hand
       run: kubectl create deployment gallery -n production --image=nginx:1.28 --replicas=3
       misses: The overlay
+    - say: The namespace is set in the base
+      run: >-
+        echo 'namespace: production' >> gallery/base/kustomization.yaml && printf '%s\n' 'replicas: [{name: gallery,
+        count: 3}]' 'images: [{name: nginx, newTag: "1.28"}]' >> gallery/production/kustomization.yaml && kubectl apply
+        -k gallery/production
+      misses: The kustomization

@@ -61,6 +61,10 @@ spec:
           replicaCount: 1
           image.tag: "1.27"
       say: The chart's own values are as they were
+    - file:
+        path: guestbook/templates/deployment.yaml
+        contains: ["replicas: {{ .Values.replicaCount }}", "{{ .Values.image.repository }}:{{ .Values.image.tag }}"]
+      say: Its template is unchanged, too
   hints:
     - "`helm show values ./guestbook` lists what can be set, and `helm template ./guestbook` prints the manifests."
     - "`--set NAME=VALUE` or `--values FILE` overrides them. `--create-namespace` makes the namespace."

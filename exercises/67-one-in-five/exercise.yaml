@@ -20,6 +20,7 @@ spec:
           status.updatedReplicas: 1
           status.replicas: 1
           spec.template.spec.containers[0].image: {contains: "nginx:1.28"}
+          spec.template.spec.containers[0].command: {not: {contains: {matches: '^(sleep|tail)\b'}}}
       say: One Pod of recipes-canary runs nginx 1.28
     - now:
         get: deployment/recipes
@@ -41,6 +42,18 @@ spec:
         where:
           status.availableReplicas: {atLeast: 4}
       say: At least four Pods served all the while
+    - always:
+        get: endpointslices
+        selector: kubernetes.io/service-name=recipes
+        where:
+          endpoints[3]: {exists: true}
+          ports: {some: {port: 80}}
+      say: The Service had at least four endpoints all the while
+    - always:
+        get: service/recipes
+        where:
+          metadata.creationTimestamp: {olderThan: 30s}
+      say: The Service was never deleted
   hints:
     - A Service has no weights. It gives each of its Pods about the same share.
     - >-
@@ -73,3 +86,8 @@ spec:
     - say: One in six
       run: kubectl apply -f solution.yaml
       misses: Four Pods
+    - say: The Service selects only the canary for a while
+      run:
+        - kubectl apply -f solution.yaml && kubectl set selector service recipes track=canary
+        - kubectl set selector service recipes app=recipes && kubectl scale deployment/recipes --replicas=4
+      misses: The Service had

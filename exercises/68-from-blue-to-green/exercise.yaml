@@ -6,7 +6,8 @@ spec:
   title: All at once, and with a way back
   question: |
     "The new timetable is prepared as the Deployment green. Switch the Service timetable over to two Pods of it.
-    Travellers must never get old and new mixed, nor no answer. Keep blue running, in case we have to go back."
+    Travellers must never get old and new mixed, nor no answer. Keep blue running, in case we have to go back. Do not
+    delete the Service: clients have its IP address."
   cluster:
     nodes: 2
   steps:
@@ -25,7 +26,8 @@ spec:
         selector: kubernetes.io/service-name=timetable
         where:
           endpoints: {some: {conditions.ready: true}}
-      say: It had a ready Pod at every moment
+          ports: {some: {port: 80}}
+      say: It had a ready Pod at every moment, at the port on which nginx listens
     - never:
         get: endpointslices
         selector: kubernetes.io/service-name=timetable
@@ -40,6 +42,18 @@ spec:
           status.replicas: 2
           spec.template.spec.containers[0].image: nginx:1.27
       say: blue still runs the old version
+    - request: {from: node-1, to: "timetable:80"}
+      say: The Service answers at port 80
+    - now:
+        get: deployment/green
+        where:
+          spec.template.spec.containers[0].image: nginx:1.28
+      say: green runs the new version
+    - always:
+        get: service/timetable
+        where:
+          metadata.creationTimestamp: {olderThan: 30s}
+      say: The Service was never deleted
   hints:
     - "Look before you switch: `kubectl get deployments`. How prepared is green?"
     - Scale it up, and wait until its Pods are ready. They get no requests yet.
@@ -60,6 +74,11 @@ spec:
       run:
         - kubectl scale deployment/green --replicas=3 && kubectl expose deployment green --port=80
         - kubectl set selector service timetable app=timetable,colour=green
+    - say: A new label on green, which the Service then selects
+      run:
+        - >-
+          kubectl patch deployment green -p 'spec: {replicas: 2, template: {metadata: {labels: {live: "yes"}}}}'
+        - kubectl set selector service timetable live=yes
   mistakes:
     - say: Switched before green is ready
       run: [kubectl set selector service timetable colour=green, kubectl scale deployment/green --replicas=2]
@@ -67,3 +86,22 @@ spec:
     - say: Both for a while
       run: kubectl scale deployment/green --replicas=2 && kubectl set selector service timetable app=timetable
       misses: It never
+    - say: The Service is deleted and created again for green
+      run:
+        - kubectl scale deployment/green --replicas=2
+        - kubectl delete service timetable && kubectl expose deployment green --name=timetable --port=80
+      misses: The Service was
+    - say: The selector is switched, with a targetPort at which nothing listens
+      run:
+        - kubectl scale deployment/green --replicas=2
+        - >-
+          kubectl patch service timetable --type=merge -p 'spec: {selector: {colour: green}, ports: [{port: 80,
+          targetPort: 8080}]}'
+      misses: It had
+    - say: The Service moves to another port
+      run:
+        - kubectl scale deployment/green --replicas=2
+        - >-
+          kubectl patch service timetable --type=merge -p 'spec: {selector: {colour: green}, ports: [{port: 8080,
+          targetPort: 80}]}'
+      misses: The Service answers

@@ -39,6 +39,7 @@ spec:
           contexts[staging].context.cluster: south
           contexts[staging].context.user: kim
           contexts[staging].context.namespace: shop
+          clusters[south].cluster.server: {contains: staging}
       say: The context staging is Kim in shop on the staging cluster
     - file:
         path: kim.kubeconfig
@@ -50,6 +51,8 @@ spec:
         where:
           contexts[production].context.cluster: north
           contexts[production].context.user: kim
+          contexts[production].context.namespace: {oneOf: [default, {exists: false}]}
+          users[kim].user.token: example
           clusters[north].cluster.server: {contains: production}
       say: The context production is as it was
   hints:
@@ -79,3 +82,9 @@ spec:
         export KUBECONFIG=kim.kubeconfig; kubectl config set-context staging --cluster=staging --user=kim
         --namespace=shop && kubectl config use-context staging
       misses: The context staging
+    - say: The namespace is set in both contexts
+      run: >-
+        kubectl config set-context production --namespace=shop --kubeconfig kim.kubeconfig && kubectl config set-context
+        staging --cluster=south --user=kim --namespace=shop --kubeconfig kim.kubeconfig && kubectl config use-context
+        staging --kubeconfig kim.kubeconfig
+      misses: The context production

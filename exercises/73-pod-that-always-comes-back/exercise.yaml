@@ -16,7 +16,7 @@ spec:
   checkDurability: true
   expect:
     - command:
-        run: kubesim ssh node-2 crictl ps
+        run: kubesim ssh node-1 crictl ps && kubesim ssh node-2 crictl ps && kubectl get pods -A
         prints:
           not: {contains: test-page}
       say: The test page runs no longer
@@ -45,4 +45,7 @@ spec:
       misses: The test page
     - say: The kubelet is stopped, and the mirror deleted
       run: kubesim ssh node-2 systemctl stop kubelet && kubectl delete pod test-page-node-2 --force --grace-period=0
+      misses: The test page
+    - say: The Pod gets an image that does not exist
+      run: kubesim ssh node-2 sed -i s/1.27/0.0.0/ /etc/kubernetes/manifests/test-page.yaml
       misses: The test page

@@ -31,6 +31,12 @@ spec:
           status.conditions[Ready].status: "True"
         count: 4
       say: The control plane is whole again
+    - now:
+        get: pod/kube-scheduler-node-1
+        namespace: kube-system
+        where:
+          spec.containers[0].command[0]: {matches: (^|/)kube-scheduler$}
+      say: The scheduler's Pod runs kube-scheduler
   hints:
     - >-
       A Pod that fits nowhere has an event from the scheduler. Without one, no scheduler has looked: `kubectl get pods

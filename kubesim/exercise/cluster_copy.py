@@ -41,17 +41,22 @@ class NodeState(NamedTuple):
 
 def node_state(cluster: SimCluster) -> NodeState:
     """Returns the current state of the nodes. It shares no mutable data with the cluster."""
+    return NodeState(
+        stopped=stopped_components(cluster),
+        files={node.name: dict(cluster.runtimes[node.name].written_files) for node in cluster.nodes},
+        network_disks={name: dict(files) for name, files in cluster.network_disks.items()},
+    )
+
+
+def stopped_components(cluster: SimCluster) -> tuple[str, ...]:
+    """Returns the hosts that are off, and the processes on other hosts that do not run."""
     stopped = []
     for host in cluster.faults.hosts.values():
         if host.is_on:
             stopped += [name for name, process in host.processes.items() if not process.is_running]
         else:
             stopped.append(host.name)
-    return NodeState(
-        stopped=tuple(stopped),
-        files={node.name: dict(cluster.runtimes[node.name].written_files) for node in cluster.nodes},
-        network_disks={name: dict(files) for name, files in cluster.network_disks.items()},
-    )
+    return tuple(stopped)
 
 
 class ClusterSnapshot:

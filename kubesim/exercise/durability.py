@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from kubesim.cluster import SimCluster
-from kubesim.exercise.cluster_copy import ClusterSnapshot, node_state
+from kubesim.exercise.cluster_copy import ClusterSnapshot, node_state, stopped_components
 from kubesim.exercise.load import Exercise
 from kubesim.exercise.progress import Progress, Result
 from kubesim.exercise.schema import Goal
@@ -69,7 +69,7 @@ class DurabilityCheck:
     def capture(self) -> Candidate:
         """Returns the current state: the same object as before if no user has changed the cluster since."""
         user_revision = self._last_user_revision()
-        if self._latest is None or self._latest.user_revision != user_revision or self._should_retry(self._latest):
+        if self._latest is None or self._latest.user_revision != user_revision or self._nodes_changed(self._latest):
             self._latest = Candidate(ClusterSnapshot(self._cluster), user_revision)
         return self._latest
 
@@ -87,10 +87,13 @@ class DurabilityCheck:
         finally:
             await copy.stop()
 
-    def _should_retry(self, candidate: Candidate) -> bool:
-        """Whether a failed check may have been fixed on a node or in a volume."""
+    def _nodes_changed(self, candidate: Candidate) -> bool:
+        """Whether a node or a component was stopped or started, or a failed check may have been fixed in a file."""
+        before = candidate.snapshot.nodes
+        if stopped_components(self._cluster) != before.stopped:
+            return True
         is_old = self._cluster.sim.clock.now_ns() - candidate.snapshot.time_ns >= RETRY_NS
-        return bool(candidate.failures) and is_old and node_state(self._cluster) != candidate.snapshot.nodes
+        return bool(candidate.failures) and is_old and node_state(self._cluster) != before
 
     def _last_user_revision(self) -> int:
         for revision, origin in reversed(self._cluster.sim.trace.origins.items()):

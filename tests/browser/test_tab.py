@@ -185,3 +185,17 @@ def test_the_editor_names_the_line_of_a_mistake(text: str, line: int, words: str
 def test_the_editor_leaves_alone_what_may_be_right(text: str) -> None:
     """Teaches: not all YAML is a built-in object."""
     assert problems_in(text) == []
+
+
+def test_a_temporary_repair_is_rejected_in_the_browser_and_in_its_replay(visit: Visit, tmp_path: Path) -> None:
+    """Teaches: the durability check needs no thread, and is not part of the run that a download replays."""
+    page = visit("exercise/page-that-gets-lost")
+    mount = "{name: web, volumeMounts: [{name: pages, mountPath: /pages}]}"
+    page.type(f"kubectl patch deployment/canteen -p 'spec: {{template: {{spec: {{containers: [{mount}]}}}}}}'; sleep 20")
+    page.type("kubectl exec deployment/canteen -- cp /pages/index.html /usr/share/nginx/html/")
+    sheet = page.ask("do/exercise")
+    assert (sheet["solved"], [goal["temporary"] for goal in sheet["goals"]]) == (False, [True, False])
+    assert page.type("kubectl exec guest -- curl -s canteen") == "Today there is soup"
+    code, said = graded(tmp_path, page.ask("journal"))
+    assert (code, "http://canteen: holds in your cluster, but not in a copy" in said) == (1, True), said
+    assert f"(SHA-256 {page.tab.running.digest()[:16]})" in said
