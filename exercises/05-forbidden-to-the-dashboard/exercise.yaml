@@ -32,7 +32,8 @@ spec:
     - command:
         run: >-
           for namespace in $(kubectl get namespaces -o jsonpath='{.items[*].metadata.name}'); do
-          [ $namespace = shop ] || kubectl auth can-i --list -n $namespace --as=system:serviceaccount:shop:status-page; done
+          [ $namespace = shop ] ||
+          kubectl auth can-i --list -n $namespace --as=system:serviceaccount:shop:status-page; done
         prints: {not: {matches: '(?m)^(pods|secrets|configmaps|services|deployments|\*)'}}
       say: It sees nothing of other namespaces
     - command:

@@ -24,7 +24,9 @@ spec:
             some: {name: {field: "spec.template.spec.initContainers[0].volumeMounts[0].name"}}
       say: The next Pod gets its page from the init container, too
     - command:
-        run: kubectl get deployment canteen -o jsonpath='{.spec.template.spec.containers}'; kubectl get configmaps -o yaml
+        run: >-
+          kubectl get deployment canteen -o jsonpath='{.spec.template.spec.containers}';
+          kubectl get configmaps -o yaml
         prints: {not: {contains: soup}}
       say: Only the init container knows today's menu
   hints:

@@ -80,12 +80,12 @@ class Attempt:
         return False
 
     async def unsolved(self, looks: Sequence[float]) -> list[str]:
-        """Waits until all goals hold at two looks in a row; which do not in the end."""
+        """Waits until all goals pass the durability check, or else hold twice in a row; which do not in the end."""
         held = False
         for seconds in looks:
             await self.cluster.run_for(seconds)
             missed = await self.missed()
-            if held and not missed:
+            if not missed and (held or self._durability.is_enabled):
                 break
             held = not missed
         return [f"not solved: {each.say}" + (f": {each.seen}" if each.temporary else "") for each in missed]
@@ -131,7 +131,8 @@ async def trial(exercise: Exercise, *, seed: int | None = None, untouched: list[
         problems = await solve(attempt.cluster, exercise)
         for name, parts in exercise.spec.files.items():
             attempt.shell.write(name, "\n".join(written(parts, attempt.cluster.observer.latest)))
-        return [*problems, *await attempt.type(exercise.spec.scripts), *await attempt.unsolved([PATIENCE_SECONDS])]
+        looks = LOOKS_AT_A_REPAIR if exercise.spec.check_durability else (PATIENCE_SECONDS,)
+        return [*problems, *await attempt.type(exercise.spec.scripts), *await attempt.unsolved(looks)]
 
 
 async def try_repair(exercise: Exercise, repair: Repair, *, seed: int | None = None) -> list[str]:

@@ -191,7 +191,9 @@ def test_a_temporary_repair_is_rejected_in_the_browser_and_in_its_replay(visit: 
     """Teaches: the durability check needs no thread, and is not part of the run that a download replays."""
     page = visit("exercise/page-that-gets-lost")
     mount = "{name: web, volumeMounts: [{name: pages, mountPath: /pages}]}"
-    page.type(f"kubectl patch deployment/canteen -p 'spec: {{template: {{spec: {{containers: [{mount}]}}}}}}'; sleep 20")
+    page.type(
+        f"kubectl patch deployment/canteen -p 'spec: {{template: {{spec: {{containers: [{mount}]}}}}}}'; sleep 20"
+    )
     page.type("kubectl exec deployment/canteen -- cp /pages/index.html /usr/share/nginx/html/")
     sheet = page.ask("do/exercise")
     assert (sheet["solved"], [goal["temporary"] for goal in sheet["goals"]]) == (False, [True, False])
