@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import NoReturn
+from itertools import count
 
 import pytest
 
@@ -16,13 +16,13 @@ async def test_the_outer_loop_runs_between_slices_and_its_time_stands_still() ->
     """Teaches: a long simulation blocks other work for one slice at most."""
     steps = []
 
-    async def count() -> float:
+    async def take_steps() -> float:
         for step in range(2000):
             steps.append(step)
             await asyncio.sleep(1)
         return asyncio.get_running_loop().time()
 
-    nested = asyncio.create_task(run_nested(count, start_ns=5 * 10**9))
+    nested = asyncio.create_task(run_nested(take_steps, start_ns=5 * 10**9))
     while not nested.done():
         before = len(steps)
         await asyncio.sleep(0)
@@ -47,9 +47,9 @@ async def test_cancelling_the_caller_ends_the_nested_tasks() -> None:
     """Teaches: a client that disconnects leaves no simulation running."""
     ended = []
 
-    async def forever() -> NoReturn:
+    async def forever() -> None:
         try:
-            while True:
+            for _ in count():
                 await asyncio.sleep(1)
         finally:
             ended.append(True)
