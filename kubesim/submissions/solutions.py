@@ -46,7 +46,7 @@ def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]
     candidates = {path: content for path, content in contents.items() if path not in only_read}
     manifests = choose_manifests(candidates, exercise)
     scripts, rivals = choose_scripts(candidates, exercise, has_manifests=bool(manifests))
-    if solve := find_file(SCRIPT, contents):
+    if solve := find_file(SCRIPT, [path for path in contents if path not in scripts[1:]]):
         scripts[0] = solve
         manifests = []
     run = [path for path in (*scripts, *manifests) if path]
@@ -58,8 +58,6 @@ def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]
     mentioned = {name: path for name in file_names_in(script_text) if (path := find_file(name, inside))}
     working |= {name: contents[path] for name, path in (mentioned | read).items() if name not in working}
     used = {*run, *read.values(), *mentioned.values(), *used_by_scripts(inside, script_text, contents)}
-    if isinstance(exercise, Task):  # Its scripts may read any file.
-        used |= set(inside) - set(rivals)
     solutions = []
     if any(scripts):
         solutions.append(Solution(scripts=tuple(inside.get(path, "") for path in scripts)))

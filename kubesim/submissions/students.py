@@ -98,7 +98,7 @@ class Roster:
             return False
         stem = entry.name if entry.is_directory else stem_of(entry.name)
         authors = {name and name.student for name in (parse_platform_name(each.name) for each in entries)}
-        if None not in authors and (is_alone or (entry.is_archive and len(authors) > 1)):
+        if None not in authors and (is_alone or len(authors) > 1):
             return True
         if is_alone and parent.is_archive and stem == stem_of(parent.name) and not depth:
             return True  # A file manager has compressed the directory of the class.
@@ -132,7 +132,8 @@ def work_in(entry: Entry) -> list[Entry]:
 
 def may_hold_work(entry: Entry) -> bool:
     """False for what platforms put beside the students, such as a spreadsheet or an index page."""
-    return entry.is_container or entry.name.lower().endswith(SOLUTION_SUFFIXES) or bool(parse_platform_name(entry.name))
+    has_known_name = entry.name.lower().endswith(SOLUTION_SUFFIXES) or parse_platform_name(entry.name) is not None
+    return entry.is_container or has_known_name or holds_download(entry)
 
 
 def holds_download(entry: Entry) -> bool:

@@ -105,6 +105,17 @@ def test_a_single_student_is_not_taken_for_a_class(tmp_path: Path) -> None:
     assert [(each.student, work_of(each)) for each in found] == [("ana", [SCRIPT]), ("ana", [MANIFEST])]
 
 
+def test_the_exports_of_several_assignments_make_one_table(tmp_path: Path) -> None:
+    """Teaches: Moodle numbers the students anew for each assignment, whose name is in that of the export."""
+    files = {
+        "K8S-Wrong port-7.zip": zipped({f"{name}_assignsubmission_file_/a.sh": SCRIPT for name in ("ana_1", "bo_2")}),
+        **{f"K8S-Quota-8/{name}_assignsubmission_file_/a.yml": MANIFEST for name in ("ana_3", "bo_4")},
+    }
+    assert [(each.student, work_of(each)) for each in read(tmp_path, files, WRONG_PORT, QUOTA)] == list(
+        product(["ana", "bo"], [[SCRIPT], [MANIFEST]])
+    )
+
+
 def test_students_with_the_same_name_stay_apart_and_accents_survive(tmp_path: Path) -> None:
     """Teaches: macOS writes decomposed UTF-8 without the flag that says so."""
     names = ("Li_1_assignsubmission_file_", "Li_2_assignsubmission_file_", "ZoeXX_3_assignsubmission_file_")
@@ -165,7 +176,7 @@ def test_a_script_finds_its_files_in_any_letter_case(tmp_path: Path) -> None:
 
 def test_a_download_belongs_to_the_exercise_that_it_was_saved_from(tmp_path: Path) -> None:
     """Teaches: its name does not matter, and numbered files are not merged into one student."""
-    files = {"ana/quota/work.txt": DOWNLOAD, "bo.json": DOWNLOAD, "x.tab.json": DOWNLOAD, "x.tab (1).json": DOWNLOAD}
+    files = {"ana/quota/work.txt": DOWNLOAD, "bo.txt": DOWNLOAD, "x.tab.json": DOWNLOAD, "x.tab (1).json": DOWNLOAD}
     found = read(tmp_path, files, WRONG_PORT, QUOTA)
     assert [(each.student, each.exercise.name) for each in found if each.downloads] == [
         (name, "wrong-port") for name in ("ana", "bo", "x", "x.tab (1).json")
