@@ -71,6 +71,7 @@ nightly: $(VENV)/.dev  ## Random tests with many more examples than in `make tes
 	EXPLORATIONS=$(SCHEDULES) $(BIN)/pytest -q -n 2 tests/testing/test_own_controllers.py
 	EXPLORATIONS=$(EXAMPLES) $(BIN)/pytest -q -n 2 tests/testing/test_mistakes.py tests/testing/test_unusual.py
 	KUBESIM_WHY_EXAMPLES=$(EXAMPLES) $(BIN)/pytest -q --timeout=7200 tests/why/test_chains.py
+	SHELL_EXAMPLES=$(EXAMPLES) $(BIN)/pytest -q --timeout=7200 tests/containers/shell/test_random_scripts.py
 	WHOLE_LIBRARY=1 $(BIN)/pytest -q -m e2e tests/e2e/test_course.py
 	DASHBOARD_MINUTES=$(MINUTES) $(BIN)/pytest -q -m e2e tests/e2e/test_dashboard_memory.py
 	CLASS_DAYS=$(DAYS) $(BIN)/pytest -q -s -m e2e tests/e2e/test_long_use.py -k class

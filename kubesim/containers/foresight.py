@@ -15,7 +15,17 @@ from typing import NamedTuple
 from kubesim.containers.commands import SHELLS, run_words, uses_network
 from kubesim.containers.environment import ContainerEnvironment, File
 from kubesim.containers.known_images import KnownImage
-from kubesim.containers.program import Dial, Exit, Lookup, ServeBytes, ServeHttp, Sleep, Use
+from kubesim.containers.program import (
+    PREEMPT,
+    SLICES_AT_ONCE_MAX,
+    Dial,
+    Exit,
+    Lookup,
+    ServeBytes,
+    ServeHttp,
+    Sleep,
+    Use,
+)
 
 ENDS, SERVES, SUCCEEDS = "ends", "serves", "succeeds"  # What is expected of an unknown program; the last at once.
 MOMENT_SECONDS = 1.0  # How long such a program takes where it is meant to end.
@@ -96,9 +106,13 @@ def _played(words: tuple[str, ...], environment: ContainerEnvironment, how: str)
 
     files, seconds, cores = Files(), 0.0, 0
     program = Interpreter(environment, files, lambda: 0, unknown=how, foresees=True).command(words)
+    slices = 0
     try:
         for _ in range(EFFECTS_MAX):
             effect = program.send(None)
+            slices += effect is PREEMPT
+            if slices > SLICES_AT_ONCE_MAX:
+                return LIVE
             if isinstance(effect, ServeHttp | ServeBytes):
                 return SERVER
             if isinstance(effect, Dial | Lookup | Exit) or (isinstance(effect, Use) and effect != FOR_EVER):

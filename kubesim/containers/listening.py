@@ -89,7 +89,8 @@ def _started(known: KnownImage | None, words: Words) -> Listener | None:
 
 def _of_script(known: KnownImage | None, words: Words) -> Listener | None:
     """The last server that a shell starts, or else the last program that may be one."""
-    from kubesim.containers.shell.parse import ScriptError, parse
+    from kubesim.containers.shell.errors import ScriptError
+    from kubesim.containers.shell.parse import parse
     from kubesim.containers.shell.tails import simple_commands
 
     scripts = [word for word in words if not word.startswith("-")]

@@ -18,6 +18,7 @@ from typing import TypeVar
 from kubesim.api.session import CLOSE, STDIN, STDOUT, Frame, Session
 from kubesim.containers.log import ContainerLog
 from kubesim.containers.program import (
+    PREEMPT,
     Await,
     Control,
     Dial,
@@ -83,6 +84,8 @@ class Runner:
         """Does one thing; the answer to it."""
         if isinstance(effect, Write):
             await self.write(effect)
+        elif effect is PREEMPT:
+            await self.woken(0.0)  # Unlike `next_turn`, a timer also ends the turn of a loop on virtual time.
         elif isinstance(effect, Either):
             await self._first_of(effect)
         elif isinstance(effect, Sleep | Read | Lookup | Dial | Await):

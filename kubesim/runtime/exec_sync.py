@@ -17,7 +17,21 @@ from kubesim.containers.container import Container
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.foresight import SUCCEEDS, TOKEN_FOLDER
 from kubesim.containers.http_message import HttpRequest
-from kubesim.containers.program import ERR, OUT, Control, Dial, Lookup, Program, Read, Sleep, Write, at_once
+from kubesim.containers.program import (
+    ERR,
+    KEPT_BYTES,
+    OUT,
+    PREEMPT,
+    SLICES_AT_ONCE_MAX,
+    Control,
+    Dial,
+    Lookup,
+    Program,
+    Read,
+    Sleep,
+    Write,
+    at_once,
+)
 from kubesim.containers.running_container import ExecError, RunningContainer, bare_environment
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.terminal import Runner
@@ -25,6 +39,7 @@ from kubesim.runtime.cri import ExecResult, PlayedProbe, Sandbox
 
 STEPS_MAX = 10_000
 OUTPUT_MAX = 10 << 10
+NEVER_SECONDS = 1e9
 
 
 async def exec_sync(
@@ -33,10 +48,15 @@ async def exec_sync(
 ) -> ExecResult:  # fmt: skip
     """Runs a program to its end; ExecError if there is none of that name."""
     program = inside.program(words, environment, tty=False, unknown=SUCCEEDS)
-    printed: list[Write] = []
-    code = await Runner(sockets, control, printed.append).run(program)
-    output, errors = (b"".join(each.data for each in printed if each.stream == stream) for stream in (OUT, ERR))
-    return ExecResult(code, output, errors)
+    printed = {OUT: bytearray(), ERR: bytearray()}
+
+    def keep(written: Write) -> None:
+        kept = printed.get(written.stream)
+        if kept is not None and len(kept) < KEPT_BYTES:  # The CRI limits the output too.
+            kept += written.data
+
+    code = await Runner(sockets, control, keep).run(program)
+    return ExecResult(code, bytes(printed[OUT]), bytes(printed[ERR]))
 
 
 def play_probe(
@@ -79,13 +99,17 @@ def environment_in(container: Container, sandbox: Sandbox) -> ContainerEnvironme
 
 def _played(inside: RunningContainer, program: Program, address: str) -> PlayedProbe | None:
     printed, seconds = "", 0.0
+    slices = 0
     try:
         for _ in range(STEPS_MAX):
             effect = program.send(None)
+            slices += effect is PREEMPT
+            if slices > SLICES_AT_ONCE_MAX:
+                return PlayedProbe(1, printed, NEVER_SECONDS)  # It computes for too long, so it times out.
             if isinstance(effect, Write):
                 printed = (printed + effect.data.decode(errors="replace"))[:OUTPUT_MAX]
             elif isinstance(effect, Sleep):
-                seconds += effect.seconds if effect.seconds is not None else 1e9
+                seconds += effect.seconds if effect.seconds is not None else NEVER_SECONDS
             elif isinstance(effect, Lookup) and effect.name == "localhost":
                 effect.found = Addresses(("127.0.0.1",))
             elif isinstance(effect, Dial) and effect.address in ("127.0.0.1", address):
@@ -94,6 +118,8 @@ def _played(inside: RunningContainer, program: Program, address: str) -> PlayedP
                 return None  # It would have to wait for another program.
     except StopIteration as end:
         return PlayedProbe(int(end.value), printed, seconds)
+    finally:
+        program.close()  # Its processes count towards the limit of the container.
     return None
 
 

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Generator
 from typing import TypeVar
 
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.program import Effect, Either, Sleep
+from kubesim.containers.program import PREEMPT, Effect, Either, Sleep
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.terminal import Runner
 from kubesim.runtime.cri import Container, ContainerState
@@ -48,7 +48,7 @@ async def run_program(
             if isinstance(effect, Sleep) and effect.seconds is None:
                 return None
             answer = await runner.perform(effect)
-            if isinstance(effect, Sleep | Either):
+            if isinstance(effect, Sleep | Either) and effect is not PREEMPT:
                 await after_pause()
             steps += 1
             if not steps % STEPS_PER_TURN:

@@ -6,8 +6,8 @@ r"""Go's regular expressions: patterns of custom resources, and `matches`, `find
 Python's `re` reads other patterns (no `(?i)` in the middle, no `\pL`, `\d` for digits of every script), and tries one
 way after another: `(a*)*b` never ends. Here all ways are followed at once, so that time grows with the text alone.
 
-syntax.py reads a pattern (syntax.py says what a class contains), program.py makes instructions of it, and
-matcher.py follows them. Upstream: regexp and regexp/syntax in Go.
+syntax.py parses a pattern, and matcher.py compiles and runs it. extended.py and searcher.py add what the shell's tools
+need: submatches, POSIX's longest match and pauses. Upstream: regexp and regexp/syntax in Go.
 """
 
 from __future__ import annotations

@@ -14,8 +14,11 @@ from typing import NamedTuple, TypeAlias
 from kubesim.api.regexp.syntax import (
     WORD,
     Assertion,
+    BackReference,
     Character,
     Choice,
+    LookAround,
+    Mark,
     Node,
     Parser,
     PatternError,
@@ -24,8 +27,8 @@ from kubesim.api.regexp.syntax import (
     Test,
 )
 
-REMEMBERED_MAX = 1_000_000  # Places in all states together: some 40 MB, for a pattern that is made for it.
 INSTRUCTIONS_MAX = 20_000
+NODES_MAX = 5 * INSTRUCTIONS_MAX  # An empty group needs no instruction, but it takes time to compile.
 
 
 class _State:
@@ -42,8 +45,10 @@ class _State:
 class Pattern:
     """A compiled pattern."""
 
-    def __init__(self, text: str) -> None:
-        compiler = Compiler(text, Parser(text).parse())
+    remembered_max = 1_000_000  # Places in all states together: some 40 MB, for a pattern that is made for it.
+
+    def __init__(self, text: str, parser: Parser | None = None) -> None:
+        compiler = Compiler(text, (parser or Parser(text)).parse())
         self._program = compiler.instructions
         self._start = compiler.start
         self._states: dict[tuple[tuple[int, ...], str], _State] = {}
@@ -114,7 +119,7 @@ class Pattern:
 
     def _step(self, state: _State, sign: str) -> _State | None:
         self._remembered += 1 + len(state.places)
-        if self._remembered > REMEMBERED_MAX:
+        if self._remembered > self.remembered_max:
             self._states.clear()
             self._remembered = 0
         seen, then = set[int](), set[int]()
@@ -144,8 +149,10 @@ class Pattern:
             if isinstance(instruction, Split):
                 waiting += (instruction.second, instruction.first)
             elif isinstance(instruction, Place):
-                if _is_at(instruction.place, before, after):
+                if is_at(instruction.place, before, after):
                     waiting.append(instruction.then)
+            elif isinstance(instruction, Save):
+                waiting.append(instruction.then)
             else:
                 found.append(place)
                 if isinstance(instruction, Match):
@@ -153,7 +160,7 @@ class Pattern:
         return found
 
 
-def _is_at(place: str, before: str, after: str) -> bool:
+def is_at(place: str, before: str, after: str) -> bool:
     """Whether this is the place, between two characters ("": the text ends there)."""
     if place == "begin of text":
         return not before
@@ -163,6 +170,8 @@ def _is_at(place: str, before: str, after: str) -> bool:
         return before in ("", "\n")
     if place == "end of line":
         return after in ("", "\n")
+    if place in ("no word before", "no word after"):
+        return (before if place == "no word before" else after) not in WORD
     return (before in WORD) != (after in WORD) if place == "word boundary" else (before in WORD) == (after in WORD)
 
 
@@ -197,7 +206,37 @@ class Match(NamedTuple):
     """All is matched."""
 
 
-Instruction: TypeAlias = Read | Place | Split | Match
+class Save(NamedTuple):
+    """Stores the position in a slot, and continues at `then`."""
+
+    slot: int
+    then: int
+
+
+class Recall(NamedTuple):
+    """Continues at `then` after the text that a group has captured."""
+
+    group: int
+    ignores_case: bool
+    then: int
+
+    def is_at(self, recalled: str, text: str, at: int) -> bool:
+        """Whether the captured text occurs at a position."""
+        found = text[at : at + len(recalled)]
+        return found.lower() == recalled.lower() if self.ignores_case else found == recalled
+
+
+class Look(NamedTuple):
+    """Continues at `then` if the `length` instructions from `start` match ahead of the position, or behind it."""
+
+    start: int
+    length: int
+    is_behind: bool
+    is_negated: bool
+    then: int
+
+
+Instruction: TypeAlias = Read | Place | Split | Match | Save | Recall | Look
 MATCH, SEARCH = 0, 1  # Where a match is, and where a search for one begins (MATCH + 1: it skips a character).
 
 
@@ -206,6 +245,7 @@ class Compiler:
 
     def __init__(self, pattern: str, tree: Node) -> None:
         self._pattern = pattern
+        self._nodes = 0
         self.instructions: list[Instruction] = [Match(), Match(), Read(lambda _: True, SEARCH)]
         self.start = self._make(tree, MATCH)
         self.instructions[SEARCH] = Split(self.start, SEARCH + 1)
@@ -217,6 +257,9 @@ class Compiler:
         return len(self.instructions) - 1
 
     def _make(self, node: Node, then: int) -> int:
+        self._nodes += 1
+        if self._nodes > NODES_MAX:
+            raise PatternError("expression too large", self._pattern)
         if isinstance(node, Character):
             return self._append(Read(node.test, then))
         if isinstance(node, Assertion):
@@ -230,7 +273,18 @@ class Compiler:
             for option in reversed(node.options[:-1]):
                 start = self._append(Split(self._make(option, then), start))
             return start
-        return self._repeat(node, then)
+        if isinstance(node, Repeat):
+            return self._repeat(node, then)
+        return self._append(self._extension(node, then))
+
+    def _extension(self, node: Mark | BackReference | LookAround, then: int) -> Instruction:
+        if isinstance(node, Mark):
+            return Save(node.slot, then)
+        if isinstance(node, BackReference):
+            return Recall(node.group, node.ignores_case, then)
+        before = len(self.instructions)
+        start = self._make(node.part, MATCH)
+        return Look(start, len(self.instructions) - before, node.is_behind, node.is_negated, then)
 
     def _repeat(self, node: Repeat, then: int) -> int:
         def either(part: int, on: int) -> Split:

@@ -66,7 +66,28 @@ class Repeat(NamedTuple):
     greedy: bool
 
 
-Node: TypeAlias = Character | Assertion | Sequence | Choice | Repeat
+class Mark(NamedTuple):
+    """The start or the end of a capture group. This node and the next two occur only in `extended.py`."""
+
+    slot: int
+
+
+class BackReference(NamedTuple):
+    """The text that a capture group has matched."""
+
+    group: int
+    ignores_case: bool
+
+
+class LookAround(NamedTuple):
+    """A position at which `part` starts, or behind which it ends."""
+
+    part: Node
+    is_behind: bool
+    is_negated: bool
+
+
+Node: TypeAlias = Character | Assertion | Sequence | Choice | Repeat | Mark | BackReference | LookAround
 
 
 class _Group:
@@ -76,6 +97,7 @@ class _Group:
         self.flags = flags
         self.options: list[Sequence] = []
         self.parts: list[Node] = []
+        self.wrap: Callable[[Node], Node] = lambda node: node
 
     def close(self) -> Node:
         self.options.append(Sequence(tuple(self.parts)))
@@ -152,7 +174,7 @@ class Parser:
         else:
             self._groups.pop()
             self._flags = group.flags
-            self._add(group.close())
+            self._add(group.wrap(group.close()))
 
     def _open(self, flags: frozenset[str] | None = None) -> None:
         self._groups.append(_Group(self._flags))

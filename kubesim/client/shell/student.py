@@ -22,7 +22,7 @@ from kubesim.client.kubectl.encoding import to_yaml
 from kubesim.client.shell.console import Console, Keys, Main, read_file, write_file
 from kubesim.client.shell.localhost import Localhost
 from kubesim.containers.environment import ContainerEnvironment, File
-from kubesim.containers.program import ERR, OUT, Program
+from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, Write
 from kubesim.containers.shell import Interpreter, processes
 from kubesim.containers.shell.files import Files, absolute_from, is_link
 from kubesim.containers.shell.shell import Shell
@@ -73,7 +73,15 @@ class StudentShell:
     async def run(self, script: str, stdin: str = "") -> Ended:
         """Runs commands to their end, which ends their background jobs too. Directory and variables stay."""
         shell, printed = self._scripts, {OUT: bytearray(), ERR: bytearray()}
-        runner = Runner(self._localhost, write=lambda effect: printed[effect.stream].extend(effect.data))
+
+        def keep(effect: Write) -> None:
+            kept = printed.get(effect.stream)
+            if kept is not None and len(kept) <= KEPT_BYTES:
+                kept += effect.data
+                if len(kept) > KEPT_BYTES:
+                    printed[ERR] += f"kubesim: output beyond {KEPT_BYTES >> 20} MiB is not kept\n".encode()
+
+        runner = Runner(self._localhost, write=keep)
         async with self._one_script:
             shell.streams[0], shell.jobs = processes.Pipe(stdin.encode()), []
             code = await _to_its_end(runner, shell.processes.run(shell.script(script), shell.streams))

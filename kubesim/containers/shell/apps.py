@@ -14,14 +14,14 @@ from kubesim.containers.nginx import MAIN, ConfigurationError, Nginx
 from kubesim.containers.program import ERR, OUT, Program, Signal, Write
 from kubesim.containers.python.command import NAMES as PYTHONS
 from kubesim.containers.python.command import is_run, pip, python
+from kubesim.containers.shell.arithmetic import arithmetic
 from kubesim.containers.shell.builtins import SIGNALS
 from kubesim.containers.shell.clients import CLIENTS
-from kubesim.containers.shell.expand import arithmetic
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import Result, Tool, now, plain
 
 VERSION_OPTIONS = ("-v", "-V", "--version", "-version", "version")
-PI, PI_DIGITS_MAX = re.compile(r"\bbpi\((\d{1,6})\)"), 10_000
+PI, PI_DIGITS_MAX = re.compile(r"\bbpi\((\d{1,6})\)"), 4000
 PRINT = re.compile(r"""\s*console\.log\((?:'([^']*)'|"([^"]*)"|process\.env\.(\w+)|(\d+(?: *[-+*] *\d+)*))\)[;\s]*""")
 NGINX_SIGNALS = {"reload": "HUP", "quit": "QUIT", "stop": "TERM"}
 
@@ -77,7 +77,11 @@ def plays_script(known: KnownImage | None, words: Sequence[str]) -> bool:
 def perl(shell: Shell, words: Sequence[str]) -> Result:
     """The version, and `print bpi(2000)` of the Job in Kubernetes' documentation."""
     if match := PI.search(" ".join(words)):
-        return Result(f"{pi(min(int(match[1]), PI_DIGITS_MAX))}\n")
+        digits = int(match[1])
+        if digits > PI_DIGITS_MAX:
+            return Result("", f"kubesim: at most {PI_DIGITS_MAX} digits of pi are computed\n", 1)
+        shell.work.add(digits * digits // 1000)
+        return Result(f"{pi(digits)}\n")
     return Result(f"This is perl 5 (v{version_in(shell, 'perl')}) built for x86_64-linux-gnu\n" * ("-v" in words))
 
 

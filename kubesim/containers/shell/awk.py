@@ -7,19 +7,41 @@ one's own, `getline` and pipes; a program that uses them says so.
 from __future__ import annotations
 
 import math
+import operator
 import re
 from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from io import StringIO
 from random import Random
 from typing import Any
 
-from kubesim.containers.program import ERR, FILL_BYTES, KEPT_BYTES, OUT, Program, Write, filling
+from kubesim.api.regexp import PatternError
+from kubesim.api.regexp.searcher import Submatches, TooComplexError
+from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, Write
 from kubesim.containers.shell.awk_grammar import Node, Rule, rules_of
-from kubesim.containers.shell.patterns import regex
-from kubesim.containers.shell.tools import Input, Shell, ToolError, narrowed, now, options_of
+from kubesim.containers.shell.patterns import Regex, substitute
+from kubesim.containers.shell.tools import (
+    Input,
+    Shell,
+    ToolError,
+    append_to,
+    check_program_length,
+    check_size,
+    now,
+    options_of,
+    width_of,
+)
+from kubesim.containers.shell.work import BYTES_PER_STEP, ITEM_BYTES, SCANNED_BYTES_PER_STEP, Working
 
-NUMERIC = re.compile(r"\s*[-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?\s*")
-ROUNDS_MAX = 1_000_000
-FULL = "full"  # The jump of a program that holds more than is kept.
+NUMBER = re.compile(r"\s*[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?")
+NUMERIC = re.compile(rf"{NUMBER.pattern}\s*")
+CONVERSION = re.compile(r"%[-+ 0#]{0,8}\d{0,12}(?:\.\d{1,12})?[sdiufgexXoc%]")
+REPLACEMENT = re.compile(r"\\&|\\\\|&|[^\\&]+|\\")
+FIELDS_MAX = 100_000
+NODE_STEPS = 2
+TEXT_BYTES_PER_STEP = 256
+OUTPUT_BYTES = 1 << 15  # It prints when it has so much, or before it waits for input.
 Value = Any  # A number (float) or a text; a `Field` is either.
 
 
@@ -40,7 +62,7 @@ class Jump(Exception):  # noqa: N818 - it is no error
 def text_of(value: Value, form: str = "%.6g") -> str:
     """As `print` shows it."""
     if isinstance(value, float):
-        return str(int(value)) if value == int(value) and abs(value) < 1e16 else form % value
+        return str(int(value)) if abs(value) < 1e16 and value == int(value) else form % value
     return str(value)
 
 
@@ -48,7 +70,7 @@ def number_of(value: Value) -> float:
     """As arithmetic takes it: what a text begins with."""
     if isinstance(value, float):
         return value
-    match = re.match(r"\s*[-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?", value)
+    match = NUMBER.match(value)
     return float(match[0]) if match else 0.0
 
 
@@ -56,9 +78,6 @@ class Awk:
     """A program that runs."""
 
     def __init__(self, shell: Shell, rules: Sequence[Rule], variables: dict[str, Value]) -> None:
-        self.out: list[
-            tuple[str, str]
-        ] = []  # What is printed, each with the file that it goes to; "": standard output.
         self.code = 0
         self.shell = shell
         self.variables: dict[str, Value] = {
@@ -72,203 +91,318 @@ class Awk:
         self._rules = rules
         self._within: dict[int, bool] = {}
         self._fields: list[str] = [""]  # The line, and its fields.
-        self._rounds = 0
-        self._held_bytes = 0  # In arrays.
+        self._out: list[str] = []
+        self._out_bytes = 0
+        self._array_bytes: dict[str, int] = {}
+        self.work = shell.work
 
-    def only(self, name: str) -> None:
+    def held_bytes(self) -> int:
+        """The approximate memory of its variables."""
+        self.work.add(len(self.variables) // 4)
+        texts = sum(len(value) for value in self.variables.values() if isinstance(value, str))
+        return texts + sum(self._array_bytes.values()) + len(self._fields) * ITEM_BYTES + 2 * len(self._fields[0])
+
+    def flush(self) -> Working[None]:
+        """Writes what `print` has buffered."""
+        text = "".join(self._out)
+        self._out = []
+        self._out_bytes = 0
+        if text:
+            yield Write(OUT, text.encode())
+
+    def join(self, between: Value, texts: Sequence[str]) -> Working[str]:
+        """Joins texts, or runs out of memory."""
+        separator = text_of(between)
+        size = sum(map(len, texts)) + len(separator) * len(texts)
+        if size > KEPT_BYTES:
+            yield from self.work.run_out_of_memory()
+        self.work.add(len(texts) // 8 + size // BYTES_PER_STEP)
+        return separator.join(texts)
+
+    def store(self, name: str, key: str, value: Value) -> None:
+        """Sets an item of an array."""
+        array = self.arrays.setdefault(name, {})
+        before = _item_bytes(key, array[key]) if key in array else 0
+        self._array_bytes[name] = self._array_bytes.get(name, 0) + _item_bytes(key, value) - before
+        array[key] = value
+
+    def clear(self, name: str) -> None:
+        """Deletes all items of an array."""
+        self.arrays[name] = {}
+        self._array_bytes[name] = 0
+
+    def only(self, name: str) -> Working[None]:
         """Does what belongs to BEGIN or END."""
         for rule in self._rules:
             if rule.when == (name,):
-                self._do(rule.action)
+                yield from self._do(rule.action)
 
-    def line(self, text: str) -> None:
+    def line(self, text: str) -> Working[None]:
         """Does what belongs to a line."""
-        self.variables["NR"] += 1.0
-        self.variables["FNR"] += 1.0
-        self._split(text)
+        for counter in ("NR", "FNR"):
+            self.variables[counter] = number_of(self.variables[counter]) + 1.0
+        yield from self._split(text)
         try:
             for place, rule in enumerate(self._rules):
-                if rule.when[:1] not in (("BEGIN",), ("END",)) and self._fits(place, rule):
-                    self._do(rule.action)
+                self.work.add(1)
+                if rule.when[:1] not in (("BEGIN",), ("END",)) and (yield from self._fits(place, rule)):
+                    yield from self._do(rule.action)
         except Jump as jump:
             if jump.name != "next":
                 raise
 
-    def _fits(self, place: int, rule: Rule) -> bool:
+    def _fits(self, place: int, rule: Rule) -> Working[bool]:
         if len(rule.when) < 2:
-            return not rule.when or self._is_true(rule.when[0])
-        if not self._within.get(place) and not self._is_true(rule.when[0]):
+            return not rule.when or (yield from self._is_true(rule.when[0]))
+        if not self._within.get(place) and not (yield from self._is_true(rule.when[0])):
             return False
-        self._within[place] = not self._is_true(rule.when[1])
+        self._within[place] = not (yield from self._is_true(rule.when[1]))
         return True
 
-    def _split(self, text: str) -> None:
-        self._fields = [text, *self.pieces(text, self.variables["FS"])]
+    def _split(self, text: str) -> Working[None]:
+        self._fields = [text, *(yield from self.pieces(text, self.variables["FS"]))]
         self.variables["NF"] = float(len(self._fields) - 1)
 
-    def pieces(self, text: str, between: Value) -> list[str]:
+    def pieces(self, text: str, between: Value) -> Working[list[str]]:
         """The fields of a text."""
-        if between == " ":
-            return text.split()
-        if not text:
-            return []
-        return (
-            text.split(between)
-            if len(between) == 1 and between not in "|.^$*+?"
-            else (text.split(between) if len(between) == 1 else re.split(regex(between, extended=True), text))
-        )
+        separator = text_of(between)
+        if separator == " ":
+            found = text.split(None, FIELDS_MAX)
+        elif not text or not separator:
+            found = list(text[: FIELDS_MAX + 1])
+        elif len(separator) == 1:
+            found = text.split(separator, FIELDS_MAX)
+        else:
+            regex, place, found = self.compile(separator), 0, []
+            match = yield from regex.search(text)
+            while match is not None and len(found) <= FIELDS_MAX:
+                if match.end > match.start:
+                    found.append(text[place : match.start])
+                    place = match.end
+                match = yield from regex.search_next(match)
+            found.append(text[place:])
+        self.work.add(len(text) // SCANNED_BYTES_PER_STEP)
+        _check_field(len(found))
+        return found
 
     # -- statements -----------------------------------------------------------------------------------
 
-    def _do(self, node: Node) -> None:
-        self._rounds += 1
-        if self._rounds > ROUNDS_MAX:
-            raise ToolError("the program does not end", 2)
+    def _do(self, node: Node) -> Working[None]:
+        yield from self.work.spend(NODE_STEPS)
         kind = node[0]
         if kind == "block":
             for each in node[1]:
-                self._do(each)
+                yield from self._do(each)
         elif kind == "do":
-            self.value(node[1])
+            yield from self.value(node[1])
         elif kind in ("print", "printf"):
-            self._print(kind, node[1], node[2])
+            yield from self._print(kind, node[1], node[2])
         elif kind == "if":
-            if self._is_true(node[1]):
-                self._do(node[2])
+            if (yield from self._is_true(node[1])):
+                yield from self._do(node[2])
             elif node[3]:
-                self._do(node[3])
+                yield from self._do(node[3])
         elif kind == "while":
-            while self._is_true(node[1]) and self._goes_on(node[2]):
+            while (yield from self._is_true(node[1])) and (yield from self._goes_on(node[2])):
                 for step in node[3:]:
-                    self._do(step)
+                    yield from self._do(step)
         elif kind == "each":
+            self.work.add(len(self.arrays.get(node[2], ())) // 32)
             for key in list(self.arrays.get(node[2], ())):
                 self.variables[node[1]] = Field(key)
-                if not self._goes_on(node[3]):
+                if not (yield from self._goes_on(node[3])):
                     break
         elif kind == "delete":
             if node[2] is None:
-                self.arrays.pop(node[1], None)
-            else:
-                self.arrays.get(node[1], {}).pop(self.text(node[2]), None)
+                self.clear(node[1])
+            elif (key := (yield from self.text(node[2]))) in self.arrays.get(node[1], ()):
+                before = _item_bytes(key, self.arrays[node[1]].pop(key))
+                self._array_bytes[node[1]] = self._array_bytes.get(node[1], 0) - before
         else:
             if kind == "exit" and node[1]:
-                self.code = int(number_of(self.value(node[1]))) % 256
+                self.code = int((yield from self.number(node[1]))) % 256
             raise Jump(kind)
 
-    def _goes_on(self, body: Node) -> bool:
+    def _goes_on(self, body: Node) -> Working[bool]:
         """One round of a loop; False if it leaves the loop."""
         try:
-            self._do(body)
+            yield from self._do(body)
         except Jump as jump:
             if jump.name not in ("break", "continue"):
                 raise
             return jump.name == "continue"
         return True
 
-    def _print(self, kind: str, values: list[Node], target: tuple[str, Node] | None) -> None:
+    def _print(self, kind: str, values: list[Node], target: tuple[str, Node] | None) -> Working[None]:
+        found = yield from self.values(values)
         if kind == "print":
-            shown = [text_of(self.value(each), self.variables["OFMT"]) for each in values] or [self._fields[0]]
-            text = self.variables["OFS"].join(shown) + self.variables["ORS"]
+            form = text_of(self.variables["OFMT"])
+            if not CONVERSION.fullmatch(form) or form[-1] not in "fge" or width_of(form) > FIELDS_MAX:
+                raise ToolError(f"invalid OFMT '{form}'", 2)
+            shown = [text_of(each, form) for each in found] or [self._fields[0]]
+            text = (yield from self.join(self.variables["OFS"], shown)) + text_of(self.variables["ORS"])
         else:
-            text = formatted([self.value(each) for each in values])
-        self.out.append((text, self.text(target[1]) if target else ""))
+            text = yield from formatted(self, found)
+        path = (yield from self.text(target[1])) if target else "/dev/stdout"
+        if path == "/dev/stdout":
+            self._out.append(text)
+            self._out_bytes += len(text) + 8
+            if self._out_bytes > OUTPUT_BYTES:
+                yield from self.flush()
+        elif path == "/dev/stderr":
+            yield from self.flush()
+            yield Write(ERR, text.encode())
+        else:
+            yield from append_to(self.shell, path, text.encode())
 
     # -- values ---------------------------------------------------------------------------------------
 
-    def text(self, node: Node) -> str:
+    def text(self, node: Node) -> Working[str]:
         """A value as a text."""
-        return text_of(self.value(node))
+        return text_of((yield from self.value(node)))
 
-    def _is_true(self, node: Node) -> bool:
-        value = self.value(node)
+    def values(self, nodes: Sequence[Node]) -> Working[list[Value]]:
+        """The values of several expressions."""
+        found, size = [], 0
+        for node in nodes:
+            found.append((yield from self.value(node)))
+            size += len(found[-1]) if isinstance(found[-1], str) else 0
+            if size > KEPT_BYTES:
+                yield from self.work.run_out_of_memory()
+        return found
+
+    def number(self, node: Node) -> Working[float]:
+        """A value as a number."""
+        return number_of((yield from self.value(node)))
+
+    def _is_true(self, node: Node) -> Working[bool]:
+        value = yield from self.value(node)
         if isinstance(value, Field) and NUMERIC.fullmatch(value):
             return float(value) != 0
         return bool(value)
 
-    def value(self, node: Node) -> Value:
+    def value(self, node: Node) -> Working[Value]:
         """What an expression is."""
         kind = node[0]
         if kind in ("number", "text"):
             return node[1]
-        if kind == "field":
-            place = int(number_of(self.value(node[1])))
-            return Field(self._fields[place]) if 0 <= place < len(self._fields) else ""
         if kind == "name":
-            return self.variables.get(node[1], "")
+            value = self.variables.get(node[1], "")
+        else:
+            value = yield from self._evaluate(node)
+        yield from self.work.spend(NODE_STEPS + (len(value) // TEXT_BYTES_PER_STEP if isinstance(value, str) else 0))
+        return value
+
+    def _evaluate(self, node: Node) -> Working[Value]:
+        kind = node[0]
+        if kind == "field":
+            place = int((yield from self.number(node[1])))
+            return Field(self._fields[place]) if 0 <= place < len(self._fields) else ""
         if kind == "item":
-            return self.arrays.setdefault(node[1], {}).setdefault(self.text(node[2]), "")
+            key = yield from self.text(node[2])
+            if key not in self.arrays.get(node[1], ()):
+                self.store(node[1], key, "")
+            return self.arrays[node[1]][key]
         if kind == "regex":
-            return float(re.search(regex(node[1], extended=True), self._fields[0]) is not None)
+            return float((yield from self.compile(node[1]).contains(self._fields[0])))
         if kind == "binary":
-            return self._binary(node[1], node[2], node[3])
+            return (yield from self._binary(node[1], node[2], node[3]))
         if kind == "unary":
             if node[1] == "!":
-                return float(not self._is_true(node[2]))
-            return number_of(self.value(node[2])) * (-1 if node[1] == "-" else 1)
+                return float(not (yield from self._is_true(node[2])))
+            return (yield from self.number(node[2])) * (-1 if node[1] == "-" else 1)
         if kind == "choice":
-            return self.value(node[2] if self._is_true(node[1]) else node[3])
+            return (yield from self.value(node[2] if (yield from self._is_true(node[1])) else node[3]))
         if kind == "set":
-            return self.set(node[1], self.value(node[2]))
+            return (yield from self.set(node[1], (yield from self.value(node[2]))))
         if kind == "after":
-            before = number_of(self.value(node[1]))
-            self.set(node[1], before + node[2])
+            before = yield from self.number(node[1])
+            yield from self.set(node[1], before + node[2])
             return before
         if kind == "in":
-            return float(self.text(node[1]) in self.arrays.get(node[2], ()))
+            return float((yield from self.text(node[1])) in self.arrays.get(node[2], ()))
         if kind == "joined":
-            return self.variables["SUBSEP"].join(self.text(each) for each in node[1])
-        return PLAYED[node[1]](self, node[2])
+            return (
+                yield from self.join(
+                    self.variables["SUBSEP"], [text_of(each) for each in (yield from self.values(node[1]))]
+                )
+            )
+        return (yield from _call(self, node[1], node[2]))
 
-    def set(self, target: Node, value: Value) -> Value:
+    def set(self, target: Node, value: Value) -> Working[Value]:
         """Gives a variable, an item of an array or a field a value."""
         if target[0] == "name":
             self.variables[target[1]] = value
             if target[1] == "NF":
-                count = int(number_of(value))
+                count = _check_field(int(number_of(value)))
                 self._fields = (self._fields + [""] * count)[: count + 1]
-                self._fields[0] = self.variables["OFS"].join(self._fields[1:])
+                self._fields[0] = yield from self.join(self.variables["OFS"], self._fields[1:])
         elif target[0] == "item":
-            array, key = self.arrays.setdefault(target[1], {}), self.text(target[2])
-            self._held_bytes += len(str(value)) - len(str(array.get(key, "")))
-            if self._held_bytes > FILL_BYTES:
-                raise Jump(FULL)
-            array[key] = value
-        elif place := int(number_of(self.value(target[1]))):
-            self._fields += [""] * (min(place, 9999) + 1 - len(self._fields))
+            self.store(target[1], (yield from self.text(target[2])), value)
+        elif target[0] != "field":
+            raise ToolError("cmd. line:1: only a variable or a field can be assigned", 2)
+        elif place := _check_field(int((yield from self.number(target[1])))):
+            self._fields += [""] * (place + 1 - len(self._fields))
             self._fields[place] = text_of(value)
-            self._fields[0] = self.variables["OFS"].join(self._fields[1:])
+            self._fields[0] = yield from self.join(self.variables["OFS"], self._fields[1:])
             self.variables["NF"] = float(len(self._fields) - 1)
         else:
-            self._split(text_of(value))
+            yield from self._split(text_of(value))
         return value
 
-    def _binary(self, sign: str, first: Node, second: Node) -> Value:
+    def _binary(self, sign: str, first: Node, second: Node) -> Working[Value]:
         if sign in ("&&", "||"):
-            found = self._is_true(first)
-            return float((found and self._is_true(second)) if sign == "&&" else (found or self._is_true(second)))
-        left = self.value(first)
+            found = yield from self._is_true(first)
+            return float(
+                (found and (yield from self._is_true(second)))
+                if sign == "&&"
+                else (found or (yield from self._is_true(second)))
+            )
+        left = yield from self.value(first)
         if sign in ("~", "!~"):
-            return float((re.search(self.pattern(second), text_of(left)) is not None) is (sign == "~"))
-        right = self.value(second)
+            return float((yield from (yield from self.pattern(second)).contains(text_of(left))) is (sign == "~"))
+        right = yield from self.value(second)
         if sign == "":
-            if len(joined := text_of(left) + text_of(right)) > KEPT_BYTES:
-                raise Jump(FULL)  # `s = s s` in a loop.
-            return joined
+            return (yield from self.join("", (text_of(left), text_of(right))))
         if sign in COMPARING:
             return float(COMPARING[sign](*_comparable(left, right)))
         a, b = number_of(left), number_of(right)
         if sign in ("/", "%") and not b:
             raise ToolError("cmd. line:1: Division by zero", 2)
-        return (
-            {"+": a + b, "-": a - b, "*": a * b}.get(sign)
-            if sign in "+-*"
-            else (a / b if sign == "/" else math.fmod(a, b) if sign == "%" else a**b)
-        )
+        return ARITHMETIC[sign](a, b)
 
-    def pattern(self, node: Node) -> str:
+    def pattern(self, node: Node) -> Working[Regex]:
         """A regular expression, written as one or as a text."""
-        return regex(node[1] if node[0] == "regex" else self.text(node), extended=True)
+        return self.compile(node[1] if node[0] == "regex" else (yield from self.text(node)))
+
+    def compile(self, pattern: str) -> Regex:
+        """An extended regular expression; ToolError if it is invalid."""
+        try:
+            return self.shell.processes.patterns.posix(pattern, extended=True)
+        except PatternError:
+            raise ToolError(f"bad regex '{pattern}'", 2) from None
+
+
+def _item_bytes(key: str, value: Value) -> int:
+    return 2 * ITEM_BYTES + len(key) + (len(value) if isinstance(value, str) else 0)
+
+
+def _check_field(number: int) -> int:
+    if not 0 <= number <= FIELDS_MAX:
+        raise ToolError(f"cmd. line:1: a line can have 0 to {FIELDS_MAX} fields", 2)
+    return number
+
+
+def _power(base: float, exponent: float) -> float:
+    try:
+        return math.pow(base, exponent)
+    except OverflowError:
+        return math.inf
+
+
+ARITHMETIC: dict[str, Callable[[float, float], float]] = {
+    "+": operator.add, "-": operator.sub, "*": operator.mul, "/": operator.truediv, "%": math.fmod, "^": _power,
+}  # fmt: skip
 
 
 def _comparable(left: Value, right: Value) -> tuple[Value, Value]:
@@ -287,92 +421,130 @@ COMPARING: dict[str, Callable[[Any, Any], bool]] = {
 }  # fmt: skip
 
 
-def formatted(values: Sequence[Value]) -> str:
+def formatted(awk: Awk, values: Sequence[Value]) -> Working[str]:
     """`printf`."""
-    rest = list(values[1:])
+    template = text_of(values[0]) if values else ""
+    rest = iter(values[1:])
+    out, place = StringIO(), 0
+    for match in CONVERSION.finditer(template):
+        if out.tell() + width_of(match[0]) > KEPT_BYTES:
+            yield from awk.work.run_out_of_memory()
+        out.write(template[place : match.start()])
+        out.write("%" if match[0][-1] == "%" else _converted(match[0], next(rest, "")))
+        place = match.end()
+        yield from awk.work.spend(2 * NODE_STEPS)
+    return out.getvalue() + template[place:]
 
-    def put(match: re.Match[str]) -> str:
-        if match[0] == "%%":
-            return "%"
-        value = rest.pop(0) if rest else ""
-        form = narrowed(match[0]).replace("i", "d").replace("u", "d")
-        if form[-1] == "c":
-            return chr(int(value)) if isinstance(value, float) else text_of(value)[:1]
-        if form[-1] == "s":
-            return form % text_of(value)
-        return form % (int(number_of(value)) if form[-1] in "dxXo" else number_of(value))
 
-    return re.sub(r"%[-+ 0#]*\d*(?:\.\d+)?[sdiufgexXoc%]", put, text_of(values[0]) if values else "")
+def _converted(conversion: str, value: Value) -> str:
+    form = conversion.replace("i", "d").replace("u", "d")
+    if form[-1] == "c":
+        return chr(int(value)) if isinstance(value, float) else text_of(value)[:1]
+    if form[-1] == "s":
+        return form % text_of(value)
+    return form % (int(number_of(value)) if form[-1] in "dxXo" else number_of(value))
 
 
 # -- functions ------------------------------------------------------------------------------------------
 
 
-def _length(awk: Awk, nodes: list[Node]) -> Value:
+def _call(awk: Awk, name: str, nodes: list[Node]) -> Working[Value]:
+    if len(nodes) < ARGUMENTS_MIN.get(name, 0):
+        raise ToolError(f"cmd. line:1: Too few arguments to `{name}'", 2)
+    if name in ON_NODES:
+        return (yield from ON_NODES[name](awk, nodes))
+    values = yield from awk.values(nodes)
+    return (yield from formatted(awk, values)) if name == "sprintf" else ON_VALUES[name](awk, values)
+
+
+def _length(awk: Awk, nodes: list[Node]) -> Working[Value]:
     if nodes and nodes[0][0] == "name" and nodes[0][1] in awk.arrays:
         return float(len(awk.arrays[nodes[0][1]]))
-    return float(len(awk.text(nodes[0] if nodes else ("field", ("number", 0.0)))))
+    return float(len((yield from awk.text(nodes[0] if nodes else LINE))))
 
 
-def _substr(awk: Awk, nodes: list[Node]) -> Value:
-    text, begin = awk.text(nodes[0]), round(number_of(awk.value(nodes[1])))
-    end = begin + round(number_of(awk.value(nodes[2]))) if len(nodes) > 2 else len(text) + 1
+def _substr(_: Awk, values: list[Value]) -> Value:
+    text, begin = text_of(values[0]), round(number_of(values[1]))
+    end = begin + round(number_of(values[2])) if len(values) > 2 else len(text) + 1
     return text[max(begin, 1) - 1 : max(end - 1, 0)]
 
 
-def _split(awk: Awk, nodes: list[Node]) -> Value:
-    between = (
-        nodes[2][1]
-        if len(nodes) > 2 and nodes[2][0] == "regex"
-        else (awk.text(nodes[2]) if len(nodes) > 2 else awk.variables["FS"])
-    )
-    found = awk.pieces(awk.text(nodes[0]), between)
-    awk.arrays[nodes[1][1]] = {str(place): Field(each) for place, each in enumerate(found, 1)}
+def _split(awk: Awk, nodes: list[Node]) -> Working[Value]:
+    if nodes[1][0] != "name":
+        raise ToolError("cmd. line:1: the second argument of `split' must be an array", 2)
+    between = awk.variables["FS"]
+    if len(nodes) > 2:
+        between = nodes[2][1] if nodes[2][0] == "regex" else (yield from awk.text(nodes[2]))
+    found = yield from awk.pieces((yield from awk.text(nodes[0])), between)
+    awk.clear(nodes[1][1])
+    for place, each in enumerate(found, 1):
+        awk.store(nodes[1][1], str(place), Field(each))
+        yield from awk.work.spend(NODE_STEPS)
     return float(len(found))
 
 
-def _substitute(awk: Awk, nodes: list[Node], *, count: int) -> Value:
-    target = nodes[2] if len(nodes) > 2 else ("field", ("number", 0.0))
-    new = re.sub(
-        r"\\&|\\\\|&|[^\\&]+|\\",
-        lambda match: {"&": "\\g<0>", "\\&": "&"}.get(match[0], match[0].replace("\\", "\\\\")),
-        awk.text(nodes[1]),
-    )
-    text, hits = re.subn(awk.pattern(nodes[0]), new, awk.text(target), count=count)
-    if hits:
-        awk.set(target, text)
-    return float(hits)
+def _substitute(awk: Awk, nodes: list[Node], *, everywhere: bool) -> Working[Value]:
+    target = nodes[2] if len(nodes) > 2 else LINE
+    new = yield from awk.text(nodes[1])
+    if new.count("&") + new.count("\\") > FIELDS_MAX:
+        raise ToolError("cmd. line:1: the replacement is too long", 2)
+    parts = REPLACEMENT.findall(new)
+    copies = parts.count("&")
+
+    def replace(match: Submatches) -> str:
+        check_size(copies * (match.end - match.start))
+        awk.work.add(len(parts))
+        return "".join(match.group() if part == "&" else {"\\&": "&", "\\\\": "\\"}.get(part, part) for part in parts)
+
+    regex = yield from awk.pattern(nodes[0])
+    text, count = yield from substitute(regex, (yield from awk.text(target)), replace, awk.work, everywhere=everywhere)
+    if count:
+        yield from awk.set(target, text)
+    return float(count)
 
 
-def _match(awk: Awk, nodes: list[Node]) -> Value:
-    match = re.search(awk.pattern(nodes[1]), awk.text(nodes[0]))
-    awk.variables["RSTART"] = float(match.start() + 1 if match else 0)
-    awk.variables["RLENGTH"] = float(match.end() - match.start() if match else -1)
+def _match(awk: Awk, nodes: list[Node]) -> Working[Value]:
+    regex = yield from awk.pattern(nodes[1])
+    match = yield from regex.search((yield from awk.text(nodes[0])))
+    awk.variables["RSTART"] = float(match.start + 1 if match else 0)
+    awk.variables["RLENGTH"] = float(match.end - match.start if match else -1)
     return awk.variables["RSTART"]
 
 
-def _seeded(awk: Awk) -> Value:
+def _seeded(awk: Awk, _: list[Value]) -> Value:
     awk.chance = Random(awk.shell.unix_ns())
     return 0.0
 
 
-PLAYED: dict[str, Callable[[Awk, list[Node]], Value]] = {
-    "gsub": lambda awk, nodes: _substitute(awk, nodes, count=0),
-    "index": lambda awk, nodes: float(awk.text(nodes[0]).find(awk.text(nodes[1])) + 1),
-    "int": lambda awk, nodes: float(int(number_of(awk.value(nodes[0])))),
+def _strftime(awk: Awk, values: list[Value]) -> Value:
+    if not values:
+        return f"{now(awk.shell)}"
+    return now(awk.shell).strftime(check_program_length(text_of(values[0])))
+
+
+LINE: Node = ("field", ("number", 0.0))
+ON_NODES: dict[str, Callable[[Awk, list[Node]], Working[Value]]] = {  # They take a pattern, an array or a target.
+    "gsub": partial(_substitute, everywhere=True),
     "length": _length,
     "match": _match,
-    "rand": lambda awk, _: awk.chance.random(),
     "split": _split,
-    "sprintf": lambda awk, nodes: formatted([awk.value(each) for each in nodes]),
-    "sqrt": lambda awk, nodes: math.sqrt(max(0.0, number_of(awk.value(nodes[0])))),
-    "srand": lambda awk, _: _seeded(awk),
-    "strftime": lambda awk, nodes: now(awk.shell).strftime(awk.text(nodes[0])) if nodes else f"{now(awk.shell)}",
-    "sub": lambda awk, nodes: _substitute(awk, nodes, count=1),
+    "sub": partial(_substitute, everywhere=False),
+}
+ON_VALUES: dict[str, Callable[[Awk, list[Value]], Value]] = {
+    "index": lambda _, values: float(text_of(values[0]).find(text_of(values[1])) + 1),
+    "int": lambda _, values: float(int(number_of(values[0]))),
+    "rand": lambda awk, _: awk.chance.random(),
+    "sqrt": lambda _, values: math.sqrt(max(0.0, number_of(values[0]))),
+    "srand": _seeded,
+    "strftime": _strftime,
     "substr": _substr,
     "systime": lambda awk, _: float(int(now(awk.shell).timestamp())),
-    "tolower": lambda awk, nodes: awk.text(nodes[0]).lower(),
-    "toupper": lambda awk, nodes: awk.text(nodes[0]).upper(),
+    "tolower": lambda _, values: text_of(values[0]).lower(),
+    "toupper": lambda _, values: text_of(values[0]).upper(),
+}
+ARGUMENTS_MIN = {
+    **dict.fromkeys(("int", "sqrt", "tolower", "toupper"), 1),
+    **dict.fromkeys(("gsub", "index", "match", "split", "sub", "substr"), 2),
 }
 
 
@@ -384,34 +556,25 @@ def awk(shell: Shell, words: Sequence[str]) -> Program:
     text, *paths = options.words
     variables: dict[str, Value] = {"FS": options.get("F", " ").replace("\\t", "\t")}
     variables |= {name: Field(value) for name, _, value in (each.partition("=") for each in options.all("v"))}
-    running = Awk(shell, rules_of(text), variables)
+    yield from shell.work.spend(2 * len(text))
+    rules = rules_of(check_program_length(text))
+    running = Awk(shell, rules, variables)
     source = Input(shell, "awk", paths)
-    try:
-        running.only("BEGIN")
-        yield from _printed(shell, running)
-        if any(rule.when != ("BEGIN",) for rule in running._rules):
-            while lines := (yield from source.lines()):
-                running.variables["FILENAME"] = source.path if paths else ""
-                for line in lines:
-                    running.line(line.decode(errors="replace").removesuffix("\n"))
-                yield from _printed(shell, running)
-        running.only("END")
-    except Jump as jump:
-        if jump.name == FULL:
-            yield from filling()
-        if jump.name == "exit":
-            yield from _printed(shell, running)
-            running.only("END") if not running.code else None
-    yield from _printed(shell, running)
+    with shell.work.holding(running.held_bytes):
+        try:
+            with suppress(Jump):
+                yield from running.only("BEGIN")
+                yield from running.flush()
+                reads = any(rule.when != ("BEGIN",) for rule in rules)
+                while reads and (lines := (yield from source.lines())):
+                    running.variables["FILENAME"] = source.path if paths else ""
+                    for line in lines:
+                        yield from running.line(line.decode(errors="replace").removesuffix("\n"))
+                    yield from running.flush()
+            with suppress(Jump):
+                yield from running.only("END")
+        except (ToolError, TooComplexError):
+            yield from running.flush()
+            raise
+        yield from running.flush()
     return running.code or source.code * 2
-
-
-def _printed(shell: Shell, running: Awk) -> Program:
-    """What it has printed goes where it belongs."""
-    out, running.out = running.out, []
-    for text, path in out:
-        if path in ("", "/dev/stdout", "/dev/stderr"):
-            yield Write(ERR if path == "/dev/stderr" else OUT, text.encode())
-        else:
-            shell.files.write(shell.path(path), text.encode(), append=True)
-    return 0

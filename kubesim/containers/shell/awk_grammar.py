@@ -10,7 +10,7 @@ import re
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from kubesim.containers.shell.processes import ToolError
+from kubesim.containers.shell.errors import ToolError
 
 TOKEN = re.compile(
     r"(?P<blank>(?:[ \t\r]|\\\n|\#[^\n]*)+)|(?P<number>(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)"
@@ -58,7 +58,7 @@ class _Reader:
                 "$",
             )
             if text[place] == "/" and not divides:
-                match = re.compile(r"/((?:\\.|\[[^]]*\]|[^/\\\n])*)/").match(text, place)
+                match = re.compile(r"/((?:\\.|\[[^]\n]*\]|[^/\\\n\[])*)/").match(text, place)
                 token = ("regex", match[1]) if match else ("", "")
             else:
                 match = TOKEN.match(text, place)
@@ -128,6 +128,8 @@ class _Reader:
         word = self._peek()
         if word == "{":
             return self._block()
+        if word == ";":
+            return ("block", [])
         if word in ("getline", "function"):
             raise ToolError(f"cmd. line:1: `{word}' is not played here", 2)
         if word in KEYWORDS and word != "in":
@@ -321,4 +323,7 @@ class _Reader:
 @lru_cache(maxsize=256)
 def rules_of(text: str) -> tuple[Rule, ...]:
     """The rules of a program; ToolError if it cannot be understood."""
-    return tuple(_Reader(text).rules())
+    try:
+        return tuple(_Reader(text).rules())
+    except RecursionError:
+        raise ToolError("cmd. line:1: nesting is too deep", 2) from None

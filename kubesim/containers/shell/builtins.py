@@ -3,21 +3,23 @@
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Sequence
 from functools import partial
+from string import ascii_letters
 
-from kubesim.containers.program import ERR, OUT, Program, Signal, Until, Write, filling
+from kubesim.containers.program import ERR, OUT, Program, Signal, Until, Write
 from kubesim.containers.shell.conditions import BadTestError, holds
-from kubesim.containers.shell.expand import arithmetic
-from kubesim.containers.shell.parse import parse
+from kubesim.containers.shell.expand import WORDS_MAX
+from kubesim.containers.shell.files import PATH_LENGTH_MAX
 from kubesim.containers.shell.processes import OF_SIGNAL, Exit, Process, Return, Skip, shown_job
 from kubesim.containers.shell.shell import NOT_FOUND, Shell, Tool
+from kubesim.containers.shell.work import SCANNED_BYTES_PER_STEP
 
 SIGNALS = {
     "HUP": 1, "INT": 2, "QUIT": 3, "ABRT": 6, "KILL": 9, "USR1": 10, "SEGV": 11, "USR2": 12, "PIPE": 13, "ALRM": 14,
     "TERM": 15, "CHLD": 17, "CONT": 18, "STOP": 19, "TSTP": 20, "WINCH": 28,
 }  # fmt: skip
-ARGUMENTS_MAX = 200_000
 ENDING = (1, 2, 3, 6, 9, 10, 12, 13, 14, 15)  # Those that end a process without a handler.
 
 
@@ -25,7 +27,8 @@ def cd(shell: Shell, words: Sequence[str]) -> Program:
     """Changes the directory; `cd -` goes back."""
     word = words[0] if words else shell.home()
     path = shell.path(shell.variables.get("OLDPWD", shell.directory) if word == "-" else word)
-    if not shell.files.is_directory(path) and not (shell.unknown and shell.files.may_be_there(path)):
+    may_be_there = shell.unknown and len(path) <= PATH_LENGTH_MAX and shell.files.may_be_there(path)
+    if not shell.files.is_directory(path) and not may_be_there:
         why = "Not a directory" if shell.files.exists(path) else "No such file or directory"
         yield shell.complaint(f"cd: can't cd to {word}: {why}")
         return 1
@@ -111,12 +114,15 @@ def read(shell: Shell, words: Sequence[str]) -> Program:
     line = yield from shell.read_line()
     text, between = line.decode(errors="replace").rstrip("\n"), shell.variables.get("IFS")
     if not is_raw:
-        text = re.sub(r"\\(.)", r"\1", text)
-    count = -1 if array else len(names or [""]) - 1
+        text = "\\".join(part.replace("\\", "") for part in text.split("\\\\"))
+    count = WORDS_MAX if array else len(names or [""]) - 1
     if between is not None and between.strip():
-        parts = re.split(f"[{re.escape(between)}]", text, maxsplit=max(count, 0)) if count else [text]
+        parts = re.split(f"[{re.escape(''.join(sorted(set(between))))}]", text, maxsplit=count) if count else [text]
     else:
         parts = [text] if between == "" else text.strip().split(None, count)
+    if len(parts) > WORDS_MAX:
+        yield from shell.work.run_out_of_memory()
+    shell.work.add(len(parts) + len(text) // SCANNED_BYTES_PER_STEP)
     if array:
         shell.arrays[array] = parts
     for index, name in enumerate([] if array else names or ["REPLY"]):
@@ -129,17 +135,16 @@ def set_(shell: Shell, words: Sequence[str]) -> Program:
     if not words:
         for name, value in sorted(shell.variables.items()):
             yield Write(OUT, f"{name}='{value}'\n".encode())
-    rest = list(words)
+    rest = deque(words)
     while rest:
-        word = rest.pop(0)
+        word = rest.popleft()
         if word == "--" or not word.startswith(("-", "+")):
-            shell.arguments = rest if word == "--" else [word, *rest]
-            if len(rest) > ARGUMENTS_MAX:
-                yield from filling()  # `set -- "$@" "$@"` in a loop.
+            shell.arguments = list(rest) if word == "--" else [word, *rest]
             break
-        names = [flag for flag in word[1:] if flag != "o"]
+        names = [flag for flag in dict.fromkeys(word[1:]) if flag in ascii_letters and flag != "o"]
+        yield from shell.work.spend(len(names) + 1)
         if word.endswith("o") and rest:
-            name = rest.pop(0)
+            name = rest.popleft()
             names.append({"errexit": "e", "nounset": "u", "xtrace": "x"}.get(name, name))
         for name in names:
             if word[0] == "-":
@@ -151,10 +156,10 @@ def set_(shell: Shell, words: Sequence[str]) -> Program:
 
 def let(shell: Shell, words: Sequence[str]) -> Program:
     """`let x=3+4`."""
-    yield from ()
     value = 0
     for word in words:
-        value = arithmetic(word, shell.lookup, shell.assign)
+        value = shell.calculate(word)
+        yield from shell.work.spend(1)
     return int(not value)
 
 
@@ -178,10 +183,15 @@ def job_of(shell: Shell, word: str) -> Process | None:
     return next(found, None if of_job else shell.processes.find(int(word)) if word.isdigit() else None)
 
 
+def _lookup_steps(shell: Shell) -> int:
+    return 1 + (len(shell.jobs) + len(shell.processes.running)) // 4
+
+
 def wait(shell: Shell, words: Sequence[str]) -> Program:
     """Until everything in the background has ended, or only what is named; `-n`: until the next one has."""
     named = [word for word in words if not word.startswith("-")]
-    found = {word: job_of(shell, word) for word in named}
+    processes = yield from shell.work.map(partial(job_of, shell), named, _lookup_steps(shell))
+    found = dict(zip(named, processes, strict=True))
     if unknown := [word for word, process in found.items() if process is None]:
         yield shell.complaint(f"wait: {unknown[0]}: not a child of this shell")
         return NOT_FOUND
@@ -191,7 +201,8 @@ def wait(shell: Shell, words: Sequence[str]) -> Program:
     else:
         yield Until(lambda: all(process.code is not None for process in waited))
     ended = [process for process in waited if process.code is not None]
-    shell.jobs = [job for job in shell.jobs if job.process not in ended]
+    pids = {process.pid for process in ended}
+    shell.jobs = [job for job in shell.jobs if job.process.pid not in pids]
     return (ended[-1].code or 0) if ended and words else 0
 
 
@@ -235,6 +246,7 @@ def kill(shell: Shell, words: Sequence[str]) -> Program:
         return 1
     code = 0
     for word in rest:
+        yield from shell.work.spend(_lookup_steps(shell))
         code = (yield from _signal(shell, word, number)) or code
     return code
 
@@ -274,7 +286,7 @@ def source(shell: Shell, words: Sequence[str]) -> Program:
     arguments = shell.arguments
     shell.arguments = list(words[1:]) or arguments
     try:
-        return (yield from shell.body(parse(data.decode(errors="replace"))))
+        return (yield from shell.body((yield from shell.parse(data.decode(errors="replace")))))
     except Return as leaving:
         return leaving.code
     finally:
@@ -285,6 +297,7 @@ def type_(shell: Shell, words: Sequence[str]) -> Program:
     """What a word would run."""
     code = 0
     for word in words:
+        yield from shell.visit_file()
         if word in shell.aliases:
             said = f"{word} is an alias for {shell.aliases[word]}"
         elif word in shell.functions:
@@ -314,7 +327,9 @@ def command(shell: Shell, words: Sequence[str]) -> Program:
 
 def exec_(shell: Shell, words: Sequence[str]) -> Program:
     """A program in place of the shell; one that is not there ends it, too."""
-    if words and shell.programs.find(shell, words[0]) is None:
+    if not words:
+        return 0
+    if shell.programs.find(shell, words[0]) is None:
         yield shell.complaint(f"exec: {words[0]}: not found")
         raise Exit(NOT_FOUND)
     raise Exit((yield from shell.run_words(words, is_last=True)))
@@ -322,7 +337,7 @@ def exec_(shell: Shell, words: Sequence[str]) -> Program:
 
 def eval_(shell: Shell, words: Sequence[str]) -> Program:
     """Words as a script."""
-    return (yield from shell.body(parse(" ".join(words))))
+    return (yield from shell.body((yield from shell.parse(" ".join(words)))))
 
 
 def alias(shell: Shell, words: Sequence[str]) -> Program:
@@ -375,7 +390,8 @@ def shift(shell: Shell, words: Sequence[str]) -> Program:
     """Drops the first arguments."""
     yield from ()
     count = int(words[0]) if words and re.fullmatch(r"\d+", words[0]) else 1
-    del shell.arguments[:count]
+    shell.arguments = shell.arguments[count:]
+    shell.work.add(len(shell.arguments) // 128)
     return 0
 
 

@@ -9,39 +9,48 @@ import hashlib
 import io
 import posixpath
 import re
+from bisect import bisect_left
 from collections.abc import Sequence
 from functools import partial
 
 from kubesim.containers.environment import File, LargeFile, size_of
 from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, Use, Write
 from kubesim.containers.shell.file_tools import below, human, status_of
-from kubesim.containers.shell.files import DISK_BYTES, NO_SPACE, NO_SUCH, is_link
+from kubesim.containers.shell.files import CONTENT_BYTES_MAX, DISK_BYTES, NO_SPACE, NO_SUCH, NOT_KEPT, is_cut, is_link
 from kubesim.containers.shell.tools import (
     Input,
     Result,
     Shell,
     Tool,
     ToolError,
+    append_to,
     flags_of,
     input_of,
     number_of,
     options_of,
     plain,
+    print_lines,
     spinning,
 )  # fmt: skip
+from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, Working
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
+MEMBER_STEPS = 100
+TOO_LARGE = f"an archive can hold {CONTENT_BYTES_MAX >> 20} MiB in kubesim"
+ROW_BYTES, DUMP_BLOCK_BYTES = 16, 1024
 
-def truncate(shell: Shell, words: Sequence[str]) -> Result:
+
+def truncate(shell: Shell, words: Sequence[str]) -> Program:
     """`truncate -s 10M PATH`."""
     options = options_of(words, "cs:", "size=")
     text = options.get("s", options.get("size"))
     for path in options.words:
+        yield from shell.visit_file()
         before = shell.files.status(shell.path(path)) or File()
         size = number_of(text.lstrip("+<>")) + (size_of(before) if text[:1] == "+" else 0)
         if problem := shell.files.write(shell.path(path), before.data[:size], size=size):
             raise ToolError(f"{path}: open: {problem}")
-    return Result()
+    return 0
 
 
 def fallocate(shell: Shell, words: Sequence[str]) -> Result:
@@ -59,6 +68,8 @@ def dd(shell: Shell, words: Sequence[str]) -> Program:
     """`dd if=/dev/zero of=PATH bs=1M count=10`."""
     options = dict(word.partition("=")[::2] for word in words)
     size, count = number_of(options.get("bs", "512")), number_of(options["count"]) if "count" in options else None
+    if size <= 0:
+        raise ToolError(f"invalid number '{size}'")
     source, target = options.get("if", ""), options.get("of", "")
     if device := shell.files.device(shell.path(source)) if source else None:
         if size > KEPT_BYTES:
@@ -68,22 +79,15 @@ def dd(shell: Shell, words: Sequence[str]) -> Program:
         if size > KEPT_BYTES:
             yield Use(0.0, 0)
         total = size * count if count is not None else DISK_BYTES
-        data = device()[:total] if target else b""
+        data = device()[:total]
         if not target:
             yield from shell.run_program(["head", "-c", str(total), source])
     else:
-        reading = Input(shell, "dd", [source] if source else [])
-        data = yield from reading.all()
-        if reading.code:
+        skipped = size * number_of(options.get("skip", "0"))
+        total = yield from _copy_input(shell, source, target, skipped, None if count is None else size * count)
+        if total < 0:
             return 1
-        data = data[size * number_of(options.get("skip", "0")) :]
-        data = data if count is None else data[: size * count]
-        file = shell.files.status(shell.path(source)) if source else None
-        total = (
-            min(size_of(file), size * count if count is not None else size_of(file))
-            if isinstance(file, LargeFile)
-            else len(data)
-        )
+        target = ""
     if target and (problem := shell.files.write(shell.path(target), data, size=total)):
         if problem != NO_SPACE:
             raise ToolError(f"can't open '{target}': {problem}")
@@ -91,8 +95,6 @@ def dd(shell: Shell, words: Sequence[str]) -> Program:
         yield Write(ERR, f"dd: error writing '{target}': {problem}\n".encode())
         yield Write(ERR, f"{written + 1}+0 records in\n{written}+0 records out\n".encode())
         return 1
-    if not target:
-        yield Write(OUT, data)
     whole, part = divmod(total, size)
     records = f"{whole}+{int(bool(part))} records"
     if options.get("status") != "none":
@@ -101,30 +103,66 @@ def dd(shell: Shell, words: Sequence[str]) -> Program:
     return 0
 
 
+def _copy_input(shell: Shell, source: str, target: str, skipped: int, limit: int | None) -> Working[int]:
+    """Copies a file or standard input for `dd`; the number of bytes, or -1 if the file cannot be read."""
+    reading = Input(shell, "dd", [source] if source else [])
+    file = shell.files.status(shell.path(source)) if source else None
+    if target and isinstance(file, LargeFile) and not skipped:
+        total = file.size if limit is None else min(file.size, limit)
+        if problem := shell.files.write(shell.path(target), file.data[:total], size=total):
+            raise ToolError(f"can't open '{target}': {problem}")
+        return total
+    data = yield from reading.block()
+    if reading.code:
+        return -1
+    if target and (problem := shell.files.write(shell.path(target), b"")):
+        raise ToolError(f"can't open '{target}': {problem}")
+    total = 0
+    while data:
+        copied = data[skipped:][: None if limit is None else limit - total]
+        skipped = max(0, skipped - len(data))
+        total += len(copied)
+        yield from append_to(shell, target, copied) if target else (Write(OUT, copied),)
+        data = b"" if total == limit else (yield from reading.block())
+    return total
+
+
 def dump(name: str, shell: Shell, words: Sequence[str]) -> Program:
     """`hexdump -C`, `xxd`, `od -c`: sixteen bytes a line."""
     options = options_of(words, "Cn:s:cAt:vpxob")
     source = Input(shell, name, options.words)
-    data = yield from source.all()
-    data = data[: number_of(options.get("n"), str(len(data)))]
-    signs, out = {0: "\\0", 9: "\\t", 10: "\\n", 13: "\\r"}, ""
-    for place in range(0, len(data), 16):
-        row = data[place : place + 16]
-        readable = "".join(chr(each) if 32 <= each < 127 else "." for each in row)
-        if name == "hexdump":
-            halves = "  ".join(" ".join(f"{each:02x}" for each in half) for half in (row[:8], row[8:]))
-            out += f"{place:08x}  {halves:<48}  |{readable}|\n"
-        elif name == "xxd":
-            out += f"{place:08x}: {' '.join(row[at : at + 2].hex() for at in range(0, len(row), 2)):<39}  {readable}\n"
-        elif "c" in options:
-            shown = (signs.get(each, chr(each) if 32 <= each < 127 else f"{each:03o}") for each in row)
-            out += f"{place:07o}{''.join(f'{each:>4}' for each in shown)}\n"
-        else:
-            pairs = (int.from_bytes(row[at : at + 2], "little") for at in range(0, len(row), 2))
-            out += f"{place:07o} {' '.join(f'{pair:06o}' for pair in pairs)}\n"
-    end = f"{len(data):08x}\n" if name == "hexdump" and data else f"{len(data):07o}\n" if name == "od" else ""
-    yield Write(OUT, (out + end).encode())
+    limit = number_of(options.get("n"), str(DISK_BYTES))
+    offset, rest = 0, b""
+    while offset + len(rest) < limit and (data := (yield from source.block(DUMP_BLOCK_BYTES))):
+        rest += data[: limit - offset - len(rest)]
+        end = len(rest) // ROW_BYTES * ROW_BYTES
+        starts = range(0, end, ROW_BYTES)
+        shell.work.add(end)
+        rows = [_row(name, offset + at, rest[at : at + ROW_BYTES], as_characters="c" in options) for at in starts]
+        yield from print_lines(shell, rows)
+        offset += end
+        rest = rest[end:]
+    rows = [_row(name, offset, rest, as_characters="c" in options)] if rest else []
+    offset += len(rest)
+    if name == "od" or (name == "hexdump" and offset):
+        rows.append(f"{offset:07o}" if name == "od" else f"{offset:08x}")
+    yield from print_lines(shell, rows)
     return source.code
+
+
+def _row(name: str, offset: int, row: bytes, *, as_characters: bool) -> str:
+    readable = "".join(chr(each) if 32 <= each < 127 else "." for each in row)
+    if name == "hexdump":
+        halves = "  ".join(half.hex(" ") for half in (row[:8], row[8:]))
+        return f"{offset:08x}  {halves:<48}  |{readable}|"
+    if name == "xxd":
+        return f"{offset:08x}: {row.hex(' ', -2):<39}  {readable}"
+    if as_characters:
+        signs = {0: "\\0", 9: "\\t", 10: "\\n", 13: "\\r"}
+        shown = (signs.get(each, chr(each) if 32 <= each < 127 else f"{each:03o}") for each in row)
+        return f"{offset:07o}{''.join(f'{each:>4}' for each in shown)}"
+    pairs = (int.from_bytes(row[at : at + 2], "little") for at in range(0, len(row), 2))
+    return f"{offset:07o} {' '.join(f'{pair:06o}' for pair in pairs)}"
 
 
 def cmp(shell: Shell, words: Sequence[str]) -> Result:
@@ -139,8 +177,10 @@ def cmp(shell: Shell, words: Sequence[str]) -> Result:
     first, second = found[0][0], found[1][0]
     if first == second:
         return Result()
-    place = next((at for at, pair in enumerate(zip(first, second, strict=False)) if pair[0] != pair[1]), None)
-    if place is None:
+    common = min(len(first), len(second))
+    place = bisect_left(range(common), True, key=lambda at: first[: at + 1] != second[: at + 1])
+    shell.work.add(common // SCANNED_BYTES_PER_STEP)
+    if place == common:
         return Result("", f"cmp: EOF on {paths[0] if len(first) < len(second) else paths[1]}\n", 1)
     line = first.count(b"\n", 0, place) + 1
     return Result("" if "s" in letters else f"{paths[0]} {paths[1]} differ: char {place + 1}, line {line}\n", "", 1)
@@ -152,7 +192,7 @@ def cmp(shell: Shell, words: Sequence[str]) -> Result:
 def tar(shell: Shell, words: Sequence[str]) -> Program:
     """`tar cf FILE PATH…`, `tar xf FILE [-C DIRECTORY]`, `tar tf FILE`; `-` is a stream, as `kubectl cp` uses it."""
     spelt = [f"-{words[0]}", *words[1:]] if words and not words[0].startswith("-") else list(words)
-    spelt = [re.sub(r"^-(\w*)f(\w+)$", r"-\1\2f", word) for word in spelt]
+    spelt = [re.sub(r"^-(\w{0,20})f(\w{1,20})$", r"-\1\2f", word) for word in spelt]
     options = options_of(
         spelt, "cxtvzjJmpoOf:C:X:hk", "directory= strip-components= exclude= no-same-owner no-same-permissions"
     )
@@ -161,7 +201,7 @@ def tar(shell: Shell, words: Sequence[str]) -> Program:
         raise ToolError(f"can't change directory to '{options.get('C')}': {NO_SUCH}")
     err = ""
     if "c" in options:
-        data, err = _pack(shell, where, options.words)
+        data, err = yield from _pack(shell, where, options.words)
         if err:
             yield Write(ERR, err.encode())  # First, since readers of an archive stop at its end.
         if name == "-":
@@ -172,14 +212,16 @@ def tar(shell: Shell, words: Sequence[str]) -> Program:
     if "x" not in options and "t" not in options:
         raise ToolError("must specify one of -c, -x or -t")
     source = Input(shell, "tar", [name])
-    names, err = _unpack(shell, where, (yield from source.all()), options.words, writes="x" in options)
+    names, err = yield from _unpack(
+        shell, where, (yield from source.all(CONTENT_BYTES_MAX)), options.words, writes="x" in options
+    )
     if "t" in options or "v" in options:
         yield Write(OUT, "".join(f"{each}\n" for each in names).encode())
     yield Write(ERR, err.encode())
     return int(bool(err or source.code))
 
 
-def _pack(shell: Shell, where: str, paths: Sequence[str]) -> tuple[bytes, str]:
+def _pack(shell: Shell, where: str, paths: Sequence[str]) -> Working[tuple[bytes, str]]:
     """The archive, and what was wrong."""
     import tarfile
 
@@ -190,8 +232,11 @@ def _pack(shell: Shell, where: str, paths: Sequence[str]) -> tuple[bytes, str]:
             if not shell.files.exists(start):
                 err += f"tar: {path}: {NO_SUCH}\n"
                 continue
-            for at in below(shell, start):
+            for at in (yield from below(shell, start)):
                 file, folder = status_of(shell, at)
+                yield from shell.work.spend(MEMBER_STEPS + size_of(file) // BYTES_PER_STEP)
+                if is_cut(file) or written.tell() + size_of(file) > CONTENT_BYTES_MAX:
+                    raise ToolError(f"{at}: {NOT_KEPT if is_cut(file) else TOO_LARGE}")
                 member = tarfile.TarInfo(posixpath.normpath(path + at[len(start) :]).lstrip("/"))
                 member.mtime = shell.unix_ns() // NANOSECONDS_PER_SECOND
                 member.mode, member.uid, member.gid = file.mode & 0o7777, file.user, file.group
@@ -200,12 +245,14 @@ def _pack(shell: Shell, where: str, paths: Sequence[str]) -> tuple[bytes, str]:
                 elif is_link(file):
                     member.type, member.linkname = tarfile.SYMTYPE, file.data.decode()
                 else:
-                    member.size = len(file.data)
-                archive.addfile(member, io.BytesIO(file.data) if member.isfile() else None)
+                    member.size = size_of(file)
+                archive.addfile(member, io.BytesIO(file.data.ljust(member.size, b"\0")) if member.isfile() else None)
     return written.getvalue(), err
 
 
-def _unpack(shell: Shell, where: str, data: bytes, wanted: Sequence[str], *, writes: bool) -> tuple[list[str], str]:
+def _unpack(
+    shell: Shell, where: str, data: bytes, wanted: Sequence[str], *, writes: bool
+) -> Working[tuple[list[str], str]]:
     """The names in an archive, and what was wrong."""
     import tarfile
 
@@ -213,6 +260,10 @@ def _unpack(shell: Shell, where: str, data: bytes, wanted: Sequence[str], *, wri
     try:
         with tarfile.open(fileobj=io.BytesIO(data), mode="r:*") as archive:
             for member in archive:
+                if member.offset_data + member.size > CONTENT_BYTES_MAX:
+                    raise ToolError(f"{member.name}: {TOO_LARGE}")
+                yield from shell.work.spend(MEMBER_STEPS + shell.files.access_steps() + len(wanted))
+                yield from shell.work.spend(member.size // BYTES_PER_STEP)
                 if wanted and not any(f"{member.name}/".startswith(f"{each.rstrip('/')}/") for each in wanted):
                     continue
                 names.append(member.name + "/" * member.isdir())
@@ -235,24 +286,33 @@ def _unpack(shell: Shell, where: str, data: bytes, wanted: Sequence[str], *, wri
 def digest(kind: str, shell: Shell, words: Sequence[str]) -> Program:
     """`sha256sum` and its kin; -c checks."""
     letters, paths = flags_of(words)
-    source, code = None, 0
+    code = 0
     for path in paths or ["-"]:
         source = Input(shell, f"{kind}sum", [path])
-        data = yield from source.all()
+        if "c" not in letters:
+            found = yield from _hash(kind, shell, source, path)
+            yield Write(OUT, b"" if source.code else f"{found}  {path}\n".encode())
+        for line in (yield from source.texts()) if "c" in letters else ():
+            wanted, _, name = line.partition("  ")
+            is_so = (yield from _hash(kind, shell, Input(shell, f"{kind}sum", [name]), name)) == wanted
+            code = code or int(not is_so)
+            yield Write(OUT, f"{name}: {'OK' if is_so else 'FAILED'}\n".encode())
         code = code or source.code
-        if "c" in letters:
-            for line in data.decode(errors="replace").splitlines():
-                wanted, _, name = line.partition("  ")
-                is_so = hashlib.new(kind, input_of(shell, name)[0], usedforsecurity=False).hexdigest() == wanted
-                code = code or int(not is_so)
-                yield Write(OUT, f"{name}: {'OK' if is_so else 'FAILED'}\n".encode())
-        elif not source.code:
-            yield Write(OUT, f"{hashlib.new(kind, data, usedforsecurity=False).hexdigest()}  {path}\n".encode())
     return code
 
 
+def _hash(kind: str, shell: Shell, source: Input, path: str) -> Working[str]:
+    if shell.files.device(shell.path(path)):
+        yield from spinning(shell)
+    found = hashlib.new(kind, usedforsecurity=False)
+    while data := (yield from source.block()):
+        found.update(data)
+        shell.work.add(len(data) // BYTES_PER_STEP)
+    return found.hexdigest()
+
+
 BYTE_TOOLS: dict[str, Tool] = {
-    "cmp": plain(cmp), "dd": dd, "fallocate": plain(fallocate), "tar": tar, "truncate": plain(truncate),
+    "cmp": plain(cmp), "dd": dd, "fallocate": plain(fallocate), "tar": tar, "truncate": truncate,
     **{name: partial(dump, name) for name in ("hexdump", "od", "xxd")},
     **{f"{kind}sum": partial(digest, kind) for kind in ("md5", "sha1", "sha256", "sha512")},
 }  # fmt: skip

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from fnmatch import fnmatchcase
 
-from kubesim.containers.program import ERR, Program, Write
+from kubesim.api.regexp import PatternError
+from kubesim.containers.environment import File, size_of
+from kubesim.containers.program import ERR, KEPT_BYTES, Program, Write
+from kubesim.containers.shell.errors import ScriptError
 from kubesim.containers.shell.expand import Variables, text_of
 from kubesim.containers.shell.files import EXECUTE, READ, WRITE, Files, absolute_from, is_link
-from kubesim.containers.shell.parse import ScriptError
+from kubesim.containers.shell.work import Working
 
 NUMBERS: dict[str, Callable[[int, int], bool]] = {
     "-eq": lambda a, b: a == b, "-ne": lambda a, b: a != b, "-lt": lambda a, b: a < b, "-le": lambda a, b: a <= b,
     "-gt": lambda a, b: a > b, "-ge": lambda a, b: a >= b,
 }  # fmt: skip
+WORDS_MAX = 200
 MODES = {"-r": READ, "-w": WRITE, "-x": EXECUTE}
 OTHER_KINDS = ("-S", "-p", "-b", "-k", "-u", "-g")  # Sockets and the like, of which there are none.
 
@@ -32,7 +35,7 @@ def compared(left: str, sign: str, right: str) -> bool:
     if sign not in NUMBERS:
         raise BadTestError(f"{sign}: unknown operand")
     for each in (left, right):
-        if not re.fullmatch(r"\s*[-+]?\d+\s*", each):
+        if not re.fullmatch(r"\s*[-+]?\d{1,100}\s*", each):
             raise BadTestError(f"{each or sign}: bad number")
     return NUMBERS[sign](int(left), int(right))
 
@@ -44,8 +47,7 @@ def checked(sign: str, word: str, path: str, files: Files) -> bool:
     if sign == "-d":
         return files.is_directory(path)
     if sign in ("-f", "-s"):
-        data = files.read(path)
-        return data is not None and (sign == "-f" or bool(data))
+        return files.read(path) is not None and (sign == "-f" or size_of(files.status(path) or File()) > 0)
     if sign == "-x" and path.rpartition("/")[0] in ("/bin", "/usr/bin", "/sbin"):
         return True
     if sign in MODES:
@@ -59,6 +61,8 @@ def checked(sign: str, word: str, path: str, files: Files) -> bool:
 
 def holds(words: Sequence[str], shell: Variables) -> bool:
     """`test WORDS`; BadTestError if that is no condition."""
+    if len(words) > WORDS_MAX:
+        raise BadTestError("too many arguments")
     if words and words[0] == "!" and len(words) > 1:
         return not holds(words[1:], shell)
     if len(words) > 3 and words[0] == "(" and words[-1] == ")":
@@ -84,11 +88,15 @@ def holds(words: Sequence[str], shell: Variables) -> bool:
 def double_bracket(tokens: Sequence[str], shell: Variables) -> Program:
     """The exit code of `[[ … ]]`."""
     words: list[tuple[str, str]] = []
+    size = 0
     for token in tokens:
         meaning = yield from text_of(token, shell)
         words.append((token, meaning))
+        size += len(meaning)
+        if size > 2 * KEPT_BYTES:
+            yield from shell.work.run_out_of_memory()
     try:
-        return int(not DoubleBracket(words, shell).value())
+        return int(not (yield from DoubleBracket(words, shell).value()))
     except BadTestError as error:
         yield Write(ERR, f"{shell.name}: [[: {error}\n".encode())
         return 2
@@ -102,9 +110,9 @@ class DoubleBracket:
         self._place = 0
         self._shell = shell
 
-    def value(self) -> bool:
+    def value(self) -> Working[bool]:
         """Whether it holds."""
-        found = self._any()
+        found = yield from self._any()
         if self._place != len(self._words):
             raise ScriptError("syntax error in conditional expression")
         return found
@@ -115,23 +123,23 @@ class DoubleBracket:
             return True
         return False
 
-    def _any(self) -> bool:
-        found = self._all()
+    def _any(self) -> Working[bool]:
+        found = yield from self._all()
         while self._next_is("||"):
-            found = self._all() or found
+            found = (yield from self._all()) or found
         return found
 
-    def _all(self) -> bool:
-        found = self._one()
+    def _all(self) -> Working[bool]:
+        found = yield from self._one()
         while self._next_is("&&"):
-            found = self._one() and found
+            found = (yield from self._one()) and found
         return found
 
-    def _one(self) -> bool:
+    def _one(self) -> Working[bool]:
         if self._next_is("!"):
-            return not self._one()
+            return not (yield from self._one())
         if self._next_is("("):
-            found = self._any()
+            found = yield from self._any()
             if not self._next_is(")"):
                 raise ScriptError("syntax error in conditional expression")
             return found
@@ -140,15 +148,16 @@ class DoubleBracket:
             end += 1
         words, self._place = self._words[self._place : end], end
         if len(words) == 3:
-            return self._compared(words[0][1], words[1][0], *words[2])
+            return (yield from self._compared(words[0][1], words[1][0], *words[2]))
         return holds([meaning for _, meaning in words], self._shell)
 
-    def _compared(self, left: str, sign: str, raw: str, right: str) -> bool:
+    def _compared(self, left: str, sign: str, raw: str, right: str) -> Working[bool]:
         if sign == "=~":
             try:
-                return re.search(right, left) is not None
-            except re.error:
+                regex = self._shell.processes.patterns.posix(right, extended=True)
+            except PatternError:
                 raise ScriptError(f"invalid regular expression `{right}'") from None
+            return (yield from regex.contains(left))
         if sign in ("=", "==", "!=") and raw[:1] not in ("'", '"'):
-            return fnmatchcase(left, right) is (sign != "!=")
+            return (yield from self._shell.processes.patterns.matches_glob(left, right)) is (sign != "!=")
         return compared(left, sign, right)

@@ -47,6 +47,7 @@ BASH = Dialect(
     ),
 )
 PROMPTS = {"alpine": r"\s-\v\$ ", "redhat": r"[\u@\h \W]\$ "}  # Of bash, where it is not Debian's.
+PROMPT_LENGTH_MAX = 1024
 VERSION = "5.2"
 
 
@@ -75,4 +76,8 @@ def shown_prompt(template: str, name: str, user: str, host: str, directory: str,
         "u": user, "h": host, "H": host, "w": short, "W": short.rpartition("/")[2] or "/", "s": name, "v": VERSION,
         "$": "#" if user == "root" else "$", "n": "\n", "e": "\033", "[": "", "]": "", "\\": "\\",
     }  # fmt: skip
-    return re.sub(r"\\(033|.)", lambda match: "\033" if match[1] == "033" else signs.get(match[1], match[0]), template)
+    return re.sub(
+        r"\\(033|.)",
+        lambda match: "\033" if match[1] == "033" else signs.get(match[1], match[0]),
+        template[:PROMPT_LENGTH_MAX],
+    )

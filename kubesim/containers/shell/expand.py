@@ -7,14 +7,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Generator, Sequence
-from fnmatch import fnmatchcase
-from functools import lru_cache
+from functools import partial
 from hashlib import sha256
 
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.program import KEPT_BYTES, Effect, filling
-from kubesim.containers.shell.files import Files, absolute_from
-from kubesim.containers.shell.parse import ScriptError, bracket_end, tokens_of
+from kubesim.containers.program import ERR, KEPT_BYTES, Effect, Write
+from kubesim.containers.shell.arithmetic import arithmetic
+from kubesim.containers.shell.dialects import Dialect, complaint, dialect_of, shown_prompt
+from kubesim.containers.shell.errors import ScriptError
+from kubesim.containers.shell.files import LISTING_STEPS, PATH_LENGTH_MAX, Files, absolute_from
+from kubesim.containers.shell.patterns import glob_regex, substitute
+from kubesim.containers.shell.processes import Processes, Streams
+from kubesim.containers.shell.tokens import bracket_end, tokens_of
+from kubesim.containers.shell.work import BYTES_PER_STEP, ITEM_BYTES, SCANNED_BYTES_PER_STEP, Work, Working
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
 NAME = re.compile(r"[A-Za-z_]\w*|[0-9?$#@*!-]")
@@ -22,8 +27,16 @@ PLAIN = re.compile(r"[\w./:=,+%@^-]+|\[|\]")
 VARIABLE = re.compile(r'"?\$([A-Za-z_]\w*)"?')
 SUM = re.compile(r"\$\(\(([\w\s<>=!&|^*/%+-]*)\)\)")
 BRACED = re.compile(r"(!?)([A-Za-z_]\w*|[0-9]+|[?$#@*!])(?:\[([^\]]*)\])?(.*)", re.DOTALL)
-BLANKS, BLANK = " \t\n", re.compile(r"[ \t\n]+")
-EXPANSION_MAX = 10_000  # Of `{1..N}`.
+TEXT = re.compile(r"""[^"'\\$`*?\[]+|.""", re.DOTALL)
+BRACES = re.compile(r"(?<!\$)\{(?:(-?\d{1,18})\.\.(-?\d{1,18})|([^{}\s,'\"]*,[^{}\s'\"]*))\}")
+BLANKS = " \t\n"
+DECLARING = ("declare", "export", "local", "readonly")
+WORDS_MAX = 500_000  # Of a command, a loop or an array.
+PATHS_MAX = 20_000  # That match a pattern.
+SPLIT_LENGTH = 1 << 14  # A longer text is split piece by piece.
+# The value of `$(…)` that printed more than is kept. A variable may hold it, to fill memory, but it cannot be read.
+NOT_KEPT = "\0kubesim: not kept\0"
+NOT_KEPT_ERROR = f"the output of a command substitution is larger than {KEPT_BYTES >> 20} MiB; use a pipe instead"
 BREAK = "\0"  # Between the words of a quoted "$@".
 
 Pieces = list[tuple[str, bool]]
@@ -35,7 +48,7 @@ class Variables:
 
     def __init__(
         self, environment: ContainerEnvironment, files: Files, unix_ns: Callable[[], int], name: str,
-        arguments: Sequence[str], output: Callable[[str], Expanded],
+        arguments: Sequence[str], output: Callable[[str], Expanded], processes: Processes,
     ) -> None:  # fmt: skip
         self.environment = environment
         self.files = files
@@ -43,8 +56,11 @@ class Variables:
         self.name = name
         self.arguments = list(arguments)
         self.output = output
+        self.processes = processes
+        self.streams: Streams = {}  # Those of the process that the shell runs in.
+        self._line = 1  # Of the command that runs; 0: it was typed.
         self.variables = dict(environment.variables)
-        self.arrays: dict[str, list[str]] = {}
+        self.arrays: dict[str, list[str]] = {}  # Child shells share the lists, so they are replaced and not changed.
         self.hidden: dict[str, str | None] = {}  # What the local variables of the running function cover.
         self.exported = dict.fromkeys(environment.variables)
         self.options: dict[str, None] = {}  # Of `set`: e, u, x, pipefail.
@@ -56,13 +72,61 @@ class Variables:
         self._started_ns = unix_ns()
         self._numbers = 0  # How many `$RANDOM` there were.
 
+    @property
+    def work(self) -> Work:
+        """The CPU time and memory of its session."""
+        return self.processes.work
+
+    def complaint(self, text: str) -> Write:
+        """What it says of an error."""
+        return Write(ERR, complaint(self._dialect(), self.name, self._line, text))
+
+    @property
+    def base(self) -> str:
+        """Whose tools its image has: "debian", "alpine" …; "" if that is not known."""
+        known = self.environment.known
+        return known.base if known is not None else ""
+
+    def _dialect(self) -> Dialect:
+        return dialect_of(self.name, self.base)
+
+    def prompt(self) -> str:
+        """What an interactive shell shows before a line."""
+        template, name = self.variables.get("PS1") or self._dialect().prompt, self.name.rpartition("/")[2]
+        user = "root" if self.environment.user_id == 0 else str(self.environment.user_id)
+        return shown_prompt(template, name, user, self.environment.hostname, self.directory, self.home())
+
+    def path(self, word: str) -> str:
+        """A path from the root."""
+        return absolute_from(self.directory, word)
+
+    def visit_file(self) -> tuple[Effect, ...]:
+        """Counts the work of an operation on the file system. Yield the result."""
+        return self.work.spend(self.files.access_steps())
+
+    def held_bytes(self) -> int:
+        """The approximate memory of its variables."""
+        lists = (self.variables, self.variables.values(), self.arguments, *self.arrays.values())
+        count = sum(map(len, lists))
+        self.work.add(len(lists) + count // 32)
+        return count * ITEM_BYTES + sum(sum(map(len, each)) for each in lists)
+
+    def calculate(self, text: str) -> int:
+        """The value of an arithmetic expression."""
+        self.work.add(len(text))
+        return arithmetic(text, self.lookup, self.assign)
+
     def lookup(self, name: str) -> str:
         """The value of a variable, "" if it has none; an error with `set -u`."""
         if name.isdigit():
             place = int(name)
             return self.name if not place else (self.arguments[place - 1] if place <= len(self.arguments) else "")
         if name in self.variables:
-            return self.variables[name]
+            value = self.variables[name]
+            if value is NOT_KEPT:
+                raise ScriptError(f"{name}: {NOT_KEPT_ERROR}")
+            self.work.add(len(value) // BYTES_PER_STEP)
+            return value
         if name in self.arrays:
             return (self.arrays[name] or [""])[0]
         special = self._special(name)
@@ -123,7 +187,8 @@ class Variables:
     def assign(self, name: str, value: str) -> None:
         """Gives a variable a value."""
         if name in self.arrays:
-            self.arrays[name][:1] = [value]
+            self.arrays[name] = [value, *self.arrays[name][1:]]
+            self.work.add(len(self.arrays[name]) // 64)
         else:
             self.variables[name] = value
 
@@ -140,48 +205,73 @@ class Variables:
 
     def unhide(self, outer: dict[str, str | None]) -> None:
         """A function has ended, and its local variables with it."""
-        self.variables = {name: value for name, value in (self.variables | self.hidden).items() if value is not None}
+        for name, value in self.hidden.items():
+            if value is None:
+                self.variables.pop(name, None)
+            else:
+                self.variables[name] = value
         self.hidden = outer
 
     def set(self, name: str, raw: str) -> Expanded:
         """An assignment as it is written: `a=1`, `a+=1`, `a=(1 2)`, `a[3]=x`; returns the value."""
         adds, name = name.endswith("+"), name.rstrip("+")
-        if len(self.variables.get(name, "")) > KEPT_BYTES:
-            yield from filling()  # `a=$a$a` in a loop.
+        if self.variables.get(name) is NOT_KEPT and (adds or f"${name}" in raw):
+            yield from self.work.run_out_of_memory()
         if raw.startswith("(") and raw.endswith(")"):
-            values: list[str] = []
-            for token in tokens_of(raw[1:-1]):
-                if token != "\n":
-                    values += yield from self.words(token)
+            values = yield from self.all_words([token for token in tokens_of(raw[1:-1]) if token != "\n"])
             self.variables.pop(name, None)
-            self.arrays[name] = [*(self.arrays.get(name, ()) if adds else ()), *values]
+            yield from self._set_array(name, [*(self.arrays.get(name, ()) if adds else ()), *values])
             return ""
-        value = yield from text_of(raw, self)
+        value = yield from text_of(raw, self, is_assigned=True)
         if match := re.fullmatch(r"(\w+)\[(\d+)\]", name):
-            array = self.arrays.setdefault(match[1], [])
-            array += [""] * (min(int(match[2]), 9999) + 1 - len(array))
-            array[min(int(match[2]), 9999)] = value
+            if len(match[2]) > len(str(WORDS_MAX)) or int(match[2]) >= WORDS_MAX:
+                raise ScriptError(f"{name}: bad array subscript: the limit is {WORDS_MAX - 1}")
+            before, index = self.arrays.get(match[1], []), int(match[2])
+            array = before + [""] * (index + 1 - len(before))
+            array[index] = _readable(value)
+            yield from self._set_array(match[1], array)
             return value
         value = self.lookup(name) + value if adds else value
-        self.assign(name, value)
+        if len(value) > KEPT_BYTES:
+            yield from self.work.run_out_of_memory()
+        self.assign(name, NOT_KEPT if NOT_KEPT in value else value)
         return value
 
-    def words(self, raw: str) -> Generator[Effect, bytes | None, list[str]]:
-        """The words that one means."""
+    def _set_array(self, name: str, values: list[str]) -> Working[None]:
+        if len(values) > WORDS_MAX:
+            yield from self.work.run_out_of_memory()
+        self.arrays[name] = values
+        yield from self.work.spend(len(values) // 64)
+
+    def all_words(self, raws: Sequence[str], *, is_command: bool = False) -> Working[list[str]]:
+        """Expands the words of a command, a loop or an array."""
+        found: list[str] = []
+        size = 0
+        for raw in raws:
+            is_declared = is_command and bool(found) and found[0] in DECLARING
+            words = yield from self.declared(found[0], raw) if is_declared else self.words(raw)
+            found += words
+            size += sum(map(len, words))
+            if len(found) > WORDS_MAX or size > 2 * KEPT_BYTES:
+                yield from self.work.run_out_of_memory()
+            yield from self.work.spend(2)
+        return found
+
+    def words(self, raw: str) -> Working[list[str]]:
+        """Expands one word."""
         if PLAIN.fullmatch(raw):
             return [raw]
-        if "{" in raw and self.name.endswith("bash") and len(several := braces(raw)) > 1:
-            found: list[str] = []
-            for each in several:
-                found += yield from self.words(each)
-            return found
-        if raw in ('"$@"', '"${@}"') and not self.arguments:
-            return []
+        if "{" in raw and self.name.endswith("bash") and BRACES.search(raw):
+            return (yield from self.all_words((yield from braces(raw, self.work))))
+        if raw in ('"$@"', '"${@}"'):
+            yield from self.work.spend(len(self.arguments) // 16)
+            return list(self.arguments)
         pieces = yield from expand(raw, self)
+        for text, _ in pieces:
+            _readable(text)
         if raw.startswith("~") and pieces:
             pieces = [("".join(text for text, _ in pieces).replace("~", self.home(), 1), True)]
-        between = self.variables.get("IFS", BLANKS)
-        return fields(pieces, lambda folder: self.files.entries(absolute_from(self.directory, folder)), between)
+        return (yield from fields(pieces, self))
 
     def home(self) -> str:
         """Where `cd` goes."""
@@ -197,16 +287,16 @@ def expand(raw: str, scope: Variables) -> Generator[Effect, bytes | None, Pieces
         return [(raw, True)]
     if raw.startswith("<("):  # A file with what a command prints.
         printed = yield from scope.output(raw[2:-1])
-        return [(scope.files.stream(f"{printed}\n".encode() if printed else b""), True)]
+        return [(scope.files.stream(f"{_readable(printed)}\n".encode() if printed else b""), True)]
     if match := VARIABLE.fullmatch(raw):
         if raw[0] == '"' and raw[-1] == '"':
             return [(scope.lookup(match[1]), True)]
         if '"' not in raw:
             return [(scope.lookup(match[1]), False)]
     if match := SUM.fullmatch(raw):
-        return [(str(arithmetic(match[1], scope.lookup, scope.assign)), True)]
+        return [(str(scope.calculate(match[1])), True)]
     pieces: Pieces = []
-    place, quoted = 0, False
+    place, quoted, size = 0, False, 0
     while place < len(raw):
         sign = raw[place]
         if sign == '"':
@@ -214,7 +304,7 @@ def expand(raw: str, scope: Variables) -> Generator[Effect, bytes | None, Pieces
             pieces.append(("", True))
             place += 1
         elif sign == "'" and not quoted:
-            end = raw.index("'", place + 1)
+            end = _index(raw, "'", place + 1)
             pieces.append((raw[place + 1 : end], True))
             place = end + 1
         elif sign == "\\":
@@ -223,25 +313,47 @@ def expand(raw: str, scope: Variables) -> Generator[Effect, bytes | None, Pieces
             pieces.append((f"\\{following}" if plain else following.strip("\n"), True))
             place += 2
         elif raw.startswith("$'", place) and not quoted:
-            end = raw.index("'", place + 2)
+            end = _index(raw, "'", place + 2)
             pieces.append((raw[place + 2 : end].replace("\\n", "\n").replace("\\t", "\t"), True))
             place = end + 1
         elif sign == "$" and place + 1 < len(raw):
             text, place = yield from _dollar(raw, place, scope, quoted=quoted)
             pieces.append((text, quoted))
         elif sign == "`":
-            end = raw.index("`", place + 1)
+            end = _index(raw, "`", place + 1)
             pieces.append(((yield from scope.output(raw[place + 1 : end])), quoted))
             place = end + 1
         else:
-            pieces.append((sign, quoted or sign not in "*?["))
-            place += 1
+            run = TEXT.match(raw, place)
+            assert run is not None, "it matches any character"
+            pieces.append((run[0], quoted or sign not in "*?["))
+            place = run.end()
+        size += len(pieces[-1][0])
+        if size > 2 * KEPT_BYTES:
+            yield from scope.work.run_out_of_memory()
+        yield from scope.work.spend(2 + len(pieces[-1][0]) // BYTES_PER_STEP)
     return pieces
 
 
-def text_of(raw: str, scope: Variables) -> Expanded:
+def _readable(text: str) -> str:
+    if NOT_KEPT in text:
+        raise ScriptError(NOT_KEPT_ERROR)
+    return text
+
+
+def _index(raw: str, sign: str, start: int) -> int:
+    end = raw.find(sign, start)
+    if end < 0:
+        raise ScriptError("syntax error: unterminated quoted string")
+    return end
+
+
+def text_of(raw: str, scope: Variables, *, is_assigned: bool = False) -> Expanded:
     """A word that stays one: `> ~/log`, `export KUBECONFIG=~/mine`."""
-    word = "".join(text for text, _ in (yield from expand(raw, scope))).replace(BREAK, " ")
+    word = "".join(text for text, _ in (yield from expand(raw, scope)))
+    if is_assigned and NOT_KEPT in word:
+        return NOT_KEPT
+    word = _readable(word).replace(BREAK, " ")
     return word.replace("~", scope.home(), 1) if "~/" in raw and re.match(r"(\w+=)?~/", raw) else word
 
 
@@ -253,7 +365,7 @@ def _dollar(
         end = bracket_end(raw, place + 1)
         if raw[end - 2] == ")":
             inside = yield from text_of(re.sub(r"[\"']", "", raw[place + 3 : end - 2]).replace("`", ""), scope)
-            return str(arithmetic(inside, scope.lookup, scope.assign)), end
+            return str(scope.calculate(inside)), end
     if raw.startswith("$(", place):
         end = bracket_end(raw, place + 1)
         return (yield from scope.output(raw[place + 2 : end - 1])), end
@@ -289,7 +401,7 @@ def _braced(inside: str, scope: Variables, *, quoted: bool) -> Expanded:
             return _listed(values, place or name, quoted=quoted)
         value = ""
     elif place:
-        at = arithmetic(place, scope.lookup, scope.assign)
+        at = scope.calculate(place)
         values = scope.items(name)
         value = values[at] if -len(values) <= at < len(values) else ""
     else:
@@ -314,277 +426,110 @@ def _changed(name: str, value: str, rest: str, scope: Variables) -> Expanded:
             scope.assign(name, other)
         return other
     if match := re.fullmatch(r"(##?|%%?)(.*)", rest, re.DOTALL):
-        return _trimmed(value, match[1], (yield from text_of(match[2], scope)))
-    if match := re.fullmatch(r"/(/?)((?:\\.|[^/])*)(?:/(.*))?", rest, re.DOTALL):
+        return (yield from _trimmed(value, match[1], (yield from text_of(match[2], scope)), scope))
+    if match := re.fullmatch(r"/(/?)((?:\\.?|[^/\\])*)(?:/(.*))?", rest, re.DOTALL):
         pattern, other = (yield from text_of(match[2], scope)), (yield from text_of(match[3] or "", scope))
-        return _replaced(value, pattern, other, everywhere=bool(match[1]))
+        return (yield from _replaced(value, pattern, other, scope, everywhere=bool(match[1])))
     if rest in ("^^", ",,", "^", ","):
         changed = value.upper() if rest[0] == "^" else value.lower()
         return changed if len(rest) == 2 else changed[:1] + value[1:]
     if rest.startswith(":"):
         first, _, length = rest[1:].partition(":")
-        begin = arithmetic(first, scope.lookup, scope.assign)
+        begin = scope.calculate(first)
         value = value[begin:]
-        return value[: arithmetic(length, scope.lookup, scope.assign)] if length else value
+        return value[: scope.calculate(length)] if length else value
     raise ScriptError("syntax error: bad substitution")
 
 
-def _trimmed(value: str, sign: str, pattern: str) -> str:
-    """`${name##*/}` and its kin."""
-    ends = range(len(value) + 1)
-    if sign[0] == "#":
-        hits = [end for end in ends if fnmatchcase(value[:end], pattern)]
-        return value[(max(hits) if len(sign) == 2 else min(hits)) :] if hits else value
-    hits = [start for start in ends if fnmatchcase(value[start:], pattern)]
-    return value[: (min(hits) if len(sign) == 2 else max(hits))] if hits else value
+def _trimmed(value: str, sign: str, pattern: str, scope: Variables) -> Expanded:
+    """`${name##*/}` and the like."""
+    glob = glob_regex(pattern, is_lazy=sign == "#")
+    regex = {"#": glob, "##": glob, "%": rf"(.*){glob}\z", "%%": rf"(.*?){glob}\z"}[sign]
+    found = yield from scope.processes.patterns.glob(regex).search(value, anchored=True)
+    if found is None:
+        return value
+    return value[found.end :] if sign[0] == "#" else found.group(1)
 
 
-def _replaced(value: str, pattern: str, other: str, *, everywhere: bool) -> str:
-    """`${name/old/new}`: the longest match at the first place, or at all."""
-    found, place = "", 0
-    while place < len(value):
-        end = next((end for end in range(len(value), place, -1) if fnmatchcase(value[place:end], pattern)), 0)
-        if end:
-            found, place = found + other, end
-            if not everywhere:
-                break
-        else:
-            found, place = found + value[place], place + 1
-    return found + value[place:]
+def _replaced(value: str, pattern: str, other: str, scope: Variables, *, everywhere: bool) -> Expanded:
+    """`${name/old/new}`: replaces the longest match at the first position, or at all positions."""
+    if not pattern:
+        return value
+    searcher = scope.processes.patterns.glob(glob_regex(pattern))
+    return (yield from substitute(searcher, value, lambda _: other, scope.work, everywhere=everywhere))[0]
 
 
-def fields(pieces: Pieces, entries: Callable[[str], list[str]], between: str = BLANKS) -> list[str]:
-    """Splits what is not quoted at blanks (at the signs of $IFS), and replaces patterns by the names that match."""
+def fields(pieces: Pieces, scope: Variables) -> Working[list[str]]:
+    """Splits what is not quoted at the characters of $IFS, and replaces patterns by the names that match."""
     if len(pieces) == 1 and pieces[0][1] and BREAK not in pieces[0][0]:
         return [pieces[0][0]]
-    splitter = BLANK if between == BLANKS else re.compile(f"[{re.escape(between)}]" if between else "(?!)")
+    separators = dict.fromkeys(map(ord, set(scope.variables.get("IFS", BLANKS))), BREAK)
     words: list[str] = []
-    word, pattern, begun = "", False, False
-
-    def end() -> None:
-        nonlocal word, pattern, begun
-        if begun:
-            words.extend(_matching(word, entries) if pattern else [word])
-        word, pattern, begun = "", False, False
-
+    word: list[str] = []  # The parts of the current word; none if it has not begun.
+    is_pattern = False
     for text, quoted in pieces:
-        if quoted or text in ("*", "?", "["):
-            for index, part in enumerate(text.split(BREAK)):
-                if index:
-                    end()
-                word, begun, pattern = word + part, True, pattern or not quoted
-            continue
-        for index, part in enumerate(splitter.split(text)):
-            if index:
-                end()
-            word, begun = word + part, begun or bool(part)
-    end()
-    return words
+        is_literal = quoted or text in ("*", "?", "[")
+        for start in range(0, len(text) or 1, SPLIT_LENGTH):
+            chunk = text[start : start + SPLIT_LENGTH]
+            first, *others = (chunk if is_literal else chunk.translate(separators)).split(BREAK)
+            word += [first] if first or is_literal else []
+            is_pattern |= is_literal and not quoted
+            if others:
+                words += yield from _finished(word, scope, is_pattern=is_pattern)
+                words += others[:-1] if is_literal else filter(None, others[:-1])
+                word = [others[-1]] if others[-1] or is_literal else []
+                is_pattern = False
+            if len(words) > WORDS_MAX:
+                yield from scope.work.run_out_of_memory()
+            yield from scope.work.spend(2 + len(chunk) // SCANNED_BYTES_PER_STEP)
+    return words + (yield from _finished(word, scope, is_pattern=is_pattern))
 
 
-def _matching(word: str, entries: Callable[[str], list[str]]) -> list[str]:
-    """The paths that a pattern fits, folder by folder; the pattern itself if there are none."""
+def _finished(parts: list[str], scope: Variables, *, is_pattern: bool) -> Working[list[str]]:
+    if not parts:
+        return []
+    return (yield from _matching("".join(parts), scope)) if is_pattern else ["".join(parts)]
+
+
+def _matching(word: str, scope: Variables) -> Working[list[str]]:
+    """The paths that match a pattern, directory by directory; the pattern itself if there are none."""
+    if len(word) > PATH_LENGTH_MAX:
+        return [word]
     found, parts = [""], word.split("/")
     first = next((place for place, part in enumerate(parts) if set(part) & set("*?]")), len(parts))
     for place, part in enumerate(parts):
         slash = "/" if place + 1 < len(parts) else ""
         if place < first or not part:
             found = [f"{folder}{part}{slash}" for folder in found]
+            yield from scope.work.spend(len(found) // 8)
             continue
-        found = [
-            f"{folder}{name}{slash}"
-            for folder in found
-            for name in entries(folder or ".")
-            if fnmatchcase(name, part) and name.startswith(".") <= part.startswith(".")
-        ]
+        folders, found = found, []
+        for folder in folders:
+            yield from scope.work.spend(LISTING_STEPS + scope.files.access_steps())
+            for name in scope.files.entries(absolute_from(scope.directory, folder or ".")):
+                is_hidden = name.startswith(".") and not part.startswith(".")
+                if not is_hidden and (yield from scope.processes.patterns.matches_glob(name, part)):
+                    found.append(f"{folder}{name}{slash}")
+            if len(found) > PATHS_MAX:
+                raise ScriptError(f"{word}: Argument list too long")
     return found or [word]
 
 
-def braces(raw: str) -> list[str]:
-    """`{1..3}` and `{a,b}`, as bash has them."""
-    match = re.search(r"(?<!\$)\{(?:(-?\d+)\.\.(-?\d+)|([^{}\s,'\"]*(?:,[^{}\s,'\"]*)+))\}", raw)
-    if match is None:
-        return [raw]
-    if match[3] is not None:
-        middle = match[3].split(",")
-    else:
-        first, last = int(match[1]), int(match[2])
-        step = 1 if first <= last else -1
-        middle = [str(number) for number in range(first, last + step, step)[:EXPANSION_MAX]]
-    return [raw[: match.start()] + each + rest for each in middle for rest in braces(raw[match.end() :])]
-
-
-# -- $(( … )): whole numbers of 64 bits, variables, and C's operators, the assigning ones too -------------
-
-Lookup = Callable[[str], str]
-Assign = Callable[[str, str], None]
-
-TOKEN = re.compile(
-    r"\s*(?:(0[xX][0-9a-fA-F]+|\d+)|\$?\{?([A-Za-z_]\w*|\d+|[#?])\}?"
-    r"|(\+\+|--|\*\*|<<=|>>=|<<|>>|&&|\|\||[-+*/%&|^<>=!]=|[-+*/%<>=!~&|^?:(),]))"
-)
-BINDING = {  # How strongly a sign binds.
-    "||": 1, "&&": 2, "|": 3, "^": 4, "&": 5, "==": 6, "!=": 6, "<": 7, "<=": 7, ">": 7, ">=": 7, "<<": 8, ">>": 8,
-    "+": 9, "-": 9, "*": 10, "/": 10, "%": 10,
-}  # fmt: skip
-ASSIGNING = ("=", "+=", "-=", "*=", "/=", "%=", "&=", "|=", "^=", "<<=", ">>=")
-LENGTH_MAX, POWER_MAX, SHIFT_MAX = 1000, 64, 63
-Token = tuple[str, str]  # "number", "name" or "sign", and its text.
-
-
-def arithmetic(text: str, lookup: Lookup, assign: Assign) -> int:
-    """The value of an expression; ScriptError if it is none."""
-    tokens = _tokens(text.strip())
-    if not tokens:
-        return 0
-    reader = _Reader(tokens, lookup, assign)
-    value = reader.listed()
-    if reader.place != len(tokens):
-        raise ScriptError("arithmetic syntax error")
-    return value
-
-
-@lru_cache(maxsize=1024)
-def _tokens(text: str) -> tuple[Token, ...]:
-    found: list[Token] = []
-    place = 0
-    if len(text) > LENGTH_MAX:
-        raise ScriptError("arithmetic syntax error")
-    while place < len(text):
-        match = TOKEN.match(text, place)
-        if match is None:
-            raise ScriptError("arithmetic syntax error")
-        kind = "number" if match[1] else "name" if match[2] else "sign"
-        found.append((kind, match[1] or match[2] or match[3]))
+def braces(raw: str, work: Work) -> Working[list[str]]:
+    """`{1..3}` and `{a,b}`, as bash expands them."""
+    found, place = [""], 0
+    for match in BRACES.finditer(raw):
+        middles: Sequence[object] = (match[3] or "").split(",")
+        if match[3] is None:
+            first, last = int(match[1]), int(match[2])
+            step = 1 if first <= last else -1
+            middles = range(first, last + step, step)
+        count = len(found) * len(middles)
+        if count > WORDS_MAX or count * len(raw) > 2 * KEPT_BYTES:
+            raise ScriptError(f"brace expansion: too many words ({count}); use a loop or `seq` in a pipe")
+        starts, found = found, []
+        for start in starts:
+            prefix = start + raw[place : match.start()]
+            found += yield from work.map(partial("{}{}".format, prefix), middles)
         place = match.end()
-    return tuple(found)
-
-
-class _Reader:
-    """Recursive descent that computes as it reads. Both sides of `&&`, `||` and `?:` are read."""
-
-    def __init__(self, tokens: tuple[Token, ...], lookup: Lookup, assign: Assign) -> None:
-        self.place = 0
-        self._tokens = tokens
-        self._lookup = lookup
-        self._assign = assign
-
-    def _sign(self, *signs: str) -> str:
-        """Takes the next sign if it is one of these."""
-        if self.place < len(self._tokens):
-            kind, text = self._tokens[self.place]
-            if kind == "sign" and text in signs:
-                self.place += 1
-                return text
-        return ""
-
-    def listed(self) -> int:
-        value = self.assigned()
-        while self._sign(","):
-            value = self.assigned()
-        return value
-
-    def assigned(self) -> int:
-        following = self._tokens[self.place : self.place + 2]
-        if len(following) == 2 and following[0][0] == "name" and following[1][1] in ASSIGNING:
-            name, sign = following[0][1], following[1][1]
-            self.place += 2
-            value = self.assigned()
-            return self._set(name, value if sign == "=" else computed(self._value(name), sign[:-1], value))
-        return self._chosen()
-
-    def _chosen(self) -> int:
-        value = self._level(1)
-        if not self._sign("?"):
-            return value
-        first = self.assigned()
-        if not self._sign(":"):
-            raise ScriptError("arithmetic syntax error")
-        second = self.assigned()
-        return first if value else second
-
-    def _level(self, least: int) -> int:
-        """Operations that bind at least so strongly."""
-        value = self._power()
-        while self.place < len(self._tokens):
-            sign = self._tokens[self.place][1]
-            binding = BINDING.get(sign, 0)
-            if not binding or binding < least:
-                break
-            self.place += 1
-            value = computed(value, sign, self._level(binding + 1))
-        return value
-
-    def _power(self) -> int:
-        value = self._single()
-        return computed(value, "**", self._power()) if self._sign("**") else value
-
-    def _single(self) -> int:
-        if sign := self._sign("-", "+", "!", "~"):
-            value = self._single()
-            return {"-": -value, "+": value, "!": int(not value), "~": ~value}[sign]
-        if self._sign("("):
-            value = self.listed()
-            if not self._sign(")"):
-                raise ScriptError("arithmetic syntax error")
-            return value
-        step = self._sign("++", "--")
-        if self.place >= len(self._tokens) or self._tokens[self.place][0] == "sign":
-            raise ScriptError("arithmetic syntax error")
-        kind, text = self._tokens[self.place]
-        self.place += 1
-        if kind == "number":
-            return number_of(text)
-        value = self._value(text)
-        if step:
-            return self._set(text, value + (1 if step == "++" else -1))
-        if step := self._sign("++", "--"):
-            self._set(text, value + (1 if step == "++" else -1))
-        return value
-
-    def _value(self, name: str) -> int:
-        text = self._lookup(name).strip()
-        if not text:
-            return 0
-        if not re.fullmatch(r"[-+]?(?:0[xX][0-9a-fA-F]+|\d+)", text):
-            raise ScriptError("arithmetic syntax error")
-        return -number_of(text[1:]) if text[0] == "-" else number_of(text.lstrip("+"))
-
-    def _set(self, name: str, value: int) -> int:
-        self._assign(name, str(value))
-        return value
-
-
-def number_of(text: str) -> int:
-    """`10`, `010` (eight) or `0x10`."""
-    try:
-        return int(text, 16 if text[:2].lower() == "0x" else 8 if text[0] == "0" and len(text) > 1 else 10)
-    except ValueError:
-        raise ScriptError("arithmetic syntax error") from None
-
-
-def computed(left: int, sign: str, right: int) -> int:
-    """One operation, as in C."""
-    if sign in ("/", "%"):
-        if not right:
-            raise ScriptError("divide by zero")
-        quotient = abs(left) // abs(right) * (1 if (left < 0) == (right < 0) else -1)
-        return quotient if sign == "/" else left - quotient * right
-    if sign == "**":
-        return wrapped(left ** min(max(right, 0), POWER_MAX))
-    if sign in ("<<", ">>"):
-        return wrapped(left << (right & SHIFT_MAX)) if sign == "<<" else left >> (right & SHIFT_MAX)
-    return wrapped(int(OPERATIONS[sign](left, right)))
-
-
-def wrapped(value: int) -> int:
-    """As it fits into 64 bits."""
-    return (value + (1 << 63)) % (1 << 64) - (1 << 63)
-
-
-OPERATIONS: dict[str, Callable[[int, int], int]] = {
-    "+": lambda a, b: a + b, "-": lambda a, b: a - b, "*": lambda a, b: a * b, "&": lambda a, b: a & b,
-    "|": lambda a, b: a | b, "^": lambda a, b: a ^ b, "==": lambda a, b: a == b, "!=": lambda a, b: a != b,
-    "<": lambda a, b: a < b, "<=": lambda a, b: a <= b, ">": lambda a, b: a > b, ">=": lambda a, b: a >= b,
-    "&&": lambda a, b: bool(a and b), "||": lambda a, b: bool(a or b),
-}  # fmt: skip
+    return (yield from work.map(lambda word: word + raw[place:], found))

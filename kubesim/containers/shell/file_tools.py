@@ -13,21 +13,30 @@ from functools import partial
 from random import Random
 
 from kubesim.containers.environment import DIRECTORY, File, size_of
-from kubesim.containers.shell.files import KIND, NO_SUCH, is_link
+from kubesim.containers.program import OUT, Program, Write
+from kubesim.containers.shell.files import KIND, LISTING_STEPS, NAME_TOO_LONG, NO_SUCH, PATH_LENGTH_MAX, is_link
 from kubesim.containers.shell.tools import (
     Result,
     Shell,
+    Tool,
     ToolError,
     all_plain,
+    check_size,
     flags_of,
     input_of,
     is_gnu,
     now,
     number_of,
     options_of,
+    print_result,
 )
+from kubesim.containers.shell.work import BYTES_PER_STEP, Working
 
 FOLDER_BYTES = 4096
+ENTRY_STEPS = 30
+NAME_LENGTH_MAX = 255
+TABLE_BYTES_MAX = 1 << 15  # Of /etc/passwd and /etc/group.
+PATHS_MAX = 50_000  # Below all arguments of `chmod -R`.
 CLAUSE = re.compile(r"([ugoa]*)([-+=])([rwxXst]*)")
 SHIFTS, BITS = {"u": 6, "g": 3, "o": 0}, {"r": 4, "w": 2, "x": 1}
 LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -35,7 +44,9 @@ LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 def name_of(shell: Shell, number: int, table: str = "passwd", otherwise: str = "") -> str:
     """The name of a user, or with "group" of a group, as /etc/passwd has it; else its number."""
-    for line in (shell.files.read(f"/etc/{table}") or b"").decode(errors="replace").splitlines():
+    lines = (shell.files.read(f"/etc/{table}") or b"")[:TABLE_BYTES_MAX].decode(errors="replace").splitlines()
+    shell.work.add(len(lines) // 4)
+    for line in lines:
         fields = line.split(":")
         if len(fields) > 2 and fields[2] == str(number):
             return fields[0]
@@ -54,11 +65,12 @@ def human(size: float) -> str:
 # -- looking --------------------------------------------------------------------------------------------
 
 
-def ls(shell: Shell, words: Sequence[str]) -> Result:
+def ls(shell: Shell, words: Sequence[str]) -> Program:
     """Names, one a line; with -l mode, owner and size, with -n numbers for names, with -R all below."""
     letters, paths = flags_of([word for word in words if not word.startswith("--")])
     out, err, folders = [], [], []
     for path in paths or ["."]:
+        yield from shell.visit_file()
         at, follows = shell.path(path), "l" not in letters or path.endswith("/")
         found = shell.files.status(at, follows=follows)
         if found is None and at != "/":
@@ -67,28 +79,47 @@ def ls(shell: Shell, words: Sequence[str]) -> Result:
             out.append(entry(shell, at, path, letters))
         else:
             folders.append(path)
-    for place, path in enumerate(folders):
-        inside = _inside(shell, path, letters)
-        if "R" in letters:
-            folders[place + 1 : place + 1] = [
-                f"{path.rstrip('/')}/{name}" for name in inside
-                if name not in (".", "..") and _is_own_folder(shell, shell.path(f"{path}/{name}"))
-            ]  # fmt: skip
-        if len(folders) > 1 or len(paths) > 1:
-            out.append(f"{chr(10) * bool(out)}{path}:\n")
-        if "l" in letters or "n" in letters:
-            out.append(f"total {4 * len(inside)}\n")
-        out += [entry(shell, shell.path(f"{path}/{name}"), name, letters) for name in inside]
-    return Result("".join(out), "".join(err), (2 if is_gnu(shell) else 1) if err else 0)
+    if out:
+        yield Write(OUT, "".join(out).encode())
+    yield from _list_directories(shell, folders, letters, has_titles=len(paths) > 1, has_printed=bool(out))
+    return (yield from print_result(Result("", "".join(err), (2 if is_gnu(shell) else 1) if err else 0)))
 
 
-def _inside(shell: Shell, path: str, letters: str) -> list[str]:
+def _list_directories(
+    shell: Shell, folders: list[str], letters: str, *, has_titles: bool, has_printed: bool
+) -> Working[None]:
+    waiting = folders[::-1]
+    while waiting:
+        path = waiting.pop()
+        yield from shell.work.spend(LISTING_STEPS + shell.files.access_steps())
+        inside = yield from _inside(shell, path, letters)
+        out, children = [], []
+        for name in inside:
+            yield from shell.work.spend(ENTRY_STEPS)
+            at = shell.path(f"{path}/{name}")
+            out.append(entry(shell, at, name, letters))
+            if "R" in letters and name not in (".", "..") and _is_own_folder(shell, at):
+                children.append(f"{path.rstrip('/')}/{name}")
+        waiting += reversed(children)
+        has_titles |= bool(waiting)
+        head = f"{chr(10) if has_printed else ''}{path}:\n" if has_titles else ""
+        head += f"total {4 * len(inside)}\n" if "l" in letters or "n" in letters else ""
+        if text := head + "".join(out):
+            has_printed = True
+            yield Write(OUT, text.encode())
+
+
+def _inside(shell: Shell, path: str, letters: str) -> Working[list[str]]:
     """The names that `ls` shows of a directory."""
     names = shell.files.entries(shell.path(path))
     if "a" not in letters and "A" not in letters:
         names = [name for name in names if not name.startswith(".")]
     if "S" in letters:
-        names.sort(key=lambda name: -size_of(status_of(shell, shell.path(f"{path}/{name}"))[0]))
+        found = yield from shell.work.map(
+            lambda name: status_of(shell, shell.path(f"{path}/{name}")), names, ENTRY_STEPS
+        )
+        sizes = {name: size_of(file) for name, (file, _) in zip(names, found, strict=True)}
+        names.sort(key=lambda name: -sizes[name])
     names = names[::-1] if "r" in letters else names
     return [".", "..", *names] if "a" in letters else names
 
@@ -130,12 +161,13 @@ def shown_mode(mode: int, *, folder: bool) -> str:
     return modes.filemode(mode if mode & KIND else mode | (modes.S_IFDIR if folder else modes.S_IFREG))
 
 
-def stat(shell: Shell, words: Sequence[str]) -> Result:
+def stat(shell: Shell, words: Sequence[str]) -> Program:
     """`stat PATH`, `stat -c '%a %U' PATH`."""
     options = options_of(words, "c:Lft", "format= printf= dereference")
     template = options.get("c", options.get("format", options.get("printf")))
     out, err = "", ""
     for path in options.words:
+        yield from shell.visit_file()
         at = shell.path(path)
         if "L" in options or "dereference" in options:
             at = shell.files.real(at)
@@ -156,6 +188,8 @@ def stat(shell: Shell, words: Sequence[str]) -> Result:
         known = {"a": f"{mode:o}", "A": shown, "F": kind, "g": file.group, "G": group, "n": path, "s": size,
                  "u": file.user, "U": user, "%": "%", "N": path, "Y": int(moment.timestamp()), "h": 1}  # fmt: skip
         if template:
+            check_size(len(out) + len(template) * max(len(path), 32))
+            shell.work.add(len(template))
             signs = re.split(r"%(.)", template)
             out += "".join(str(known.get(each, f"%{each}")) if place % 2 else each for place, each in enumerate(signs))
             out += "\n" * ("printf" not in options)
@@ -167,24 +201,30 @@ def stat(shell: Shell, words: Sequence[str]) -> Result:
             f"Access: ({mode:04o}/{shown})  Uid: ({file.user:>5}/{user:>8})   Gid: ({file.group:>5}/{group:>8})\n"
             f"Access: {date}\nModify: {date}\nChange: {date}\n"
         )
-    return Result(out, err, 1 if err else 0)
+    return (yield from print_result(Result(out, err, 1 if err else 0)))
 
 
-def below(shell: Shell, path: str) -> Iterator[str]:
-    """A path and all that is in it, links as they are."""
-    yield path
-    if _is_own_folder(shell, shell.path(path)):
-        for name in shell.files.entries(shell.path(path)):
-            yield from below(shell, f"{path.rstrip('/')}/{name}")
+def below(shell: Shell, path: str, *, follows: bool = False) -> Working[list[str]]:
+    """A path and all that is in it. Links are not followed, except with `follows` the path itself."""
+    found, waiting = [], [path]
+    while waiting:
+        at = waiting.pop()
+        found.append(at)
+        yield from shell.work.spend(ENTRY_STEPS)
+        if _is_own_folder(shell, shell.path(at)) or (follows and at == path):
+            yield from shell.work.spend(LISTING_STEPS + shell.files.access_steps())
+            waiting += (f"{at.rstrip('/')}/{name}" for name in reversed(shell.files.entries(shell.path(at))))
+    return found
 
 
-def du(shell: Shell, words: Sequence[str]) -> Result:
+def du(shell: Shell, words: Sequence[str]) -> Program:
     """How much files take, in blocks of 4 KiB."""
     options = options_of(words, "shakmd:cx", "summarize human-readable max-depth=")
     out, depth = (
         "",
         number_of(
-            options.get("d", options.get("max-depth")), "0" if "s" in options or "summarize" in options else "99"
+            options.get("d", options.get("max-depth")),
+            "0" if "s" in options or "summarize" in options else str(PATH_LENGTH_MAX),
         ),
     )
 
@@ -193,32 +233,39 @@ def du(shell: Shell, words: Sequence[str]) -> Result:
         return f"{kibibytes // 1024 if 'm' in options else size}\t{path}\n"
 
     for path in options.words or ["."]:
+        yield from shell.visit_file()
         if not shell.files.exists(shell.path(path)):
             raise ToolError(f"{path}: {NO_SUCH}")
         sizes: dict[str, int] = {}
-        for each in below(shell, path):
+        for each in (yield from below(shell, path)):
+            yield from shell.work.spend(ENTRY_STEPS)
             file, folder = status_of(shell, shell.path(each))
             blocks = 4 if folder else -(-size_of(file) // FOLDER_BYTES) * 4
             for parent in [each, *_parents(each, path)]:
                 sizes[parent] = sizes.get(parent, 0) + blocks
+        check_size(len(out))
         for each in reversed(sizes):
+            yield from shell.work.spend(ENTRY_STEPS)
             is_shown = each == path or "a" in options or status_of(shell, shell.path(each))[1]
             if is_shown and each.removeprefix(path).strip("/").count("/") + (each != path) <= depth:
                 out += shown(sizes[each], each)
-    return Result(out)
+    return (yield from print_result(Result(out)))
 
 
 def _parents(path: str, top: str) -> Iterator[str]:
-    while path != top and path:
-        path = path.rpartition("/")[0] or "/"
+    while path != top:
+        path = path.rpartition("/")[0]
+        if len(path) <= len(top):
+            path = top
         yield path
 
 
-def path_tool(name: str, shell: Shell, words: Sequence[str]) -> Result:
+def path_tool(name: str, shell: Shell, words: Sequence[str]) -> Program:
     """`readlink -f`, `realpath`, `readlink` of a link."""
     letters, paths = flags_of(words)
     out, code = "", 0
     for path in paths:
+        yield from shell.visit_file()
         file = shell.files.status(shell.path(path), follows=False)
         if name == "realpath" or "f" in letters:
             out += f"{shell.files.real(shell.path(path))}\n"
@@ -226,7 +273,7 @@ def path_tool(name: str, shell: Shell, words: Sequence[str]) -> Result:
             out += f"{file.data.decode(errors='replace')}\n"
         else:
             code = 1
-    return Result(out, code=code)
+    return (yield from print_result(Result(out, code=code)))
 
 
 def basename(_shell: Shell, words: Sequence[str]) -> Result:
@@ -248,11 +295,12 @@ def said(name: str, problems: Sequence[tuple[str, str]]) -> Result:
     return Result("", "".join(f"{name}: {text.format(path)}\n" for path, text in problems), int(bool(problems)))
 
 
-def rm(shell: Shell, words: Sequence[str]) -> Result:
+def rm(shell: Shell, words: Sequence[str]) -> Program:
     """Removes."""
     letters, paths = flags_of(words)
     problems = []
     for path in paths:
+        yield from shell.visit_file()
         at = shell.path(path)
         if shell.files.status(at, follows=False) is None:
             problems += [] if "f" in letters else [(path, f"can't remove '{{}}': {NO_SUCH}")]
@@ -260,27 +308,29 @@ def rm(shell: Shell, words: Sequence[str]) -> Result:
             problems.append((path, "'{}' is a directory"))
         elif problem := shell.files.remove(at):
             problems.append((path, f"can't remove '{{}}': {problem}"))
-    return said("rm", problems)
+    return (yield from print_result(said("rm", problems)))
 
 
-def rmdir(shell: Shell, words: Sequence[str]) -> Result:
+def rmdir(shell: Shell, words: Sequence[str]) -> Program:
     """Removes empty directories."""
     problems = []
     for path in flags_of(words)[1]:
+        yield from shell.visit_file()
         problem = (
             "Directory not empty"
             if shell.files.entries(shell.path(path))
             else (shell.files.remove(shell.path(path)) if shell.files.is_directory(shell.path(path)) else NO_SUCH)
         )
         problems += [(path, f"'{{}}': {problem}")] if problem else []
-    return said("rmdir", problems)
+    return (yield from print_result(said("rmdir", problems)))
 
 
-def mkdir(shell: Shell, words: Sequence[str]) -> Result:
+def mkdir(shell: Shell, words: Sequence[str]) -> Program:
     """Makes directories."""
     options = options_of(words, "pm:v", "parents mode=")
     parents, problems = "p" in options or "parents" in options, []
     for path in options.words:
+        yield from shell.visit_file()
         at = shell.path(path)
         problem = "" if parents or shell.files.is_directory(posixpath.dirname(at)) else NO_SUCH
         if shell.files.exists(at):
@@ -290,16 +340,17 @@ def mkdir(shell: Shell, words: Sequence[str]) -> Result:
             mode = changed_mode(options.get("m", options.get("mode", "755")), 0o755, folder=True)
             problem = problem or (shell.files.change(at, mode=mode) if mode != 0o755 else "")
         problems += [(path, f"can't create directory '{{}}': {problem}")] if problem else []
-    return said("mkdir", problems)
+    return (yield from print_result(said("mkdir", problems)))
 
 
-def touch(shell: Shell, words: Sequence[str]) -> Result:
+def touch(shell: Shell, words: Sequence[str]) -> Program:
     """Makes empty files."""
     problems = list[tuple[str, str]]()
     for path in options_of(words, "acmt:d:r:h", "date=").words:
+        yield from shell.visit_file()
         problem = "" if shell.files.exists(shell.path(path)) else shell.files.write(shell.path(path), b"")
         problems += [(path, f"{{}}: {problem}")] if problem else []
-    return said("touch", problems)
+    return (yield from print_result(said("touch", problems)))
 
 
 def ln(shell: Shell, words: Sequence[str]) -> Result:
@@ -313,11 +364,12 @@ def ln(shell: Shell, words: Sequence[str]) -> Result:
         at = posixpath.join(at, posixpath.basename(target))
     if "f" in letters and shell.files.status(at, follows=False) is not None:
         shell.files.remove(at)
-    problem = shell.files.link(at, target) if "s" in letters else shell.files.write(at, input_of(shell, target)[0])
+    data, problem = (b"", "") if "s" in letters else input_of(shell, target)
+    problem = problem or (shell.files.link(at, target) if "s" in letters else shell.files.write(at, data))
     return said("ln", [(name, f"{{}}: {problem}")] if problem else [])
 
 
-def copy(name: str, shell: Shell, words: Sequence[str]) -> Result:
+def copy(name: str, shell: Shell, words: Sequence[str]) -> Program:
     """`cp -r SOURCE… TARGET`, `mv SOURCE… TARGET`."""
     letters, paths = flags_of([word for word in words if word != "-T"])
     if len(paths) < 2:
@@ -328,6 +380,7 @@ def copy(name: str, shell: Shell, words: Sequence[str]) -> Result:
         raise ToolError(f"target '{target}' is not a directory")
     deep = name == "mv" or bool(set(letters) & set("rRa"))
     for source in sources:
+        yield from shell.visit_file()
         if shell.unknown and shell.files.may_be_there(shell.path(source)):
             continue
         if shell.files.status(shell.path(source), follows=False) is None:
@@ -338,24 +391,25 @@ def copy(name: str, shell: Shell, words: Sequence[str]) -> Result:
             continue
         inside = "" if source.endswith("/.") else posixpath.basename(source.rstrip("/"))
         to = posixpath.join(shell.path(target), inside).rstrip("/") if into else shell.path(target)
-        problem = _copy(shell, source, to)
+        problem = yield from _copy(shell, source, to)
         if not problem and name == "mv":
             problem = shell.files.remove(shell.path(source))
         problems += [(target, f"can't create '{{}}': {problem}")] if problem else []
-    return said(name, problems)
+    return (yield from print_result(said(name, problems)))
 
 
-def _copy(shell: Shell, source: str, target: str) -> str:
+def _copy(shell: Shell, source: str, target: str) -> Working[str]:
     """Copies a file or a directory with all that is in it; returns what is wrong, "" if nothing is."""
-    for each in list(below(shell, source)):
+    for each in (yield from below(shell, source)):
         file, folder = status_of(shell, shell.path(each))
+        yield from shell.work.spend(shell.files.access_steps() + len(file.data) // BYTES_PER_STEP)
         to = target + each[len(source) :] if each != source else target
         if folder:
             problem = shell.files.make_directory(to)
         elif is_link(file) and each != source:
             problem = shell.files.link(to, file.data.decode())
         else:
-            data, problem = input_of(shell, each)
+            data, problem = shell.files.open_stored(shell.path(each))
             size = size_of(shell.files.status(shell.path(each)) or file)
             problem = problem or shell.files.write(to, data, mode=file.mode & 0o777, size=size)
         if problem:
@@ -363,26 +417,29 @@ def _copy(shell: Shell, source: str, target: str) -> str:
     return ""
 
 
-def chmod(shell: Shell, words: Sequence[str]) -> Result:
+def chmod(shell: Shell, words: Sequence[str]) -> Program:
     """`chmod 640 PATH`, `chmod -R u+x,go-w PATH`."""
     rest = [word for word in words if word not in ("-R", "-v", "-f", "--recursive")]
     if len(rest) < 2:
         raise ToolError("missing operand")
     problems = []
-    for path in _named(shell, rest[1:], recursive="-R" in words or "--recursive" in words):
+    for path in (yield from _named(shell, rest[1:], recursive="-R" in words or "--recursive" in words)):
+        yield from shell.visit_file()
         file, folder = status_of(shell, shell.files.real(shell.path(path)))
         mode = changed_mode(rest[0], file.mode, folder=folder)
         if mode is None:
             raise ToolError(f"invalid mode '{rest[0]}'")
         problem = shell.files.change(shell.path(path), mode=mode)
         problems += [(path, f"{{}}: {problem}")] if problem else []
-    return said("chmod", problems)
+    return (yield from print_result(said("chmod", problems)))
 
 
 def changed_mode(text: str, mode: int, *, folder: bool) -> int | None:
     """A mode after `640` or `u+x,go-w`; None if that is neither."""
     if re.fullmatch(r"[0-7]{1,4}", text):
         return int(text, 8)
+    if len(text) > NAME_LENGTH_MAX:
+        return None
     for clause in text.split(","):
         match = CLAUSE.fullmatch(clause)
         if match is None:
@@ -397,7 +454,7 @@ def changed_mode(text: str, mode: int, *, folder: bool) -> int | None:
     return mode
 
 
-def chown(name: str, shell: Shell, words: Sequence[str]) -> Result:
+def chown(name: str, shell: Shell, words: Sequence[str]) -> Program:
     """`chown -R 1000:2000 PATH`, `chgrp 2000 PATH`."""
     letters, rest = flags_of([word for word in words if not word.startswith("--")])
     if len(rest) < 2:
@@ -405,24 +462,30 @@ def chown(name: str, shell: Shell, words: Sequence[str]) -> Result:
     user, _, group = rest[0].partition(":") if name == "chown" else ("", "", rest[0])
     fields = {}
     for field, word, table in (("user", user, "passwd"), ("group", group, "group")):
-        lines = (shell.files.read(f"/etc/{table}") or b"").decode(errors="replace").splitlines()
+        lines = (shell.files.read(f"/etc/{table}") or b"")[:TABLE_BYTES_MAX].decode(errors="replace").splitlines()
         known = {line.split(":")[0]: line.split(":")[2] for line in lines if line.count(":") > 1}
         if word and not known.get(word, word).isdigit():
             raise ToolError(f"unknown {field} {word}")
         if word:
             fields[field] = int(known.get(word, word))
     problems = []
-    for path in _named(shell, rest[1:], recursive="R" in letters):
+    for path in (yield from _named(shell, rest[1:], recursive="R" in letters)):
+        yield from shell.visit_file()
         problem = shell.files.change(shell.path(path), **fields)
         if not problem and shell.environment.user_id:
             problem = "Operation not permitted"
         problems += [(path, f"{{}}: {problem}")] if problem else []
-    return said(name, problems)
+    return (yield from print_result(said(name, problems)))
 
 
-def _named(shell: Shell, paths: Sequence[str], *, recursive: bool) -> list[str]:
+def _named(shell: Shell, paths: Sequence[str], *, recursive: bool) -> Working[list[str]]:
     """Paths, and with -R all that is in them."""
-    return [each for path in paths for each in (below(shell, path) if recursive else [path])]
+    found: list[str] = []
+    for path in paths:
+        found += (yield from below(shell, path)) if recursive else [path]
+        if len(found) > PATHS_MAX:
+            raise ToolError("Argument list too long")
+    return found
 
 
 def mktemp(shell: Shell, words: Sequence[str]) -> Result:
@@ -434,6 +497,8 @@ def mktemp(shell: Shell, words: Sequence[str]) -> Result:
         if not options.words or "p" in options or "t" in options
         else ""
     )
+    if len(template) > NAME_LENGTH_MAX:
+        raise ToolError(NAME_TOO_LONG)
     count = len(template) - len(template.rstrip("X"))
     for attempt in range(99):
         chance = Random(f"{shell.environment.hostname}/{shell.unix_ns()}/{attempt}")
@@ -451,9 +516,9 @@ def mktemp(shell: Shell, words: Sequence[str]) -> Result:
     return Result(f"{path}\n")
 
 
-FILE_TOOLS = all_plain({
-    "basename": basename, "chgrp": partial(chown, "chgrp"), "chmod": chmod, "chown": partial(chown, "chown"),
-    "cp": partial(copy, "cp"), "dirname": dirname, "du": du, "ln": ln, "ls": ls, "mkdir": mkdir, "mktemp": mktemp,
-    "mv": partial(copy, "mv"), "readlink": partial(path_tool, "readlink"), "realpath": partial(path_tool, "realpath"),
-    "rm": rm, "rmdir": rmdir, "stat": stat, "touch": touch, "unlink": rm,
-})  # fmt: skip
+FILE_TOOLS: dict[str, Tool] = {
+    **all_plain({"basename": basename, "dirname": dirname, "ln": ln, "mktemp": mktemp}),
+    "chgrp": partial(chown, "chgrp"), "chmod": chmod, "chown": partial(chown, "chown"), "cp": partial(copy, "cp"),
+    "du": du, "ls": ls, "mkdir": mkdir, "mv": partial(copy, "mv"), "readlink": partial(path_tool, "readlink"),
+    "realpath": partial(path_tool, "realpath"), "rm": rm, "rmdir": rmdir, "stat": stat, "touch": touch, "unlink": rm,
+}  # fmt: skip

@@ -25,6 +25,7 @@ from kubesim.containers.environment import (
 )  # fmt: skip
 from kubesim.containers.image_files import files_of, with_folders
 from kubesim.containers.name_files import hosts, resolver
+from kubesim.containers.program import KEPT_BYTES
 
 KERNEL = ("/proc", "/sys")
 LIMITS = (
@@ -42,7 +43,13 @@ LINKS_MAX = 40
 NO_SUCH = "No such file or directory"
 NO_SPACE = "No space left on device"
 DISK_BYTES, SHARED_BYTES = 58 << 30, 64 << 20  # What fits into one file, and into /dev/shm.
-APPENDED_BYTES_MAX = 1 << 20  # Of a file that grows beyond this only the size is kept.
+CUT_BYTES = 1 << 20  # What is kept of a file whose content is too large; see `is_cut`.
+NOT_KEPT = "File too large: kubesim keeps only the size and the first 1 MiB of a file this large"
+NAME_TOO_LONG = "File name too long"
+PATH_LENGTH_MAX, PATH_DEPTH_MAX = 4096, 64
+LISTING_STEPS = 200  # The work of `entries` for the files of the image.
+STREAMS_MAX = 16  # Of `<(…)`; then the oldest descriptor is reused.
+INODES_MAX = 5000  # Of a container or a volume.
 CONTENT_BYTES_MAX = 32 << 20  # Of all files of a container or a volume: this is memory of the simulator.
 NOTABLE_BYTES = 1 << 16  # From this size on, a file counts for limits and evictions.
 BLOCK_BYTES = 4096  # What an endless device gives at once.
@@ -57,6 +64,28 @@ def absolute_from(directory: str, path: str) -> str:
 def is_link(file: File | None) -> bool:
     """Whether it only names another path."""
     return file is not None and file.mode & KIND == LINK & KIND
+
+
+def is_cut(file: File | None) -> bool:
+    """Whether a part of its content is lost. Any other `LargeFile` is sparse: what is not stored are zeros."""
+    return isinstance(file, LargeFile) and len(file.data) >= CUT_BYTES
+
+
+def _appended(old: File, data: bytes, room_bytes: int) -> bytes:
+    """What is stored of a file after an append."""
+    if is_cut(old):
+        return old.data
+    size = size_of(old) + len(data)
+    if size > NOTABLE_BYTES and len(old.data) < CUT_BYTES and data.count(0) == len(data):
+        return old.data
+    content = old.data.ljust(min(size_of(old), KEPT_BYTES), b"\0") + data
+    if size > CUT_BYTES and (size > room_bytes or (size_of(old) and size > KEPT_BYTES)):
+        return content[:CUT_BYTES]
+    return content
+
+
+def _is_too_long(path: str) -> bool:
+    return len(path) > PATH_LENGTH_MAX or path.count("/") > PATH_DEPTH_MAX
 
 
 def mount_table(environment: ContainerEnvironment) -> list[tuple[str, str, str, str]]:
@@ -108,6 +137,12 @@ class Files:
         self.misses = 0  # … and how often a file was not found.
         self.has_unknown_writer = False  # Whether a program has run that is not played.
         self._blocks = 0  # How many were read from a device.
+        self._streams = 0  # How many `stream` has created.
+        self.process_count = 0  # In all sessions of the container, which share nothing but its files.
+
+    def access_steps(self) -> int:
+        """The work of one operation (see `work.py`), most of which look at every entry."""
+        return 20 + len(self._written) // 4 + sum(len(volume.folder) for volume in self._volumes)
 
     def show(self, environment: ContainerEnvironment) -> None:
         """What the image, volumes and the runtime put there now."""
@@ -156,7 +191,15 @@ class Files:
         return found.data if found is not None else None
 
     def open(self, path: str) -> tuple[bytes, str]:
-        """The content as the container's user may see it, or what is wrong."""
+        """The whole content as the container's user may see it, or what is wrong."""
+        data, problem = self.open_stored(path)
+        file = None if problem else self.status(path)
+        if not isinstance(file, LargeFile):
+            return data, problem
+        return (b"", NOT_KEPT) if is_cut(file) or file.size > KEPT_BYTES else (data.ljust(file.size, b"\0"), "")
+
+    def open_stored(self, path: str) -> tuple[bytes, str]:
+        """Like `open`, but of a `LargeFile` only the part that is stored."""
         data = self.read(path)
         if data is None:
             return b"", "Is a directory" if self.is_directory(path) else NO_SUCH
@@ -176,7 +219,8 @@ class Files:
 
     def stream(self, data: bytes) -> str:
         """The path of a new descriptor from which `data` can be read."""
-        path = f"/dev/fd/{63 - sum(name.startswith('/dev/fd/') for name in self._written)}"
+        path = f"/dev/fd/{63 - self._streams % STREAMS_MAX}"
+        self._streams += 1
         self._written[path] = File(data)
         return path
 
@@ -199,6 +243,8 @@ class Files:
     def real(self, path: str, *, follows: bool = True) -> str:
         """The path without links in it. `follows`: also if the last part is one."""
         for _ in range(LINKS_MAX):
+            if _is_too_long(path):
+                break
             end = self._link_in(path, follows=follows)
             link = self._at(path[:end]) if end else None
             if link is None:
@@ -286,15 +332,13 @@ class Files:
         if not self.is_directory(posixpath.dirname(path)):
             return NO_SUCH
         before = self._at(path)
-        if problem := self._closed(path, path if before is not None else posixpath.dirname(path)):
+        if problem := self._closed(path, path) if before is not None else self._cannot_create(path):
             return problem
         old = before if append and before is not None else File()
-        content = old.data if isinstance(old, LargeFile) or len(old.data) > APPENDED_BYTES_MAX else old.data + data
         folder, inside = self._place(path)
-        if (
-            len(content) + sum(len(file.data) for name, file in folder.items() if file and name != inside)
-            > CONTENT_BYTES_MAX
-        ):
+        stored_bytes = sum(len(file.data) for name, file in folder.items() if file and name != inside)
+        content = _appended(old, data, CONTENT_BYTES_MAX // 2 - stored_bytes if append else CONTENT_BYTES_MAX)
+        if len(content) + stored_bytes > CONTENT_BYTES_MAX:
             return NO_SPACE
         made = File(content, *before[1:]) if before is not None else self._new(path, content, mode)
         wanted = size_of(old) + max(size, len(data))
@@ -318,7 +362,7 @@ class Files:
             return "File exists"
         if not self.is_directory(posixpath.dirname(path)):
             return NO_SUCH
-        if problem := self._closed(path, posixpath.dirname(path)):
+        if problem := NAME_TOO_LONG if _is_too_long(target) else self._cannot_create(path):
             return problem
         folder, inside = self._place(self.real(path))
         folder[inside] = self._new(path, target.encode(), LINK)
@@ -329,7 +373,9 @@ class Files:
         path = self.real(path)
         if self.is_directory(path):
             return ""
-        if problem := self.make_directory(posixpath.dirname(path)) or self._closed(path, posixpath.dirname(path)):
+        if _is_too_long(path):
+            return NAME_TOO_LONG
+        if problem := self.make_directory(posixpath.dirname(path)) or self._cannot_create(path):
             return problem
         folder, inside = self._place(path)
         folder[f"{inside}/"] = self._new(path, b"", NEW_FOLDER)
@@ -363,12 +409,17 @@ class Files:
         path = self.real(path, follows=False)
         if problem := self._closed(path, posixpath.dirname(path)):
             return problem
+        had_large_file = False
         for name in list(self._names()):
             if name in (path, f"{path}/") or name.startswith(f"{path}/"):
                 gone, (folder, inside) = self._at(name), self._place(name.rstrip("/"))
-                folder[f"{inside}/" if name.endswith("/") else inside] = None
-                if isinstance(gone, LargeFile):
-                    self._on_size()
+                key = f"{inside}/" if name.endswith("/") else inside
+                folder[key] = None
+                if name not in self._shown:  # Only a file of the image needs an entry that hides it.
+                    del folder[key]
+                had_large_file |= gone is not None and size_of(gone) >= NOTABLE_BYTES
+        if had_large_file:
+            self._on_size()
         return ""
 
     # -- inside ---------------------------------------------------------------------------------------
@@ -394,6 +445,14 @@ class Files:
         if above is not None and above.mode & SET_GROUP:
             return File(data, mode, self._environment.user_id, above.group)
         return File(data, mode, self._environment.user_id, self._environment.group_id)
+
+    def _cannot_create(self, path: str) -> str:
+        """Why no file can be created there; "" if one can."""
+        if _is_too_long(path):
+            return NAME_TOO_LONG
+        if len(self._place(path)[0]) >= INODES_MAX:
+            return NO_SPACE
+        return self._closed(path, posixpath.dirname(path))
 
     def _closed(self, path: str, changed: str = "") -> str:
         """Why nothing can be changed there; "" if something can. `changed`: the file or directory that is written."""

@@ -7,15 +7,32 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Generator, Sequence
-from fnmatch import fnmatchcase
 from functools import partial
+from itertools import islice
 from posixpath import basename
 
 from kubesim.containers.environment import File, size_of
 from kubesim.containers.program import ERR, OUT, Effect, Program, Write
 from kubesim.containers.shell.file_tools import FOLDER_BYTES, below, entry, name_of, status_of
-from kubesim.containers.shell.files import NO_SUCH, is_link
-from kubesim.containers.shell.tools import Input, Shell, ToolError, is_gnu, number_of, options_of
+from kubesim.containers.shell.files import NO_SUCH, PATH_LENGTH_MAX, is_link
+from kubesim.containers.shell.shell import ARGUMENTS_MAX
+from kubesim.containers.shell.tools import (
+    LINES_MAX,
+    TOO_LARGE,
+    Input,
+    Options,
+    Shell,
+    ToolError,
+    check_size,
+    is_gnu,
+    number_of,
+    options_of,
+)
+from kubesim.containers.shell.work import Working
+
+NAME_TESTS = ("-name", "-iname", "-path")
+EXPRESSION_WORDS_MAX = 200
+WORD = re.compile(r"""(?:'[^']*'|"[^"]*"|[^\s'"]+|\S)+""")  # Of the input of xargs.
 
 
 class Finder:
@@ -27,7 +44,9 @@ class Finder:
         self._words = list(words)
         while self._words and self._words[0][:1] not in ("-", "(", "!"):
             self.roots.append(self._words.pop(0))
-        self.depths = [0, 99]
+        if len(self._words) > EXPRESSION_WORDS_MAX:
+            raise ToolError("the expression is too long")
+        self.depths = [0, PATH_LENGTH_MAX]
         self.acts = False  # Whether something else is done than printing.
         self.together: list[tuple[list[str], list[str]]] = []  # Commands of `-exec … +`, and their paths.
         self.test = self._any() if self._words else None
@@ -48,6 +67,8 @@ class Finder:
         return partial(_all_of, tests)
 
     def _one(self) -> Test:
+        if not self._words:
+            raise ToolError("the expression is incomplete")
         word = self._words.pop(0)
         if word in ("!", "-not"):
             test = self._one()
@@ -59,7 +80,7 @@ class Finder:
             return test
         if word in ("-exec", "-ok"):
             ends = [place for place, each in enumerate(self._words) if each in (";", "+")]
-            if not ends:
+            if not ends or not ends[0]:
                 raise ToolError("-exec requires an argument")
             command, end = self._words[: ends[0]], self._words[ends[0]]
             del self._words[: ends[0] + 1]
@@ -79,11 +100,15 @@ class Finder:
         if word == "-executable":
             return lambda _path, file, _folder: _yes(holds=bool(file.mode & 0o111))
         if not self._words:
-            raise ToolError(f"{word}: requires an argument" if word in TESTS else f"unrecognized: {word}")
+            raise ToolError(
+                f"{word}: requires an argument" if word in (*TESTS, *NAME_TESTS) else f"unrecognized: {word}"
+            )
         value = self._words.pop(0)
         if word in ("-maxdepth", "-mindepth"):
             self.depths[word == "-maxdepth"] = number_of(value)
             return lambda *_: _yes()
+        if word in NAME_TESTS:
+            return partial(_is_named, self.shell, word, value)
         if word not in TESTS:
             raise ToolError(f"unrecognized: {word}")
         return lambda path, file, folder: _yes(holds=TESTS[word](self.shell, path, file, folder, value))
@@ -93,6 +118,13 @@ class Finder:
 
 
 Test = Callable[[str, File, bool], Generator[Effect, bytes | None, bool]]
+
+
+def _is_named(shell: Shell, test: str, pattern: str, path: str, *_: object) -> Working[bool]:
+    name = path if test == "-path" else basename(path.rstrip("/")) or path
+    if test == "-iname":
+        return shell.processes.patterns.matches_glob(name.lower(), pattern.lower())
+    return shell.processes.patterns.matches_glob(name, pattern)
 
 
 def _kept(paths: list[str], path: str, *_: object) -> Generator[Effect, bytes | None, bool]:
@@ -124,7 +156,12 @@ def _first_of(tests: Sequence[Test], path: str, file: File, folder: bool) -> Gen
 
 
 def _run(shell: Shell, command: list[str], path: str, *_: object) -> Generator[Effect, bytes | None, bool]:
-    return not (yield from shell.run_words([word.replace("{}", path) for word in command]))
+    return not (yield from shell.run_words(_replaced(command, "{}", path)))
+
+
+def _replaced(command: Sequence[str], old: str, new: str) -> list[str]:
+    check_size(sum(word.count(old) for word in command) * len(new))
+    return [word.replace(old, new) for word in command]
 
 
 def _act(shell: Shell, word: str, path: str, *_: object) -> Generator[Effect, bytes | None, bool]:
@@ -153,9 +190,6 @@ def _sized(size: int, value: str) -> bool:
 
 
 TESTS: dict[str, Callable[[Shell, str, File, bool, str], bool]] = {
-    "-name": lambda _shell, path, _file, _folder, value: fnmatchcase(basename(path.rstrip("/")) or path, value),
-    "-iname": lambda _shell, path, _file, _folder, value: fnmatchcase(path.rpartition("/")[2].lower(), value.lower()),
-    "-path": lambda _shell, path, _file, _folder, value: fnmatchcase(path, value),
     "-type": lambda _shell, _path, file, folder, value: value == ("d" if folder else "l" if is_link(file) else "f"),
     "-size": lambda _shell, _path, file, folder, value: _sized(FOLDER_BYTES if folder else size_of(file), value),
     "-user": lambda shell, _path, file, _folder, value: value in (str(file.user), name_of(shell, file.user)),
@@ -163,10 +197,10 @@ TESTS: dict[str, Callable[[Shell, str, File, bool, str], bool]] = {
         value in (str(file.group), name_of(shell, file.group, "group"))
     ),
     "-perm": lambda _shell, _path, file, _folder, value: (
-        file.mode & 0o7777 & int(value.lstrip("-/"), 8) == int(value.lstrip("-/"), 8) if value[0] == "-"
-        else bool(file.mode & int(value.lstrip("-/"), 8)) if value[0] == "/" else file.mode & 0o7777 == int(value, 8)
+        file.mode & 0o7777 & int(value.lstrip("-/"), 8) == int(value.lstrip("-/"), 8) if value[:1] == "-"
+        else bool(file.mode & int(value.lstrip("-/"), 8)) if value[:1] == "/" else file.mode & 0o7777 == int(value, 8)
     ),
-    **dict.fromkeys(("-mtime", "-mmin", "-ctime", "-atime"), lambda *words: words[-1][0] == "-"),
+    **dict.fromkeys(("-mtime", "-mmin", "-ctime", "-atime"), lambda *words: words[-1][:1] == "-"),
 }  # fmt: skip
 
 
@@ -180,7 +214,8 @@ def find(shell: Shell, words: Sequence[str]) -> Program:
             yield Write(ERR, f"find: {shown}: {NO_SUCH}\n".encode())
             code = 1
             continue
-        for path in list(below(shell, root)):
+        for path in (yield from below(shell, root)):
+            yield from shell.work.spend(shell.files.access_steps() + len(words))
             file, folder = status_of(shell, shell.path(path))
             depth = path[len(root.rstrip("/")) :].count("/")
             if not finder.depths[0] <= depth <= finder.depths[1]:
@@ -188,9 +223,10 @@ def find(shell: Shell, words: Sequence[str]) -> Program:
             if (finder.test is None or (yield from finder.test(path, file, folder))) and not finder.acts:
                 yield Write(OUT, f"{path}\n".encode())
     for command, paths in finder.together:
-        if paths:
+        for start in range(0, len(paths), ARGUMENTS_MAX // 2):
+            some = paths[start : start + ARGUMENTS_MAX // 2]
             place = command.index("{}") if "{}" in command else len(command)
-            code = (yield from shell.run_words([*command[:place], *paths, *command[place + 1 :]])) or code
+            code = (yield from shell.run_words([*command[:place], *some, *command[place + 1 :]])) or code
     return code
 
 
@@ -199,23 +235,34 @@ def xargs(shell: Shell, words: Sequence[str]) -> Program:
     options = options_of(words, "n:I:L:P:0rtd:a:", "null no-run-if-empty max-args= max-procs= delimiter=", leading=True)
     data = (yield from Input(shell, "xargs", options.all("a")).all()).decode(errors="replace")
     command, place = options.words or ["echo"], options.get("I")
-    if "0" in options or "null" in options:
-        values = data.removesuffix("\0").split("\0") if data else []
-    elif place or "L" in options or "d" in options:
-        values = [line.strip() for line in data.split((options.get("d") or "\n").replace("\\n", "\n")) if line.strip()]
-    else:
-        values = [re.sub(r"['\"]", "", word) for word in re.findall(r"(?:'[^']*'|\"[^\"]*\"|\S)+", data)]
-    most = number_of(
-        options.get("n", options.get("max-args", options.get("L"))) or ("1" if place else str(max(1, len(values))))
-    )
+    values = yield from _arguments(shell, options, data)
+    most = max(1, len(values)) if command[0] == "echo" else ARGUMENTS_MAX // 2
+    most = number_of(options.get("n", options.get("max-args", options.get("L"))), "1" if place else str(most))
     code = 0
     if not values and (place or "r" in options or shell.base in ("alpine", "busybox")):
         return 0
     for start in range(0, max(1, len(values)), most):
         some = values[start : start + most]
-        called = [word.replace(place, some[0]) for word in command] if place else [*command, *some]
+        called = _replaced(command, place, some[0]) if place else [*command, *some]
         if "t" in options:
             yield Write(2, f"{' '.join(called)}\n".encode())
         if ended := (yield from shell.run_words(called)):
             code = ended if ended in (126, 127) else 123
     return code
+
+
+def _arguments(shell: Shell, options: Options, data: str) -> Working[list[str]]:
+    """Splits the input of `xargs`."""
+    if "0" in options or "null" in options:
+        values = data.removesuffix("\0").split("\0", LINES_MAX) if data else []
+    elif options.get("I") or "L" in options or "d" in options:
+        values = data.split((options.get("d") or "\n").replace("\\n", "\n"), LINES_MAX)
+        values = values if len(values) > LINES_MAX else list(filter(None, map(str.strip, values)))
+    else:
+        values = []
+        for match in islice(WORD.finditer(data), LINES_MAX + 1):
+            values.append(match[0].replace("'", "").replace('"', ""))
+            yield from shell.work.spend(1)
+    if len(values) > LINES_MAX:
+        raise ToolError(TOO_LARGE)
+    return values

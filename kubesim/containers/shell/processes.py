@@ -2,20 +2,25 @@
 
 Each goes on until it has to wait: for time, for the network, for a line, for room in a pipe. `run` is a program itself:
 to whoever runs it all of them together look like one, which waits only when all wait. So a pipeline costs no task and
-no thread, and its order is always the same. Upstream: pipe(7), signal(7).
+no thread, and its order is always the same. A process that computes is preempted after each time slice (`work.py`).
+Upstream: pipe(7), signal(7).
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Generator
 from functools import partial
+from inspect import GEN_RUNNING, getgeneratorstate
 from typing import NamedTuple
 
+from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.containers.foresight import FOR_EVER
 from kubesim.containers.program import (
+    ERR,
     FILL_BYTES,
     FILL_SECONDS,
     KEPT_BYTES,
+    PREEMPT,
     Await,
     Dial,
     Effect,
@@ -29,16 +34,23 @@ from kubesim.containers.program import (
     Use,
     Write,
 )
+from kubesim.containers.shell.errors import ScriptError
 from kubesim.containers.shell.files import Files
+from kubesim.containers.shell.patterns import Patterns
+from kubesim.containers.shell.work import BYTES_PER_STEP, MEMORY_BYTES_MAX, OutOfMemoryError, Work, Working
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
 PIPE_BYTES = 1 << 16  # A writer waits once so much is in a pipe.
 FIRST_PID = 7
 FORESEEN_ROUNDS = 30  # Of a busy loop: enough to see that it doubles a text each time.
 FREE_ROUNDS, ROUND_SECONDS, REQUEST_SECONDS = 1000, 0.1, 0.01
-INTERRUPT_SIGNAL, PIPE_SIGNAL = 2, 13
+INTERRUPT_SIGNAL, KILL_SIGNAL, PIPE_SIGNAL = 2, 9, 13
 OF_SIGNAL = 128  # The exit code of a process that a signal has ended, less the signal's number.
-NEVER, BREATH = float("inf"), Sleep(0.0)
+NEVER = float("inf")
+TOO_DEEP = "nesting is too deep"
+PIDS_MAX = 1024  # Of a container.
+EFFECT_STEPS, FORK_STEPS = 4, 40
+OUTPUT_LINES_MAX, OUTPUT_PIECE_BYTES = 2048, 2048  # More lines than this leave the session in pieces.
 OUTSIDE = (Read, Lookup, Dial, Await, Either)  # What comes when it comes.
 BLOCKING = (Sleep, *OUTSIDE)
 
@@ -56,14 +68,6 @@ class Leaving(Exception):  # noqa: N818 - it is no error
 
     def __init__(self, code: int = 0) -> None:
         super().__init__(code)
-        self.code = code
-
-
-class ToolError(Exception):
-    """Ends a program with a complaint, which begins with its name, and an exit code."""
-
-    def __init__(self, text: str, code: int = 1) -> None:
-        super().__init__(text)
         self.code = code
 
 
@@ -111,6 +115,10 @@ class Pipe:
         if self._limit == NEVER:
             self.held_bytes += len(data)
 
+    def size(self) -> int:
+        """How many bytes it stores."""
+        return len(self._data)
+
     def has_room(self) -> bool:
         """Whether a writer may go on."""
         return len(self._data) - self._start < self._limit or not self.readers
@@ -119,7 +127,9 @@ class Pipe:
         """Whether a reader gets a line (`whole`: anything at all), or the end."""
         if not self.writers or self._make is not None:
             return True
-        return len(self._data) > self._start if whole else self._data.find(b"\n", self._start) >= 0
+        if not whole and self.has_room():  # A full pipe gives a part of its line, or both ends would wait.
+            return self._data.find(b"\n", self._start) >= 0
+        return len(self._data) > self._start
 
     def take(self, *, whole: bool) -> bytes:
         """A line, or with `whole` all that is there; nothing at the end."""
@@ -142,6 +152,10 @@ class Target:
         self._files = files
         self._path = path
 
+    def steps(self) -> int:
+        """The work of one write, which copies the file."""
+        return self._files.access_steps() + len(self._files.read(self._path) or b"") // BYTES_PER_STEP // 8
+
     def write(self, data: bytes) -> str:
         """Adds to its end; returns what is wrong, "" if nothing is."""
         return self._files.write(self._path, data, append=True)
@@ -154,7 +168,7 @@ Streams = dict[int, "int | Pipe | Target | None"]
 class Process:
     """One of them."""
 
-    def __init__(self, pid: int, program: Program, streams: Streams, text: str) -> None:
+    def __init__(self, pid: int, program: Program, streams: Streams, text: str, files: Files) -> None:
         self.pid = pid
         self.text = text
         self.code: int | None = None  # None while it runs.
@@ -164,10 +178,20 @@ class Process:
         self.due = 0.0
         self.answer: bytes | None = None
         self.thrown: Exception | None = None
+        self._files = files
         self._held = [(pipe, number == 0) for number, pipe in streams.items() if isinstance(pipe, Pipe)]
         self._hold(1)
 
+    def is_runnable(self) -> bool:
+        """Whether it neither waits nor has ended."""
+        return self.wish is None and self.code is None
+
+    def held_bytes(self) -> int:
+        """The data in the pipes that it reads."""
+        return sum(pipe.size() for pipe, is_read in self._held if is_read)
+
     def _hold(self, change: int) -> None:
+        self._files.process_count += change
         for pipe, is_read in self._held:
             if is_read:
                 pipe.readers += change
@@ -179,7 +203,9 @@ class Process:
         if self.code is None:
             self.code = code
             self._hold(-1)
-            self.program.close()
+            self._held = []
+            if getgeneratorstate(self.program) != GEN_RUNNING:  # A process can kill itself.
+                self.program.close()
 
 
 class Job(NamedTuple):
@@ -201,8 +227,12 @@ def shown_job(job: Job, *, is_current: bool) -> str:
 class Processes:
     """All that run in one session, in the order in which they were started."""
 
-    def __init__(self, unix_ns: Callable[[], int]) -> None:
+    def __init__(self, unix_ns: Callable[[], int], files: Files, *, has_oom_killer: bool) -> None:
         self.running: list[Process] = []
+        self.work = Work(unix_ns, has_oom_killer=has_oom_killer)
+        self.patterns = Patterns(self.work)
+        self._files = files
+        self._busy_until = 0.0  # Processes that compute share one core.
         self._pauses = self._requests = self._reads = 0  # How often one has waited, asked the network, read a pipe.
         self._unix_ns = unix_ns
         self._now = 0.0  # Seconds since the session began, as far as somebody waits for time.
@@ -211,9 +241,15 @@ class Processes:
     def start(self, program: Program, streams: Streams, text: str = "") -> Process:
         """A program that goes on by itself."""
         self._last_pid += 1
-        process = Process(self._last_pid, program, streams, text)
+        process = Process(self._last_pid, program, streams, text, self._files)
         self.running.append(process)
+        self.work.add(FORK_STEPS)
         return process
+
+    def check_fork(self, count: int) -> None:
+        """Raises ScriptError if the container cannot have so many more processes."""
+        if self._files.process_count + count > PIDS_MAX:
+            raise ScriptError("can't fork: Resource temporarily unavailable")
 
     def find(self, pid: int) -> Process | None:
         """The process with a number, if it runs."""
@@ -242,7 +278,8 @@ class Processes:
 
     def run(self, program: Program, streams: Streams) -> Program:
         """Runs a program and all that it starts, until it ends itself; the others are ended then."""
-        main = Process(1, program, streams, "")
+        main = Process(1, program, streams, "", self._files)
+        self.work.reset()
         self.running.append(main)
         try:
             while main.code is None:
@@ -260,11 +297,38 @@ class Processes:
         """Lets each go on that need not wait; if there is none, waits."""
         ready = [process for process in self.running if self._is_ready(process)]
         for process in ready:
-            if process.code is None:
+            if process.code is None and self._is_ready(process):
                 yield from self._advance(process)
         self.running = [process for process in self.running if process.code is None]
+        if self.work.spend(len(self.running)) and self.running:
+            yield from self._end_slice()
         if not ready:
             yield from self._wait()
+
+    def _end_slice(self) -> Working[None]:
+        """Lets the event loop run, checks the memory, and delays the runnable processes while the work takes time."""
+        held_bytes = self.work.held_bytes() + self.patterns.held_bytes()
+        if held_bytes + sum(each.held_bytes() for each in self.running) > MEMORY_BYTES_MAX:
+            yield from self._run_out_of_memory()
+        seconds = self.work.end_slice()
+        if seconds:
+            self._busy_until = max(self._busy_until, self._now) + seconds
+            for process in filter(Process.is_runnable, self.running):
+                process.wish = Sleep(seconds)
+                process.due = self._busy_until
+            yield Use(seconds)
+        yield PREEMPT
+
+    def _run_out_of_memory(self) -> Working[None]:
+        """The kernel kills the container. Without one, all processes but the first end, and that one gets an error."""
+        try:
+            yield from self.work.run_out_of_memory()
+        except OutOfMemoryError as error:
+            main, *others = self.running
+            for process in others:
+                process.end(OF_SIGNAL + KILL_SIGNAL)
+            main.thrown = error
+            main.wish = None
 
     def _is_ready(self, process: Process) -> bool:
         wish = process.wish
@@ -272,58 +336,97 @@ class Processes:
             return wish.holds()
         return wish is None or (isinstance(wish, Sleep) and process.due <= self._now)
 
-    def _advance(self, process: Process) -> Generator[Effect, bytes | None, None]:
-        """Lets one go on until it ends or has to wait."""
-        answer, thrown = process.answer, process.thrown
+    def _advance(self, process: Process) -> Working[None]:
+        """Runs one process until it ends, has to wait, or has used up the time slice."""
         if isinstance(process.wish, Until):
-            answer = process.wish.answer()
-        process.answer = process.thrown = process.wish = None
-        while True:
-            try:
-                effect = process.program.send(answer) if thrown is None else process.program.throw(thrown)
-            except StopIteration as end:
-                return process.end(int(end.value))
-            except (Interrupted, BrokenPipe) as signal:
-                return process.end(OF_SIGNAL + (PIPE_SIGNAL if isinstance(signal, BrokenPipe) else INTERRUPT_SIGNAL))
-            answer = thrown = None
-            if isinstance(effect, Write):
-                target = process.streams.get(effect.stream, effect.stream)
-                if isinstance(target, int):
-                    yield effect if target == effect.stream else Write(target, effect.data)
-                elif isinstance(target, Pipe):
-                    if not target.readers:
-                        thrown = BrokenPipe()
-                        continue
-                    yield from holding(target, effect.data)
-                    if not target.has_room():
-                        process.wish = Until(target.has_room)
-                        return None
-                elif target is not None and (problem := target.write(effect.data)):
-                    thrown = WriteError(problem)
-            elif isinstance(effect, Until):
-                if not effect.holds():
-                    process.wish = effect
-                    return None
-                answer = effect.answer()
-            elif isinstance(effect, Read) and not isinstance(source := process.streams.get(0, 0), int):
-                self._reads += 1
-                if source is None or isinstance(source, Target):
-                    answer = b""
-                elif source.has_data(whole=effect.whole):
-                    answer = source.take(whole=effect.whole)
-                else:
-                    whole = effect.whole
-                    process.wish = Until(partial(source.has_data, whole=whole), partial(source.take, whole=whole))
-                    return None
-            elif isinstance(effect, BLOCKING) and effect != BREATH:
-                self._requests += isinstance(effect, Lookup | Dial | Await)
-                self._pauses += not isinstance(effect, Lookup | Dial | Await)
-                if len(self.running) > 1:
-                    process.wish, process.due = effect, self._due(effect)
-                    return None
-                answer = yield effect
+            process.answer = process.wish.answer()
+        process.wish = None
+        while process.is_runnable():
+            effect = yield from self._resume(process)
+            if effect is not None and effect is not PREEMPT:
+                yield from self._perform(process, effect)
+            if self.work.spend(EFFECT_STEPS):
+                return (yield from self._end_slice())
+        return None
+
+    def _resume(self, process: Process) -> Working[Effect | None]:
+        """The next effect of a process; None if it has ended."""
+        answer = process.answer
+        thrown = process.thrown
+        process.answer = process.thrown = None
+        try:
+            effect = process.program.send(answer) if thrown is None else process.program.throw(thrown)
+        except StopIteration as end:
+            process.end(int(end.value))
+        except (Interrupted, BrokenPipe) as signal:
+            process.end(OF_SIGNAL + (PIPE_SIGNAL if isinstance(signal, BrokenPipe) else INTERRUPT_SIGNAL))
+        except (ScriptError, WriteError, TooComplexError, RecursionError) as error:
+            process.end(2)
+            yield Write(ERR, f"sh: {TOO_DEEP if isinstance(error, RecursionError) else error}\n".encode())
+        else:
+            return effect
+        return None
+
+    def _perform(self, process: Process, effect: Effect) -> Working[None]:
+        """Sets the answer to an effect, or what the process waits for."""
+        if isinstance(effect, Write):
+            yield from self._write(process, effect)
+        elif isinstance(effect, Until):
+            if effect.holds():
+                process.answer = effect.answer()
             else:
-                yield effect
+                process.wish = effect
+        elif isinstance(effect, Read) and not isinstance(source := process.streams.get(0, 0), int):
+            self._reads += 1
+            if not isinstance(source, Pipe):
+                process.answer = b""
+            elif source.has_data(whole=effect.whole):
+                process.answer = source.take(whole=effect.whole)
+            else:
+                whole = effect.whole
+                process.wish = Until(partial(source.has_data, whole=whole), partial(source.take, whole=whole))
+        elif isinstance(effect, BLOCKING) and effect != PREEMPT:
+            self._requests += isinstance(effect, Lookup | Dial | Await)
+            self._pauses += not isinstance(effect, Lookup | Dial | Await)
+            if len(self.running) > 1:
+                process.wish, process.due = effect, self._due(effect)
+            else:
+                process.answer = yield effect
+        else:
+            yield effect
+
+    def _write(self, process: Process, effect: Write) -> Working[None]:
+        target = process.streams.get(effect.stream, effect.stream)
+        self.work.add(len(effect.data) // BYTES_PER_STEP)
+        if isinstance(target, int):
+            yield from self._print(target, effect.data)
+        elif isinstance(target, Pipe):
+            if not target.readers:
+                process.thrown = BrokenPipe()
+                return
+            if target.held_bytes > KEPT_BYTES and not self.work.has_oom_killer:
+                process.thrown = OutOfMemoryError()
+                return
+            yield from holding(target, effect.data)
+            if not target.has_room():
+                process.wish = Until(target.has_room)
+        elif target is not None:
+            self.work.add(target.steps())
+            if problem := target.write(effect.data):
+                process.thrown = WriteError(problem)
+
+    def _print(self, stream: int, data: bytes) -> Working[None]:
+        """Writes to a stream of the runner, whose work grows with the number of lines."""
+        lines = data.count(b"\n") + data.count(b"\r")
+        self.work.add(2 * lines)
+        start = 0
+        while lines > OUTPUT_LINES_MAX and len(data) - start > 2 * OUTPUT_PIECE_BYTES:
+            middle = start + OUTPUT_PIECE_BYTES
+            end = data.find(b"\n", middle, middle + OUTPUT_PIECE_BYTES) + 1 or middle
+            yield Write(stream, data[start:end])
+            yield PREEMPT
+            start = end
+        yield Write(stream, data[start:])
 
     def _due(self, effect: Effect) -> float:
         return self._now + effect.seconds if isinstance(effect, Sleep) and effect.seconds is not None else NEVER

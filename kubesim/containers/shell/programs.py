@@ -29,10 +29,12 @@ from kubesim.containers.shell.file_tools import FILE_TOOLS
 from kubesim.containers.shell.files import EXECUTE, Files
 from kubesim.containers.shell.find import find as find_files
 from kubesim.containers.shell.find import xargs
+from kubesim.containers.shell.grep import GREP_TOOLS
 from kubesim.containers.shell.installers import INSTALLERS
+from kubesim.containers.shell.line_tools import LINE_TOOLS
 from kubesim.containers.shell.network_tools import NETWORK_TOOLS
 from kubesim.containers.shell.packages import PACKAGES
-from kubesim.containers.shell.patterns import sed
+from kubesim.containers.shell.sed import sed
 from kubesim.containers.shell.shell import SHELLS, Programs, Shell, Tool
 from kubesim.containers.shell.system_tools import SYSTEM_TOOLS
 from kubesim.containers.shell.text_tools import TEXT_TOOLS
@@ -44,6 +46,8 @@ PROGRAMS: dict[str, Tool] = {
     **{name: BUILTINS[name] for name in ("[", "false", "kill", "pwd", "test", "true")},
     **FILE_TOOLS,
     **TEXT_TOOLS,
+    **LINE_TOOLS,
+    **GREP_TOOLS,
     **BYTE_TOOLS,
     **SYSTEM_TOOLS,
     **WORD_TOOLS,

@@ -9,28 +9,28 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Generator, Mapping, Sequence
 from copy import copy
-from fnmatch import fnmatchcase
 from functools import partial
 from typing import NamedTuple
 
+from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.foresight import ENDS, SERVES, SUCCEEDS
 from kubesim.containers.program import (
     ERR,
+    KEPT_BYTES,
     OUT,
     Editing,
     Effect,
     Interrupted,
     Program,
     Read,
-    Sleep,
     Until,
     Write,
 )
 from kubesim.containers.shell.conditions import double_bracket
-from kubesim.containers.shell.dialects import Dialect, complaint, dialect_of, shown_prompt
-from kubesim.containers.shell.expand import Expanded, Variables, arithmetic, text_of
-from kubesim.containers.shell.files import Files, absolute_from
+from kubesim.containers.shell.errors import ScriptError, ToolError
+from kubesim.containers.shell.expand import NOT_KEPT, Expanded, Variables, text_of
+from kubesim.containers.shell.files import Files
 from kubesim.containers.shell.parse import (
     Arithmetic,
     Body,
@@ -43,20 +43,19 @@ from kubesim.containers.shell.parse import (
     If,
     Joined,
     Pipeline,
-    Redirect,
     Redirected,
-    ScriptError,
     Simple,
     While,
     parse,
-    tokens_of,
 )
 from kubesim.containers.shell.processes import (
     FIRST_PID,
     INTERRUPT_SIGNAL,
     NEVER,
     OF_SIGNAL,
+    PIDS_MAX,
     PIPE_SIGNAL,
+    TOO_DEEP,
     BrokenPipe,
     Exit,
     Job,
@@ -66,22 +65,25 @@ from kubesim.containers.shell.processes import (
     Return,
     Skip,
     Streams,
-    Target,
-    ToolError,
     WriteError,
     shown_job,
 )
+from kubesim.containers.shell.redirections import redirect, redirected
 from kubesim.containers.shell.tails import is_eternal, tails_of
+from kubesim.containers.shell.tokens import tokens_of
+from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, OutOfMemoryError, Working
 
 Tool = Callable[["Shell", Sequence[str]], Program]
 
 SHELLS = ("sh", "bash", "ash", "dash", "zsh")
-DECLARING = ("declare", "export", "local", "readonly")
-COMMANDS_A_BREATH = 1000  # After so many it lets other tasks run.
-DEPTH_MAX = 60  # Of functions that call each other.
+COMMAND_STEPS = 12
+FUNCTION_BYTES = 4096
+HISTORY_MAX = 1000
+DEPTH_MAX = 64  # Of subshells, and of commands that run commands: functions, `eval`, `sh -c` and others.
+ARGUMENTS_MAX, ARGUMENT_BYTES_MAX = 5000, 2 << 20
+WITHOUT_ARGUMENT_LIMIT = (":", "echo", "printf", "set", "true")
 INTERRUPTED = OF_SIGNAL + INTERRUPT_SIGNAL
 NOT_EXECUTABLE, NOT_FOUND = 126, 127
-STREAMS = {"/dev/stdin": 0, "/dev/stdout": OUT, "/dev/stderr": ERR, "/proc/1/fd/1": OUT, "/proc/1/fd/2": ERR}
 
 
 class Programs(NamedTuple):
@@ -103,7 +105,8 @@ class Shell(Variables):
         self, environment: ContainerEnvironment, files: Files, clock: Callable[[], int], programs: Programs, *,
         is_terminal: bool = False, unknown: str = "", foresees: bool = False,
     ) -> None:  # fmt: skip
-        super().__init__(environment, files, clock, "sh", (), self.output_of_script)
+        processes = Processes(clock, files, has_oom_killer=bool(unknown or environment.image))
+        super().__init__(environment, files, clock, "sh", (), self.output_of_script, processes)
         self.programs = programs
         self.is_terminal = is_terminal
         self.unknown = unknown
@@ -114,14 +117,10 @@ class Shell(Variables):
         self.traps: dict[str, str] = {}
         self.jobs: list[Job] = []
         self.history: list[str] = []  # Of an interactive shell.
-        self.processes = Processes(clock)
-        self.streams: Streams = {}  # Those of the process that the shell runs in.
         self.is_last = False  # Whether the program that is started is the last one of the script.
-        self._line = 1  # Of the command that runs; 0: it was typed.
         self._depth = 0
         self._tails: tuple[Simple, ...] = ()  # The commands that are the last ones of the script.
         self._tested = 0  # Inside of conditions `set -e` does not hold.
-        self._commands = 0
 
     # -- entering -------------------------------------------------------------------------------------
 
@@ -142,13 +141,17 @@ class Shell(Variables):
             self.traps.get(signal) or self.traps.get(f"SIG{signal}") or self.traps.get(str(number), ""),
             self._child(),
         )
-        child.processes, child.streams, child.unknown = Processes(self.unix_ns), {}, SUCCEEDS
+        child.processes, child.streams, child.unknown = self._new_session(), {}, SUCCEEDS
         return child.processes.run(child.script(handler), child.streams)
+
+    def _new_session(self) -> Processes:
+        return Processes(self.unix_ns, self.files, has_oom_killer=self.work.has_oom_killer)
 
     def run_in(self, environment: ContainerEnvironment, files: Files, words: Sequence[str]) -> Program:
         """A command that finds another environment and other files."""
         inside = Shell(environment, files, self.unix_ns, self.programs, is_terminal=self.is_terminal)
         inside.processes, inside.streams = self.processes, self.streams
+        inside._depth = self._depth
         return inside._alone(words)
 
     def output_of(
@@ -156,7 +159,7 @@ class Shell(Variables):
     ) -> Generator[Effect, bytes | None, tuple[bytes, int]]:
         """Runs a command by itself; what it printed (`with_errors`: on both streams), and its exit code."""
         kept, child = Pipe(limit=NEVER), self._child()
-        kept.readers, child.processes = 1, Processes(self.unix_ns)
+        kept.readers, child.processes = 1, self._new_session()
         child.streams = {0: None, OUT: kept, ERR: kept if with_errors else ERR}
         code = yield from child.processes.run(child.run_words(words), child.streams)
         return kept.take(whole=True), code
@@ -192,11 +195,14 @@ class Shell(Variables):
     def script(self, text: str) -> Program:
         """A whole script, to its end or to `exit`."""
         try:
-            body = parse(text)
+            body = yield from self.parse(text)
             if self.unknown:
                 self._tails = tails_of(body)
-            self.code = yield from self.body(body)
-        except ScriptError as error:
+            with self.work.holding(self.held_bytes):
+                self.code = yield from self.body(body)
+        except Skip:
+            self.code = 0
+        except (ScriptError, TooComplexError) as error:
             yield self.complaint(str(error))
             self.code = 2
         except (Exit, Return) as leaving:
@@ -206,6 +212,17 @@ class Shell(Variables):
             yield from self.script(handler)
             return code
         return self.code
+
+    def parse(self, text: str, *, goes_on: bool = False) -> Working[Body]:
+        """Parses a script, and counts that work."""
+        yield from self.work.spend(len(text) // SCANNED_BYTES_PER_STEP + text.count(" ") // 4 + text.count("\n"))
+        return parse(text, goes_on=goes_on)
+
+    def held_bytes(self) -> int:
+        """The approximate memory of its variables and definitions."""
+        texts = (*self.aliases, *self.aliases.values(), *self.traps, *self.traps.values(), *self.functions)
+        self.work.add(len(texts) // 16)
+        return super().held_bytes() + sum(map(len, texts)) + len(self.functions) * FUNCTION_BYTES
 
     def interactive(self, *, prompt: bool) -> Program:
         """Reads lines and runs them until there are no more."""
@@ -220,18 +237,20 @@ class Shell(Variables):
                 if pending.endswith("\\\n"):
                     continue
                 try:
-                    body = parse(pending, goes_on=True)
+                    body = yield from self.parse(pending, goes_on=True)
                 except ScriptError as error:
                     if "end of file" in str(error) or "unterminated" in str(error):
                         continue
                     raise
                 self.history += [pending.rstrip("\n")] if body else []
+                del self.history[:-HISTORY_MAX]
                 pending = ""
-                yield from self.body(body)
+                with self.work.holding(self.held_bytes):
+                    yield from self.body(body)
             except Interrupted:
                 pending, self.code = "", INTERRUPTED
-            except ScriptError as error:
-                yield self.complaint(str(error))
+            except (ScriptError, TooComplexError, RecursionError) as error:
+                yield self.complaint(TOO_DEEP if isinstance(error, RecursionError) else str(error))
                 pending, self.code = "", 2
             except (Return, Skip):
                 pending = ""
@@ -243,7 +262,10 @@ class Shell(Variables):
     def _typed(self, prompt: str) -> Generator[Effect, bytes | None, bytes]:
         """A line from who sits at the terminal."""
         yield Write(ERR, self._finished_jobs() + prompt.encode())
-        return (yield Read(editing=Editing(prompt, self.history, partial(self.programs.complete, self)))) or b""
+        line = yield Read(editing=Editing(prompt, self.history, partial(self.programs.complete, self)))
+        if self.streams.get(0, 0) == 0:
+            self.work.reset()
+        return line or b""
 
     # -- commands -------------------------------------------------------------------------------------
 
@@ -268,10 +290,14 @@ class Shell(Variables):
 
     def _send_aside(self, joined: Joined) -> Program:
         """`command &`"""
+        self.processes.check_fork(1)
+        yield from self.work.spend(COMMAND_STEPS)
+        if len(self.jobs) > 2 * PIDS_MAX:
+            self.jobs = [job for job in self.jobs[:PIDS_MAX] if job.process.code is None] + self.jobs[PIDS_MAX:]
         process = self._start(
             (joined._replace(joint=";", background=""),), {**self.streams, 0: None}, joined.background
         )
-        number = max((job.number for job in self.jobs), default=0) + 1
+        number = self.jobs[-1].number + 1 if self.jobs else 1
         self.jobs.append(Job(number, process))
         self.last_job, self.code = str(process.pid), 0
         if self.is_terminal and self.name.endswith("bash"):
@@ -283,25 +309,6 @@ class Shell(Variables):
         child = self._child()
         child.streams = streams
         return self.processes.start(child.subshell(body), streams, text)
-
-    def complaint(self, text: str) -> Write:
-        """What it says of an error."""
-        return Write(ERR, complaint(self._dialect(), self.name, self._line, text))
-
-    @property
-    def base(self) -> str:
-        """Whose tools its image has: "debian", "alpine" …; "" if that is not known."""
-        known = self.environment.known
-        return known.base if known is not None else ""
-
-    def _dialect(self) -> Dialect:
-        return dialect_of(self.name, self.base)
-
-    def prompt(self) -> str:
-        """What an interactive shell shows before a line."""
-        template, name = self.variables.get("PS1") or self._dialect().prompt, self.name.rpartition("/")[2]
-        user = "root" if self.environment.user_id == 0 else str(self.environment.user_id)
-        return shown_prompt(template, name, user, self.environment.hostname, self.directory, self.home())
 
     def _finished_jobs(self) -> bytes:
         """What an interactive shell says of jobs that have ended, and then forgets."""
@@ -321,6 +328,7 @@ class Shell(Variables):
         if len(pipeline.commands) == 1:
             code = yield from self._command(pipeline.commands[0])
             return int(not code) if pipeline.negated else code
+        self.processes.check_fork(len(pipeline.commands))
         started: list[Process] = []
         source = self.streams.get(0, 0)
         for index, command in enumerate(pipeline.commands):
@@ -345,9 +353,7 @@ class Shell(Variables):
         return [process.code or 0 for process in processes]
 
     def _command(self, command: Command) -> Program:
-        self._commands += 1
-        if not self._commands % COMMANDS_A_BREATH:
-            yield Sleep(0.0)
+        yield from self.work.spend(COMMAND_STEPS)
         match command:
             case Simple():
                 return (yield from self._simple(command))
@@ -370,11 +376,11 @@ class Shell(Variables):
                 return 0
             case Arithmetic(text):
                 inside = yield from text_of(text, self)
-                return int(not arithmetic(inside, self.lookup, self.assign))
+                return int(not self.calculate(inside))
             case Condition():
                 return (yield from double_bracket(command.tokens, self))
             case Redirected():
-                return (yield from self.redirected(self._command(command.command), command.redirects))
+                return (yield from redirected(self, self._command(command.command), command.redirects))
 
     def _while(self, command: While) -> Program:
         code, rounds = 0, 0
@@ -391,9 +397,7 @@ class Shell(Variables):
             yield from self.processes.end_round(before, rounds, is_eternal(command), foresees=self.foresees)
 
     def _for(self, command: For) -> Program:
-        words: list[str] = []
-        for raw in command.words:
-            words += yield from self.words(raw)
+        words = yield from self.all_words(command.words)
         code = 0
         for word in words:
             self.assign(command.name, word)
@@ -408,7 +412,7 @@ class Shell(Variables):
         word = yield from text_of(command.word, self)
         for patterns, body in command.branches:
             for pattern in patterns:
-                if fnmatchcase(word, (yield from text_of(pattern, self))):
+                if (yield from self.processes.patterns.matches_glob(word, (yield from text_of(pattern, self)))):
                     self.code = 0
                     return (yield from self.body(body))
         return 0
@@ -417,11 +421,17 @@ class Shell(Variables):
         """A part of a script in this shell, which is one of its own: `exit` ends only it."""
         before = dict(self.streams)
         try:
-            return (yield from self.body(body))
+            with self.work.holding(self.held_bytes):
+                return (yield from self.body(body))
         except (Exit, Return) as leaving:
             return leaving.code
         except Skip:
             return 0
+        except (ScriptError, TooComplexError) as error:
+            if isinstance(error, OutOfMemoryError):
+                raise
+            yield self.complaint(str(error))
+            return 2
         finally:
             self.streams.clear()
             self.streams.update(before)
@@ -431,24 +441,25 @@ class Shell(Variables):
         child = copy(self)
         child.output = child.output_of_script
         child.variables, child.exported = dict(self.variables), dict(self.exported)
-        child.arrays = {name: list(each) for name, each in self.arrays.items()}
+        child.arrays = dict(self.arrays)
+        child._depth += 1
         child.options, child.functions, child.aliases = dict(self.options), dict(self.functions), dict(self.aliases)
-        child.traps, child.jobs, child.arguments, child.hidden = {}, [], list(self.arguments), {}
+        child.traps, child.jobs, child.arguments, child.hidden = {}, [], self.arguments, {}
+        self.work.add(COMMAND_STEPS + (len(self.variables) + len(self.functions)) // 32)
         return child
 
     def _simple(self, command: Simple) -> Program:
-        words: list[str] = []
-        for raw in (*tokens_of(self.aliases[command.words[0]]), *command.words[1:]) if (
-            command.words[:1] and command.words[0] in self.aliases
-        ) else command.words:  # fmt: skip
-            words += yield from self.declared(words[0], raw) if words and words[0] in DECLARING else self.words(raw)
+        raws = command.words
+        if raws and raws[0] in self.aliases:
+            raws = (*tokens_of(self.aliases[raws[0]]), *raws[1:])
+        words = yield from self.all_words(raws, is_command=True)
         if not words or words == ["exec"]:
             self.code = 0  # Of a command whose output is assigned, that command's stays.
             for name, raw in command.assignments:
                 yield from self.set(name, raw)
             if words:  # `exec > FILE` holds from now on.
-                return (yield from self._redirect(command.redirects))
-            return (yield from self.redirected(_nothing(self.code), command.redirects))
+                return (yield from redirect(self, command.redirects))
+            return (yield from redirected(self, _nothing(self.code), command.redirects))
         before = {name: (self.variables.get(name), name in self.exported) for name, _ in command.assignments}
         for name, raw in command.assignments:
             yield from self.set(name, raw)
@@ -458,7 +469,7 @@ class Shell(Variables):
         self._line = command.line if self._line else 0
         is_last = any(command is tail for tail in self._tails)
         try:
-            return (yield from self.redirected(self.run_words(words, is_last=is_last), command.redirects))
+            return (yield from redirected(self, self.run_words(words, is_last=is_last), command.redirects))
         finally:
             for name, (value, was_exported) in before.items():
                 if value is None:
@@ -470,28 +481,58 @@ class Shell(Variables):
 
     def run_words(self, words: Sequence[str], *, is_last: bool = False) -> Program:
         """One command: a function, a built-in one or a program. `is_last`: the script ends with it."""
-        if (function := self.functions.get(words[0])) is not None:
-            return (yield from self._call(function, words[1:]))
-        if (builtin := self.programs.builtins.get(words[0])) is not None:
-            return (yield from builtin(self, words[1:]))
+        self._descend()
+        try:
+            if (function := self.functions.get(words[0])) is not None:
+                return (yield from self._call(function, words[1:]))
+            if (builtin := self.programs.builtins.get(words[0])) is not None:
+                return (yield from self._run_tool(builtin, words))
+        finally:
+            self._depth -= 1
         return (yield from self._program(words, is_last=is_last))
+
+    def _descend(self) -> None:
+        if self._depth >= DEPTH_MAX:
+            raise ScriptError(TOO_DEEP)
+        self._depth += 1
 
     def _program(self, words: Sequence[str], *, is_last: bool) -> Program:
         """A program: a file, a tool, another shell, or one that cannot be played."""
+        self.work.add(COMMAND_STEPS)
         program = self.programs.find(self, words[0])
         if program is None:
             is_file = "/" in words[0] and self.files.exists(self.path(words[0]))
             yield self.complaint(f"{words[0]}: {'Permission denied' if is_file else 'not found'}")
             return NOT_EXECUTABLE if is_file else NOT_FOUND
         self.is_last = is_last
+        self._descend()
         try:
-            return (yield from program(self, words[1:]))
+            return (yield from self._run_tool(program, words))
         except BrokenPipe:
             return OF_SIGNAL + PIPE_SIGNAL
-        except (ToolError, WriteError) as error:
-            name = words[0].rpartition("/")[2]
-            yield Write(ERR, f"{name}: {'write error: ' * isinstance(error, WriteError)}{error}\n".encode())
-            return error.code if isinstance(error, ToolError) else 1
+        finally:
+            self._depth -= 1
+
+    def _run_tool(self, tool: Tool, words: Sequence[str]) -> Program:
+        """Runs a program or a built-in command, and reports its errors."""
+        name = words[0].rpartition("/")[2]
+        size = sum(map(len, words))
+        yield from self.work.spend(len(words) + size // SCANNED_BYTES_PER_STEP)
+        if (len(words) > ARGUMENTS_MAX or size > ARGUMENT_BYTES_MAX) and name not in WITHOUT_ARGUMENT_LIMIT:
+            yield self.complaint(f"{words[0]}: Argument list too long")
+            return NOT_EXECUTABLE
+        try:
+            return (yield from tool(self, words[1:]))
+        except ToolError as error:
+            problem, code = str(error), error.code
+        except WriteError as error:
+            problem, code = f"write error: {error}", 1
+        except TooComplexError as error:
+            problem, code = str(error), 2
+        except (ValueError, ArithmeticError) as error:  # Python rejects a number, a date or a format of the user's.
+            problem, code = f"invalid argument: {error}", 1
+        yield Write(ERR, f"{name}: {problem}\n".encode())
+        return code
 
     def run_program(self, words: Sequence[str]) -> Program:
         """A program, not what a function or the shell itself makes of its name."""
@@ -499,6 +540,7 @@ class Shell(Variables):
 
     def start_program(self, words: Sequence[str]) -> Process:
         """A program that goes on by itself."""
+        self.processes.check_fork(1)
         child = self._child()
         child.streams = dict(self.streams)
         return self.processes.start(child.run_program(words), child.streams, " ".join(words))
@@ -515,76 +557,43 @@ class Shell(Variables):
         return {name: self.variables[name] for name in self.exported if name in self.variables}
 
     def _call(self, function: Command, arguments: Sequence[str]) -> Program:
-        if self._depth >= DEPTH_MAX:
-            raise ScriptError("function nesting is too deep")
-        before, self.arguments, self._depth = self.arguments, list(arguments), self._depth + 1
+        before, self.arguments = self.arguments, list(arguments)
         outer, self.hidden = self.hidden, {}
         try:
             return (yield from self._command(function))
         except Return as leaving:
             return leaving.code
         finally:
-            self.arguments, self._depth = before, self._depth - 1
+            self.arguments = before
             self.unhide(outer)
 
     # -- streams --------------------------------------------------------------------------------------
 
-    def path(self, word: str) -> str:
-        """A path from the root."""
-        return absolute_from(self.directory, word)
-
     def read_line(self) -> Generator[Effect, bytes | None, bytes]:
         """A line of standard input or of what was piped; nothing at its end."""
-        return (yield Read()) or b""
+        line = b""
+        while part := (yield Read()):
+            line += part
+            if part.endswith(b"\n"):
+                break
+            if len(line) > KEPT_BYTES:
+                yield from self.work.run_out_of_memory()
+            yield from self.work.spend(len(line) // BYTES_PER_STEP // 8)
+        return line
 
     def output_of_script(self, script: str) -> Expanded:
         """Runs a script and returns what it printed."""
         kept, before = Pipe(limit=NEVER), self.streams.get(OUT, OUT)
         kept.readers, self.streams[OUT] = 1, kept
         try:
-            self.code = yield from self._child().subshell(parse(re.sub(r"^\s*<(?![<(])", "cat <", script)))
+            body = yield from self.parse(re.sub(r"^\s*<(?![<(])", "cat <", script))
+            with self.work.holding(kept.size):
+                self.code = yield from self._child().subshell(body)
         finally:
             self.streams[OUT] = before
+        if kept.held_bytes > KEPT_BYTES:
+            return NOT_KEPT
         return kept.take(whole=True).decode(errors="replace").rstrip("\n")
-
-    def redirected(self, program: Program, redirects: Sequence[Redirect]) -> Program:
-        """Runs a program with its streams as `redirects` say."""
-        if not redirects:
-            return (yield from program)
-        before = dict(self.streams)
-        try:
-            if code := (yield from self._redirect(redirects)):
-                program.close()
-                return code
-            return (yield from program)
-        finally:
-            self.streams.clear()
-            self.streams.update(before)
-
-    def _redirect(self, redirects: Sequence[Redirect]) -> Program:
-        """Changes the streams from now on; 1 if a file cannot be opened."""
-        for number, sign, raw in redirects:
-            if sign == "&":
-                self.streams[number] = self.streams.get(int(raw), int(raw)) if raw.isdigit() else None
-                continue
-            word = yield from text_of(raw, self)
-            if sign == "<<":
-                self.streams[number] = Pipe(word.encode())
-                continue
-            path, problem = self.path(word), ""
-            if path in STREAMS:
-                self.streams[number] = self.streams.get(STREAMS[path], STREAMS[path])
-            elif sign == "<":
-                data, problem = self.files.open(path)
-                self.streams[number] = Pipe(data, make=self.files.device(path))
-            else:
-                problem = self.files.write(path, b"", append=sign == ">>")
-                self.streams[number] = None if path == "/dev/null" else Target(self.files, path)
-            if problem:
-                verb = "open" if sign == "<" else "create"
-                yield self.complaint(f"can't {verb} {word}: {problem}")
-                return 1
-        return 0
 
 
 def _nothing(code: int) -> Program:

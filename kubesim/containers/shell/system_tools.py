@@ -13,7 +13,7 @@ from functools import partial
 
 from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.commands import stressed
-from kubesim.containers.environment import VARIABLE, Running, substituted
+from kubesim.containers.environment import VARIABLE, Running
 from kubesim.containers.program import ERR, OUT, Program, Sleep, Until, Use, Write
 from kubesim.containers.shell.builtins import SIGNALS, kill
 from kubesim.containers.shell.file_tools import human, name_of
@@ -25,11 +25,13 @@ from kubesim.containers.shell.tools import (
     Shell,
     ToolError,
     all_plain,
+    check_size,
     flags_of,
     is_gnu,
     now,
     number_of,
     options_of,
+    print_result,
     seconds_of,
 )
 
@@ -84,6 +86,7 @@ def printenv(shell: Shell, words: Sequence[str]) -> Result:
     if not words:
         return Result("".join(f"{name}={value}\n" for name, value in known.items()))
     found = [known[word] for word in words if word in known]
+    check_size(sum(map(len, found)))
     return Result("".join(f"{value}\n" for value in found), code=int(len(found) < len(words)))
 
 
@@ -217,12 +220,16 @@ def stress(shell: Shell, words: Sequence[str]) -> Program:
 
 def envsubst(shell: Shell, words: Sequence[str]) -> Program:
     """Its input with the values of variables: all, or those that its argument names."""
-    text, known = (
-        (yield from Input(shell, "envsubst", ()).all()).decode(errors="replace"),
-        shell.environment_variables(),
-    )
-    named = [braced or bare for braced, bare in VARIABLE.findall(words[0] if words else text)]
-    yield Write(OUT, substituted(text, {name: known.get(name, "") for name in named}).encode())
+    source, known = Input(shell, "envsubst", ()), shell.environment_variables()
+    named = {braced or bare for braced, bare in VARIABLE.findall(words[0])} if words else None
+    while lines := (yield from source.lines()):
+        text, place = b"".join(lines).decode(errors="replace"), 0
+        for match in VARIABLE.finditer(text):
+            name = match[1] or match[2]
+            value = known.get(name, "") if named is None or name in named else match[0]
+            yield Write(OUT, (text[place : match.start()] + value).encode())
+            place = match.end()
+        yield Write(OUT, text[place:].encode())
     return 0
 
 
@@ -293,6 +300,8 @@ def processes_of(shell: Shell, own: str) -> list[Running]:
     if shell.pid != 1 and not shell.is_last:
         found.append(Running(shell.pid, user, shell.name))
     found += [Running(each.pid, user, each.text) for each in shell.processes.running if each.text and each.code is None]
+    shell.work.add(len(found))
+    check_size(sum(len(each[2]) for each in found))
     return [*sorted(found), Running(max(shell.pid, max(found).pid) + 1, user, own)]
 
 
@@ -356,7 +365,7 @@ def by_name(name: str, shell: Shell, words: Sequence[str]) -> Program:
     found = [
         str(pid)
         for pid, user, text in processes_of(shell, "")
-        if re.search(re.escape(names[-1]), text if "-f" in words else text.split(" ")[0])
+        if names[-1] in (text if "-f" in words else text.split(" ")[0])
     ]
     if name in ("pgrep", "pidof"):
         yield Write(
@@ -438,10 +447,12 @@ def dmesg(shell: Shell, _: Sequence[str]) -> Result:
     return Result("[    0.000000] Linux version 6.8.0-kubesim\n[    1.204113] cgroup: Using the unified hierarchy\n")
 
 
-def sysctl(shell: Shell, words: Sequence[str]) -> Result:
+def sysctl(shell: Shell, words: Sequence[str]) -> Program:
     """`sysctl NAME`, `sysctl -n NAME`, `sysctl -w NAME=VALUE`: only a privileged container may change a setting."""
     out, err = "", ""
     for name in (word for word in words if not word.startswith("-")):
+        yield from shell.visit_file()
+        check_size(len(out))
         key, is_change, wanted = name.partition("=")
         path = SETTINGS + key.replace(".", "/")
         data = shell.files.read(path)
@@ -454,13 +465,14 @@ def sysctl(shell: Shell, words: Sequence[str]) -> Result:
         else:
             value = data.decode().strip()
             out += f"{value}\n" if "-n" in words else f"{key.replace('/', '.')} = {value}\n"
-    return Result(out, err, int(bool(err)))
+    return (yield from print_result(Result(out, err, int(bool(err)))))
 
 
-def which(shell: Shell, words: Sequence[str]) -> Result:
+def which(shell: Shell, words: Sequence[str]) -> Program:
     """Where programs are."""
-    found = [shell.programs.where(shell, word) for word in words if not word.startswith("-")]
-    return Result("".join(f"{path}\n" for path in found if path), code=int(not all(found)))
+    names = [word for word in words if not word.startswith("-")]
+    found = yield from shell.work.map(partial(shell.programs.where, shell), names, shell.files.access_steps())
+    return (yield from print_result(Result("".join(f"{path}\n" for path in found if path), code=int(not all(found)))))
 
 
 def said(text: str, _shell: Shell, _words: Sequence[str]) -> Result:
@@ -473,13 +485,13 @@ SYSTEM_TOOLS = all_plain({
     "clear": partial(said, "\033[H\033[J"), "df": df, "dmesg": dmesg,
     "free": free, "getconf": getconf, "hostname": hostname, "id": id_, "mount": mount,
     "nproc": partial(said, "2\n"), "printenv": printenv, "ps": ps,
-    "stty": partial(said, ""), "sync": partial(said, ""), "sysctl": sysctl, "uname": uname, "uptime": uptime,
-    "which": which, "whoami": whoami,
+    "stty": partial(said, ""), "sync": partial(said, ""), "uname": uname, "uptime": uptime,
+    "whoami": whoami,
 })  # fmt: skip
 SYSTEM_TOOLS |= {
     "chroot": chroot, "env": env, "nice": partial(prefixed, "n:"), "nohup": partial(prefixed, ""),
     "setsid": partial(prefixed, "w"), "sleep": sleep, "time": time, "timeout": timeout, "top": top, "watch": watch,
-    "envsubst": envsubst, "stress": stress, "stress-ng": stress,
+    "envsubst": envsubst, "sysctl": sysctl, "which": which, "stress": stress, "stress-ng": stress,
     **{name: partial(su, name) for name in ("gosu", "su", "su-exec")},
     **{name: partial(by_name, name) for name in ("killall", "pgrep", "pidof", "pkill")},
 }  # fmt: skip

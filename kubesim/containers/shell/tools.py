@@ -6,18 +6,29 @@ A program takes the shell that started it and its words, and says what it does. 
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import wraps
 from getopt import GetoptError, getopt, gnu_getopt
+from io import BytesIO
 from typing import NamedTuple, NoReturn
 
-from kubesim.containers.environment import File, size_of
+from kubesim.containers.environment import LargeFile, size_of
 from kubesim.containers.foresight import FOR_EVER
-from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Effect, Program, Read, Sleep, Use, Write, filling
-from kubesim.containers.shell.files import NO_SUCH
-from kubesim.containers.shell.processes import ToolError
+from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Effect, Program, Read, Sleep, Use, Write
+from kubesim.containers.shell.errors import ToolError
+from kubesim.containers.shell.files import NO_SUCH, NOT_KEPT, is_cut
+from kubesim.containers.shell.processes import Target
 from kubesim.containers.shell.shell import Shell, Tool
+from kubesim.containers.shell.work import (
+    BATCH_LENGTH,
+    BYTES_PER_STEP,
+    ITEM_BYTES,
+    SCANNED_BYTES_PER_STEP,
+    OutOfMemoryError,
+    Working,
+)
 from kubesim.sim.clock import date_of
 
 UNITS = {"": 1.0, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
@@ -29,7 +40,13 @@ GNU = ("debian", "redhat")  # Images whose tools are GNU's and not busybox's.
 FREE_BLOCKS, BLOCK_SECONDS = 64, 0.01  # Who reads without an end takes time.
 LARGE_BLOCKS = 256  # After the first ones, a device gives so many at once: 100 MB a second …
 FAST_BLOCKS = 2048  # … for so many times.
-HOLDERS = ("sort", "tail")  # They keep all of their input in memory.
+BLOCK_BYTES, LINE_BLOCK_BYTES = 1 << 20, 1 << 15  # The most that a program gets at once.
+LINES_MAX = 500_000  # For a program that needs all lines at once.
+PROGRAM_LENGTH_MAX = 1 << 15  # Of sed and awk, whose parsers are not preempted.
+FLAGS_MAX = 1000
+STANDARD_INPUT = ("-", "/dev/stdin")
+SECONDS_MAX = 1e10
+TOO_LARGE = f"memory exhausted: kubesim lets a program hold {KEPT_BYTES >> 20} MiB or {LINES_MAX} lines"
 Reading = Generator[Effect, bytes | None, bytes]
 
 
@@ -42,18 +59,22 @@ class Result(NamedTuple):
 
 
 def plain(function: Callable[[Shell, Sequence[str]], Result]) -> Tool:
-    """A program that only prints."""
+    """A program that only prints, and whose work does not grow with files or numbers."""
 
     @wraps(function)
     def run(shell: Shell, words: Sequence[str]) -> Program:
-        result = function(shell, words)
-        if result.out:
-            yield Write(OUT, result.out.encode())
-        if result.err:
-            yield Write(ERR, result.err.encode())
-        return result.code
+        return (yield from print_result(function(shell, words)))
 
     return run
+
+
+def print_result(result: Result) -> Program:
+    """Prints both streams, and returns the exit code."""
+    if result.out:
+        yield Write(OUT, result.out.encode())
+    if result.err:
+        yield Write(ERR, result.err.encode())
+    return result.code
 
 
 def all_plain(functions: Mapping[str, Callable[[Shell, Sequence[str]], Result]]) -> dict[str, Tool]:
@@ -67,13 +88,14 @@ class Options:
     def __init__(self, pairs: Iterable[tuple[str, str]], words: list[str]) -> None:
         self.pairs = tuple(pairs)
         self.words = words
+        self._last = dict(self.pairs)
 
     def __contains__(self, name: str) -> bool:
-        return any(each == name for each, _ in self.pairs)
+        return name in self._last
 
     def get(self, name: str, otherwise: str = "") -> str:
         """The last value of an option."""
-        return next((value for each, value in reversed(self.pairs) if each == name), otherwise)
+        return self._last.get(name, otherwise)
 
     def all(self, *names: str) -> list[str]:
         """All values of an option."""
@@ -85,6 +107,8 @@ def options_of(words: Sequence[str], letters: str, names: str = "", *, leading: 
 
     `leading`: the options end with the first other word, since what follows is a command of its own.
     """
+    if sum(len(word) for word in words if word[:1] == "-" and set(word[1:FLAGS_MAX]) <= set(letters)) > FLAGS_MAX:
+        raise ToolError("too many options")
     try:
         pairs, rest = (getopt if leading else gnu_getopt)(list(words), letters, names.split())
     except GetoptError as error:
@@ -106,12 +130,12 @@ def number_of(text: str, otherwise: str = "") -> int:
 def seconds_of(text: str) -> float | None:
     """`5`, `1m`, `0.5s`; None if it is none."""
     match = re.fullmatch(r"(\d+(?:\.\d*)?|\.\d+)([smhd]?)", text)
-    return float(match[1]) * UNITS[match[2]] if match else None
+    return min(float(match[1]) * UNITS[match[2]], SECONDS_MAX) if match else None
 
 
 def flags_of(words: Sequence[str]) -> tuple[str, list[str]]:
     """The letters of all options, and the other words."""
-    letters = "".join(word[1:] for word in words if word.startswith("-") and len(word) > 1)
+    letters = "".join(dict.fromkeys("".join(word[1:] for word in words if word.startswith("-") and len(word) > 1)))
     return letters, [word for word in words if not (word.startswith("-") and len(word) > 1)]
 
 
@@ -132,6 +156,32 @@ def input_of(shell: Shell, path: str) -> tuple[bytes, str]:
     return shell.files.open(shell.path(path))
 
 
+def append_to(shell: Shell, path: str, data: bytes) -> Working[None]:
+    """Appends to a file; ToolError if that fails."""
+    target = Target(shell.files, shell.path(path))
+    if problem := target.write(data):
+        raise ToolError(f"{path}: {problem}")
+    yield from shell.work.spend(target.steps() + len(data) // BYTES_PER_STEP)
+
+
+def check_size(size: int) -> None:
+    """Raises ToolError before a program creates a text that is too large."""
+    if size > KEPT_BYTES:
+        raise ToolError(TOO_LARGE)
+
+
+def check_program_length(text: str) -> str:
+    """Returns the program of sed or awk; ToolError if it is too long."""
+    if len(text) > PROGRAM_LENGTH_MAX:
+        raise ToolError(f"the program is longer than {PROGRAM_LENGTH_MAX} characters")
+    return text
+
+
+def width_of(conversion: str) -> int:
+    """The width or the precision of a conversion of `printf`, whichever is larger."""
+    return max((int(digits[:12]) for digits in re.findall(r"[1-9]\d*", conversion)), default=0)
+
+
 class Input:
     """What is in files, one after another, or on standard input: block by block, as it comes."""
 
@@ -140,78 +190,146 @@ class Input:
         self.path = ""  # Of the last block.
         self._shell = shell
         self._name = name
-        self._paths = list(paths) or ["-"]
-        self._rest = b""  # A line that has no end yet.
+        self._paths = deque(paths or ["-"])
+        self._data = b""  # Read from the file or the pipe; the program has got what is before `_place`.
+        self._place = 0
+        self._unstored_bytes = 0  # The rest of a `LargeFile`.
+        self._lines: deque[bytes] = deque()
+        self._rest = bytearray()  # A line that has no end yet.
         self._blocks = 0
-        self.unkept = 0  # How many bytes it has more than were given, since they are only counted.
 
-    def block(self) -> Reading:
+    def block(self, limit: int = BLOCK_BYTES) -> Reading:
         """The next bytes; nothing at the end."""
+        if self._place >= len(self._data):
+            self._data = yield from self._read()
+            self._place = 0
+        data = self._data[self._place : self._place + limit]
+        self._place += len(data)
+        yield from self._shell.work.spend(1 + len(data) // BYTES_PER_STEP)
+        return data
+
+    def _read(self) -> Reading:
+        shell = self._shell
+        if self._unstored_bytes:
+            if is_cut(shell.files.status(shell.path(self.path))):
+                raise ToolError(f"{self.path}: {NOT_KEPT}")
+            size = min(self._unstored_bytes, BLOCK_BYTES)
+            self._unstored_bytes -= size
+            return bytes(size)
         while self._paths:
             self.path = path = self._paths[0]
             self._blocks += 1
-            if not self._blocks % FREE_BLOCKS:
-                yield Sleep(BLOCK_SECONDS)
-            if device := self._shell.files.device(self._shell.path(path)):
-                if self._blocks <= FREE_BLOCKS:
-                    return device()
-                yield from computing(BLOCK_SECONDS if self._blocks < FAST_BLOCKS else 1.0)
-                return device() * LARGE_BLOCKS
-            if path in ("-", "/dev/stdin"):
+            if device := shell.files.device(shell.path(path)):
+                return (yield from self._read_device(device))
+            if path in STANDARD_INPUT:
                 if data := (yield Read(whole=True)):
                     return data
-                self._paths.pop(0)
+                self._paths.popleft()
                 continue
-            self._paths.pop(0)
-            data, problem = input_of(self._shell, path)
-            self.unkept += size_of(self._shell.files.status(self._shell.path(path)) or File()) - len(data)
+            self._paths.popleft()
+            yield from shell.visit_file()
+            data, problem = shell.files.open_stored(shell.path(path))
             if problem:
                 self.code = 1
-                yield Write(ERR, f"{self._name}: {cannot_open(self._shell, path, problem)}\n".encode())
-            elif data:
-                return data
+                yield Write(ERR, f"{self._name}: {cannot_open(shell, path, problem)}\n".encode())
+                continue
+            file = shell.files.status(shell.path(path))
+            self._unstored_bytes = size_of(file) - len(data) if isinstance(file, LargeFile) else 0
+            if data or self._unstored_bytes:
+                return data or (yield from self._read())
         return b""
 
-    def lines(self) -> Generator[Effect, bytes | None, list[bytes]]:
-        """The next lines with their ends; none at the end."""
-        while data := (yield from self.block()):
-            if len(self._rest) > KEPT_BYTES and b"\n" not in data:  # A line without an end fills memory.
-                self.unkept += len(data)
-                yield Use(0.0, len(self._rest) + self.unkept)
-                continue
-            lines = lines_of(self._rest + data)
-            self._rest = b"" if lines[-1].endswith(b"\n") or self.path not in ("-", "/dev/stdin") else lines.pop()
-            if lines:
+    def _read_device(self, device: Callable[[], bytes]) -> Reading:
+        if not self._blocks % FREE_BLOCKS:
+            yield Sleep(BLOCK_SECONDS)
+        if self._blocks <= FREE_BLOCKS:
+            return device()
+        yield from computing(BLOCK_SECONDS if self._blocks < FAST_BLOCKS else 1.0)
+        return device() * LARGE_BLOCKS
+
+    def _is_at_end_of_file(self) -> bool:
+        is_stream = self.path in STANDARD_INPUT or self._shell.files.device(self._shell.path(self.path))
+        return not is_stream and self._place >= len(self._data) and not self._unstored_bytes
+
+    def lines(self) -> Working[list[bytes]]:
+        """The next few lines with their ends; none at the end."""
+        if not self._lines:
+            with self._shell.work.holding(self._held_bytes):
+                self._lines.extend((yield from self._read_lines()))
+        lines = [self._lines.popleft() for _ in range(min(len(self._lines), BATCH_LENGTH))]
+        yield from self._shell.work.spend(len(lines) + sum(map(len, lines)) // SCANNED_BYTES_PER_STEP)
+        return lines
+
+    def _held_bytes(self) -> int:
+        return len(self._rest)
+
+    def _read_lines(self) -> Working[list[bytes]]:
+        while data := (yield from self.block(LINE_BLOCK_BYTES)):
+            self._rest += data
+            end = len(self._rest) - len(data) + data.rfind(b"\n") + 1 if b"\n" in data else 0
+            end = len(self._rest) if self._is_at_end_of_file() else end
+            if end:
+                lines = lines_of(bytes(self._rest[:end]))
+                del self._rest[:end]
                 return lines
-        rest, self._rest = self._rest, b""
+            if len(self._rest) > KEPT_BYTES:
+                yield from self.overflow(len(self._rest))
+                raise ToolError(TOO_LARGE, 2)
+        rest = bytes(self._rest)
+        self._rest.clear()
         return [rest] if rest else []
 
-    def all(self) -> Reading:
-        """Everything."""
-        found, size, holds = [b""], 0, self._name in HOLDERS
-        if any(self._shell.files.device(self._shell.path(path)) for path in self._paths):
-            yield from filling() if holds else spinning(self._shell)
+    def overflow(self, held_bytes: int) -> Working[None]:
+        """Reads the rest of an input that is too large to hold. The container is charged as if it were held."""
+        if not self._shell.work.has_oom_killer:
+            raise OutOfMemoryError
         while data := (yield from self.block()):
-            size += len(data)
-            if size <= KEPT_BYTES or len(found) == 1:
-                found.append(data)
-                continue
-            self.unkept += len(data)
-            if holds:
-                yield Use(0.0, size)
-        if holds and size > KEPT_BYTES:
-            yield Use(0.0, 0)
-        return b"".join(found)
+            held_bytes += len(data)
+            yield Use(0.0, held_bytes)
+        yield Use(0.0, 0)
 
-    def texts(self) -> Generator[Effect, bytes | None, list[str]]:
-        """All lines as text, without their ends."""
+    def check_is_finite(self) -> Working[None]:
+        """A program that holds all of its input runs out of memory if that is a device."""
+        if any(self._shell.files.device(self._shell.path(path)) for path in self._paths):
+            yield from self._shell.work.run_out_of_memory()
+
+    def all(self, limit: int = KEPT_BYTES) -> Reading:
+        """Everything; ToolError if that is too much."""
+        yield from self.check_is_finite()
+        found = bytearray()
+        with self._shell.work.holding(found.__len__):
+            while data := (yield from self.block()):
+                found += data
+                if len(found) > limit:
+                    yield from self.overflow(len(found))
+                    raise ToolError(TOO_LARGE, 2)
+        return bytes(found)
+
+    def texts(self) -> Working[list[str]]:
+        """All lines as text, without their ends; ToolError if they are too many."""
         data = yield from self.all()
+        count = data.count(b"\n")
+        if count > LINES_MAX:
+            raise ToolError(TOO_LARGE, 2)
+        with self._shell.work.holding(lambda: len(data) + count * ITEM_BYTES):
+            yield from self._shell.work.spend(count // 16)
         return data.decode(errors="replace").removesuffix("\n").split("\n") if data else []
 
 
-def narrowed(form: str) -> str:
-    """A conversion of `printf` whose width is no more than what is kept."""
-    return re.sub(r"[1-9]\d{6,}", lambda width: str(min(int(width[0][:9]), KEPT_BYTES)), form)
+def print_lines(shell: Shell, lines: Iterable[str]) -> Working[None]:
+    """Prints lines in batches, as they are computed."""
+    batch: list[str] = []
+    size = 0
+    for line in lines:
+        batch.append(line)
+        size += len(line)
+        if len(batch) >= BATCH_LENGTH or size > LINE_BLOCK_BYTES:
+            shell.work.add(len(batch) + size // SCANNED_BYTES_PER_STEP)
+            yield Write(OUT, "\n".join([*batch, ""]).encode())
+            batch = []
+            size = 0
+    if batch:
+        yield Write(OUT, "\n".join([*batch, ""]).encode())
 
 
 def computing(seconds: float) -> Generator[Effect, bytes | None, None]:
@@ -228,9 +346,7 @@ def spinning(shell: Shell) -> Generator[Effect, bytes | None, NoReturn]:
 
 def lines_of(data: bytes) -> list[bytes]:
     """Lines with their ends, which are \\n only, whatever `splitlines` takes for one."""
-    if b"\r" not in data:
-        return data.splitlines(keepends=True)
-    return [line + b"\n" for line in data.split(b"\n")[:-1]] + ([rest] if (rest := data.rpartition(b"\n")[2]) else [])
+    return BytesIO(data).readlines()
 
 
 def now(shell: Shell) -> datetime:

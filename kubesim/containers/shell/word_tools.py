@@ -6,96 +6,161 @@ Left out: time zones, and the dates that `date -d` takes beside the usual ones.
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
+from decimal import Decimal
+from io import StringIO
 
-from kubesim.containers.shell.expand import arithmetic
-from kubesim.containers.shell.parse import ScriptError
-from kubesim.containers.shell.patterns import regex
-from kubesim.containers.shell.tools import Result, Shell, ToolError, all_plain, narrowed, now, number_of, options_of
+from kubesim.api.regexp import PatternError
+from kubesim.containers.program import ERR, OUT, Program, Write
+from kubesim.containers.shell.arithmetic import arithmetic
+from kubesim.containers.shell.errors import ScriptError
+from kubesim.containers.shell.tools import (
+    Result,
+    Shell,
+    Tool,
+    ToolError,
+    check_size,
+    now,
+    number_of,
+    options_of,
+    plain,
+    print_result,
+    width_of,
+)
+from kubesim.containers.shell.work import BATCH_LENGTH, Working
+
+ESCAPE = re.compile(r"\\(x[0-9a-fA-F]{1,2}|0?[0-7]{1,3}|.)")
+ESCAPES = {
+    "n": "\n",
+    "t": "\t",
+    "r": "\r",
+    "\\": "\\",
+    "a": "\a",
+    "b": "\b",
+    "f": "\f",
+    "v": "\v",
+    "e": "\033",
+    '"': '"',
+}
+CONVERSION = re.compile(r"(%[-+ 0#]{0,8}(?:\d{1,12}|\*)?(?:\.(?:\d{1,12}|\*))?[sdiuqbxXofFgeEGc%])")
+NUMBER = re.compile(r"\s*[-+]?(?:0[xX][0-9a-fA-F]+|\d*(?:\.\d*)?(?:[eE][-+]?\d+)?)")
+CONVERSION_STEPS = 4
+CONVERSIONS_MAX = 100_000  # Of one format.
+FORMAT_GROWTH = 256  # The most by which `strftime` lengthens a format.
+DIGITS_MAX = 40
+OUTPUT_LENGTH = 1 << 15
 
 
-def echo(shell: Shell, words: Sequence[str]) -> Result:
+def echo(shell: Shell, words: Sequence[str]) -> Program:
     """Its words."""
     end, escapes = "\n", False
-    words = list(words)
-    while words and re.fullmatch(r"-[neE]+", words[0]):
-        escapes = (escapes or "e" in words[0]) and "E" not in words[0]
-        end = "" if "n" in words.pop(0) else end
-    text = " ".join(words)
+    first = 0
+    while first < len(words) and re.fullmatch(r"-[neE]+", words[first]):
+        escapes = (escapes or "e" in words[first]) and "E" not in words[first]
+        end = "" if "n" in words[first] else end
+        first += 1
+        yield from shell.work.spend(1)
+    text = " ".join(words[first:])
     if escapes or (shell.base == "debian" and shell.name.rpartition("/")[2] in ("sh", "dash")):
-        text, _, cut = escaped(text).partition("\\c")
+        text, _, cut = (yield from escaped(shell, text)).partition("\\c")
         end = "" if cut or text.endswith("\\c") else end
-    return Result(text + end)
+    return (yield from print_result(Result(text + end)))
 
 
-def escaped(text: str) -> str:
+def escaped(shell: Shell, text: str) -> Working[str]:
     """`\\n`, `\\t`, `\\033` as the signs that they mean."""
-    signs = {
-        "n": "\n",
-        "t": "\t",
-        "r": "\r",
-        "\\": "\\",
-        "a": "\a",
-        "b": "\b",
-        "f": "\f",
-        "v": "\v",
-        "e": "\033",
-        '"': '"',
-    }
-
-    def sign(match: re.Match[str]) -> str:
-        code = match[1]
-        if code[0] == "x":
-            return chr(int(code[1:], 16))
-        return chr(int(code, 8)) if code[0] in "01234567" else signs.get(code, match[0])
-
-    return re.sub(r"\\(x[0-9a-fA-F]{1,2}|0?[0-7]{1,3}|.)", sign, text)
+    found, place = StringIO(), 0
+    for match in ESCAPE.finditer(text):
+        found.write(text[place : match.start()] + _unescaped(match[1]))
+        place = match.end()
+        yield from shell.work.spend(1)
+    return found.getvalue() + text[place:]
 
 
-def printf(shell: Shell, words: Sequence[str]) -> Result:
+def _unescaped(code: str) -> str:
+    if code[0] == "x" and code[1:]:
+        return chr(int(code[1:], 16))
+    return chr(int(code, 8)) if code[0] in "01234567" else ESCAPES.get(code, f"\\{code}")
+
+
+def printf(shell: Shell, words: Sequence[str]) -> Program:
     """A format with its words."""
-    rest = list(words[1:] if words[:1] == ["--"] else words)
+    rest = deque(words[1:] if words[:1] == ["--"] else words)
     if not rest:
         raise ToolError("usage: printf FORMAT [ARG]...")
-    template, out, err = escaped(rest.pop(0)), "", ""
-    signs = re.compile(r"%[-+ 0#]*(?:\d+|\*)?(?:\.(?:\d+|\*))?[sdiuqbxXofFgeEGc%]")
-    count = sum(sign != "%%" for sign in signs.findall(template))
-
-    def put(match: re.Match[str]) -> str:
-        nonlocal err
-        if match[0] == "%%":
-            return "%"
-        form = match[0].replace("*", rest.pop(0) if rest else "0") if "*" in match[0] else match[0]
-        form, value, kind = narrowed(form), rest.pop(0) if rest else "", form[-1]
-        if kind in "sqbc":
-            shown = escaped(value) if kind == "b" else value[:1] if kind == "c" else value
-            return (form[:-1] + "s") % (f"'{shown}'" if kind == "q" and re.search(r"[^\w./:=-]", shown) else shown)
-        if value[:1] in ("'", '"'):
-            value = str(ord(value[1:2] or "\0"))
-        if not re.fullmatch(r"\s*([-+]?(0[xX][0-9a-fA-F]+|\d*\.?\d*([eE][-+]?\d+)?))", value):
-            err += f"{shell.name}: {value}: invalid number\n"
-            value = "0"
-        number = float(value or 0) if not value.lower().startswith("0x") else int(value, 16)
-        return (form.replace("u", "d").replace("i", "d")) % (int(number) if kind in "diuxXo" else number)
-
+    template = yield from escaped(shell, rest.popleft())
+    if template.count("%") > CONVERSIONS_MAX:
+        raise ToolError(f"the format has more than {CONVERSIONS_MAX} conversions")
+    parts = CONVERSION.split(template)  # Text and conversions in turn.
+    out, code = "", 0
     while True:
-        out += signs.sub(put, template)
-        if not rest or not count:
-            return Result(out, err, int(bool(err)))
+        before = len(rest)
+        for place, part in enumerate(parts):
+            text, problem = (yield from _converted(shell, part, rest)) if place % 2 else (part, "")
+            out += text
+            if problem:
+                code = 1
+                yield Write(ERR, problem.encode())
+            if len(out) > OUTPUT_LENGTH:
+                yield Write(OUT, out.encode())
+                out = ""
+            yield from shell.work.spend(CONVERSION_STEPS)
+        if len(rest) in (0, before):
+            return (yield from print_result(Result(out, code=code)))
 
 
-def expr(_shell: Shell, words: Sequence[str]) -> Result:
+def _converted(shell: Shell, conversion: str, rest: deque[str]) -> Working[tuple[str, str]]:
+    """The text of one conversion, which takes its values from `rest`, and an error message."""
+    kind = conversion[-1]
+    if kind == "%":
+        return "%", ""
+    form = conversion
+    while "*" in form:
+        form = form.replace("*", str(int(rest.popleft() or 0) if rest else 0), 1)
+    check_size(width_of(form))
+    value, problem = rest.popleft() if rest else "", ""
+    if kind == "b":
+        value = yield from escaped(shell, value)
+    if kind == "q" and re.search(r"[^\w./:=-]", value):
+        value = f"'{value}'"
+    if kind in "sqbc":
+        return (form[:-1] + "s") % (value[:1] if kind == "c" else value), ""
+    if value[:1] in ("'", '"'):
+        value = str(ord(value[1:2] or "\0"))
+    if not NUMBER.fullmatch(value):
+        problem = f"{shell.name}: {value}: invalid number\n"
+        value = "0"
+    number = int(value, 16) if "x" in value.lower() else Decimal(value.strip() or 0)
+    if kind not in "diuxXo":
+        return form % float(number), problem
+    if not -(1 << 64) < number < 1 << 64:
+        raise ToolError(f"{value}: Numerical result out of range")
+    return form.replace("u", "d").replace("i", "d") % int(number), problem
+
+
+def expr(shell: Shell, words: Sequence[str]) -> Program:
     """`expr 1 + 2`, `expr a = b`, `expr length abc`, `expr abc : 'a\\(.*\\)'`."""
+    if len(words) != 3 or words[1] != ":":
+        return (yield from print_result(_evaluated(words)))
+    try:
+        regex = shell.processes.patterns.posix(words[2], extended=False)
+    except PatternError:
+        raise ToolError(f"bad regex '{words[2]}'", 2) from None
+    match = yield from regex.search(words[0], anchored=True)
+    found = "" if regex.group_count else "0"
+    if match is not None:
+        found = match.group(1) if regex.group_count else str(match.end)
+    return (yield from print_result(Result(f"{found}\n", code=int(found in ("", "0")))))
+
+
+def _evaluated(words: Sequence[str]) -> Result:
     if words[:1] == ["length"] and len(words) == 2:
         return Result(f"{len(words[1])}\n")
     if words[:1] == ["substr"] and len(words) == 4:
         begin = number_of(words[2]) - 1
         return Result(f"{words[1][begin : begin + number_of(words[3])]}\n")
-    if len(words) == 3 and words[1] == ":":
-        match = re.match(regex(words[2], extended=False), words[0])
-        found = "" if match is None else (match[1] or "") if match.re.groups else str(match.end())
-        return Result(f"{found or (0 if '(' not in words[2] else '')}\n", code=int(found in ("", "0")))
     if len(words) == 3 and words[1] in ("=", "!="):
         holds_so = (words[0] == words[2]) is (words[1] == "=")
         return Result(f"{int(holds_so)}\n", code=int(not holds_so))
@@ -108,27 +173,45 @@ def expr(_shell: Shell, words: Sequence[str]) -> Result:
     return Result(f"{value}\n", code=int(not value))
 
 
-def seq(_shell: Shell, words: Sequence[str]) -> Result:
+def seq(shell: Shell, words: Sequence[str]) -> Program:
     """Numbers: `seq 5`, `seq 1 2 9`, `seq -w 1 10`, `seq -s, 3`."""
     spelt = [word for word in words if not re.fullmatch(r"-?[\d.]+", word)]
     options, rest = options_of(spelt, "ws:f:"), [word for word in words if re.fullmatch(r"-?[\d.]+", word)]
-    if not rest or options.words:
+    if not rest or len(rest) > 3 or options.words:
         raise ToolError("invalid number" if rest or spelt else "missing operand")
-    first, step, last = (
-        (["1", "1"][: 3 - len(rest)] if len(rest) < 2 else []) + rest if len(rest) != 2 else [rest[0], "1", rest[1]]
-    )
-    places = max(len(word.partition(".")[2]) for word in (first, step, last))
-    value, numbers = float(first), list[str]()
-    while (
-        (value <= float(last) + 1e-9 if float(step) > 0 else value >= float(last) - 1e-9)
-        and len(numbers) < 100_000
-        and float(step)
-    ):
-        numbers.append(options.get("f", f"%.{places}f") % value)
-        value += float(step)
-    width = max(map(len, numbers), default=0) if "w" in options else 0
-    text = options.get("s", "\n").join(number.zfill(width) for number in numbers)
-    return Result(f"{text}\n" if numbers else "")
+    places = max(len(word.partition(".")[2]) for word in rest)
+    texts = (rest[0] if len(rest) > 1 else "1", rest[1] if len(rest) > 2 else "1", rest[-1])
+    first, step, last = (_scaled(text, places) for text in texts)  # Integers, so that no rounding error adds up.
+    if not step:
+        raise ToolError("invalid Zero increment value: '0'")
+    form, between = options.get("f"), options.get("s", "\n")
+    if form and (form.replace("%%", "").count("%") != 1 or "*" in form or "%(" in form):
+        raise ToolError(f"the format '{form}' needs exactly one % directive")
+
+    def shown(number: int) -> str:
+        if form:
+            return str(form % (number / 10**places))
+        whole, fraction = divmod(abs(number), 10**places)
+        return f"{'-' if number < 0 else ''}{whole}.{fraction:0{places}}"
+
+    check_size(width_of(form))
+    show = shown if form or places else str
+    numbers = range(first, last + (1 if step > 0 else -1), step)
+    width = max(len(show(numbers[0])), len(show(numbers[-1]))) if numbers else 0
+    length = max(1, min(BATCH_LENGTH * 2, OUTPUT_LENGTH // (width + len(between) + 1)))
+    while batch := numbers[:length]:
+        numbers = numbers[length:]
+        cells = (show(number).zfill(width) for number in batch) if "w" in options else map(show, batch)
+        shell.work.add(len(batch) // 4 if show is str else len(batch))
+        yield Write(OUT, (between.join(cells) + (between if numbers else "\n")).encode())
+    return 0
+
+
+def _scaled(text: str, places: int) -> int:
+    whole, _, fraction = text.partition(".")
+    if len(text) > DIGITS_MAX or "." in fraction or not text.strip("-."):
+        raise ToolError(f"invalid number '{text}'")
+    return int(whole + fraction.ljust(places, "0"))
 
 
 def date(shell: Shell, words: Sequence[str]) -> Result:
@@ -139,6 +222,7 @@ def date(shell: Shell, words: Sequence[str]) -> Result:
     if text:
         moment = _dated(text, moment)
     if options.words and options.words[0].startswith("+"):
+        check_size(len(options.words[0]) * FORMAT_GROWTH)
         template = (
             options.words[0][1:]
             .replace("%s", str(int(moment.timestamp())))
@@ -158,7 +242,7 @@ def date(shell: Shell, words: Sequence[str]) -> Result:
 
 def _dated(text: str, moment: datetime) -> datetime:
     if re.fullmatch(r"@\d+", text):
-        return datetime.fromtimestamp(int(text[1:]), UTC)
+        return datetime.fromtimestamp(0, UTC) + timedelta(seconds=int(text[1:]))
     if match := re.fullmatch(r"([-+]?)\s*(\d+)\s*(second|sec|minute|min|hour|day|week)s?( ago)?", text.strip()):
         unit = {"sec": "second", "min": "minute"}.get(match[3], match[3])
         change = timedelta(**{f"{unit}s": int(match[2])})
@@ -173,4 +257,4 @@ def _dated(text: str, moment: datetime) -> datetime:
     return found if found.tzinfo else found.replace(tzinfo=UTC)
 
 
-WORD_TOOLS = all_plain({"date": date, "echo": echo, "expr": expr, "printf": printf, "seq": seq})
+WORD_TOOLS: dict[str, Tool] = {"date": plain(date), "echo": echo, "expr": expr, "printf": printf, "seq": seq}

@@ -1,0 +1,185 @@
+"""`$(( … ))`: integers of 64 bits, variables, and the operators of C, including assignments."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from functools import lru_cache
+
+from kubesim.containers.shell.errors import ScriptError
+
+Lookup = Callable[[str], str]
+Assign = Callable[[str, str], None]
+
+TOKEN = re.compile(
+    r"\s*(?:(0[xX][0-9a-fA-F]+|\d+)|\$?\{?([A-Za-z_]\w*|\d+|[#?])\}?"
+    r"|(\+\+|--|\*\*|<<=|>>=|<<|>>|&&|\|\||[-+*/%&|^<>=!]=|[-+*/%<>=!~&|^?:(),]))"
+)
+BINDING = {  # How strongly a sign binds.
+    "||": 1, "&&": 2, "|": 3, "^": 4, "&": 5, "==": 6, "!=": 6, "<": 7, "<=": 7, ">": 7, ">=": 7, "<<": 8, ">>": 8,
+    "+": 9, "-": 9, "*": 10, "/": 10, "%": 10,
+}  # fmt: skip
+ASSIGNING = ("=", "+=", "-=", "*=", "/=", "%=", "&=", "|=", "^=", "<<=", ">>=")
+LENGTH_MAX, SHIFT_MAX = 1000, 63
+Token = tuple[str, str]  # "number", "name" or "sign", and its text.
+
+
+def arithmetic(text: str, lookup: Lookup, assign: Assign) -> int:
+    """The value of an expression; ScriptError if it is none."""
+    tokens = _tokens(text.strip())
+    if not tokens:
+        return 0
+    reader = _Reader(tokens, lookup, assign)
+    value = reader.listed()
+    if reader.place != len(tokens):
+        raise ScriptError("arithmetic syntax error")
+    return value
+
+
+@lru_cache(maxsize=1024)
+def _tokens(text: str) -> tuple[Token, ...]:
+    found: list[Token] = []
+    place = 0
+    if len(text) > LENGTH_MAX:
+        raise ScriptError(f"the arithmetic expression is longer than {LENGTH_MAX} characters")
+    while place < len(text):
+        match = TOKEN.match(text, place)
+        if match is None:
+            raise ScriptError("arithmetic syntax error")
+        kind = "number" if match[1] else "name" if match[2] else "sign"
+        found.append((kind, match[1] or match[2] or match[3]))
+        place = match.end()
+    return tuple(found)
+
+
+class _Reader:
+    """Recursive descent that computes as it reads. Both sides of `&&`, `||` and `?:` are read."""
+
+    def __init__(self, tokens: tuple[Token, ...], lookup: Lookup, assign: Assign) -> None:
+        self.place = 0
+        self._tokens = tokens
+        self._lookup = lookup
+        self._assign = assign
+
+    def _sign(self, *signs: str) -> str:
+        """Takes the next sign if it is one of these."""
+        if self.place < len(self._tokens):
+            kind, text = self._tokens[self.place]
+            if kind == "sign" and text in signs:
+                self.place += 1
+                return text
+        return ""
+
+    def listed(self) -> int:
+        value = self.assigned()
+        while self._sign(","):
+            value = self.assigned()
+        return value
+
+    def assigned(self) -> int:
+        following = self._tokens[self.place : self.place + 2]
+        if len(following) == 2 and following[0][0] == "name" and following[1][1] in ASSIGNING:
+            name, sign = following[0][1], following[1][1]
+            self.place += 2
+            value = self.assigned()
+            return self._set(name, value if sign == "=" else computed(self._value(name), sign[:-1], value))
+        return self._chosen()
+
+    def _chosen(self) -> int:
+        value = self._level(1)
+        if not self._sign("?"):
+            return value
+        first = self.assigned()
+        if not self._sign(":"):
+            raise ScriptError("arithmetic syntax error")
+        second = self.assigned()
+        return first if value else second
+
+    def _level(self, least: int) -> int:
+        """Operations that bind at least so strongly."""
+        value = self._power()
+        while self.place < len(self._tokens):
+            sign = self._tokens[self.place][1]
+            binding = BINDING.get(sign, 0)
+            if not binding or binding < least:
+                break
+            self.place += 1
+            value = computed(value, sign, self._level(binding + 1))
+        return value
+
+    def _power(self) -> int:
+        value = self._single()
+        return computed(value, "**", self._power()) if self._sign("**") else value
+
+    def _single(self) -> int:
+        if sign := self._sign("-", "+", "!", "~"):
+            value = self._single()
+            return {"-": -value, "+": value, "!": int(not value), "~": ~value}[sign]
+        if self._sign("("):
+            value = self.listed()
+            if not self._sign(")"):
+                raise ScriptError("arithmetic syntax error")
+            return value
+        step = self._sign("++", "--")
+        if self.place >= len(self._tokens) or self._tokens[self.place][0] == "sign":
+            raise ScriptError("arithmetic syntax error")
+        kind, text = self._tokens[self.place]
+        self.place += 1
+        if kind == "number":
+            return number_of(text)
+        value = self._value(text)
+        if step:
+            return self._set(text, value + (1 if step == "++" else -1))
+        if step := self._sign("++", "--"):
+            self._set(text, value + (1 if step == "++" else -1))
+        return value
+
+    def _value(self, name: str) -> int:
+        text = self._lookup(name).strip()
+        if not text:
+            return 0
+        if len(text) > LENGTH_MAX or not re.fullmatch(r"[-+]?(?:0[xX][0-9a-fA-F]+|\d+)", text):
+            raise ScriptError("arithmetic syntax error")
+        return -number_of(text[1:]) if text[0] == "-" else number_of(text.lstrip("+"))
+
+    def _set(self, name: str, value: int) -> int:
+        self._assign(name, str(value))
+        return value
+
+
+def number_of(text: str) -> int:
+    """`10`, `010` (eight) or `0x10`."""
+    try:
+        base = 8 if text[0] == "0" else 10
+        return wrapped(int(text, 16 if text[:2].lower() == "0x" else base))
+    except ValueError:
+        raise ScriptError("arithmetic syntax error") from None
+
+
+def computed(left: int, sign: str, right: int) -> int:
+    """One operation, as in C."""
+    if sign in ("/", "%"):
+        if not right:
+            raise ScriptError("divide by zero")
+        quotient = abs(left) // abs(right) * (1 if (left < 0) == (right < 0) else -1)
+        return quotient if sign == "/" else left - quotient * right
+    if sign == "**":
+        if right < 0:
+            raise ScriptError("exponent less than 0")
+        return wrapped(pow(left, right, 1 << 64))
+    if sign in ("<<", ">>"):
+        return wrapped(left << (right & SHIFT_MAX)) if sign == "<<" else left >> (right & SHIFT_MAX)
+    return wrapped(int(OPERATIONS[sign](left, right)))
+
+
+def wrapped(value: int) -> int:
+    """As it fits into 64 bits."""
+    return (value + (1 << 63)) % (1 << 64) - (1 << 63)
+
+
+OPERATIONS: dict[str, Callable[[int, int], int]] = {
+    "+": lambda a, b: a + b, "-": lambda a, b: a - b, "*": lambda a, b: a * b, "&": lambda a, b: a & b,
+    "|": lambda a, b: a | b, "^": lambda a, b: a ^ b, "==": lambda a, b: a == b, "!=": lambda a, b: a != b,
+    "<": lambda a, b: a < b, "<=": lambda a, b: a <= b, ">": lambda a, b: a > b, ">=": lambda a, b: a >= b,
+    "&&": lambda a, b: bool(a and b), "||": lambda a, b: bool(a or b),
+}  # fmt: skip

@@ -1,0 +1,54 @@
+"""Redirections: `> FILE`, `2>&1`, `< FILE` and here-documents."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubesim.containers.program import ERR, OUT, Program
+from kubesim.containers.shell.expand import Variables, text_of
+from kubesim.containers.shell.parse import Redirect
+from kubesim.containers.shell.processes import Pipe, Target
+
+STREAMS = {"/dev/stdin": 0, "/dev/stdout": OUT, "/dev/stderr": ERR, "/proc/1/fd/1": OUT, "/proc/1/fd/2": ERR}
+
+
+def redirected(shell: Variables, program: Program, redirects: Sequence[Redirect]) -> Program:
+    """Runs a program with its streams as `redirects` say."""
+    if not redirects:
+        return (yield from program)
+    before = dict(shell.streams)
+    try:
+        if code := (yield from redirect(shell, redirects)):
+            program.close()
+            return code
+        return (yield from program)
+    finally:
+        shell.streams.clear()
+        shell.streams.update(before)
+
+
+def redirect(shell: Variables, redirects: Sequence[Redirect]) -> Program:
+    """Changes the streams from now on; 1 if a file cannot be opened."""
+    for number, sign, raw in redirects:
+        if sign == "&":
+            shell.streams[number] = shell.streams.get(int(raw), int(raw)) if raw.isdigit() else None
+            continue
+        word = yield from text_of(raw, shell)
+        yield from shell.visit_file()
+        if sign == "<<":
+            shell.streams[number] = Pipe(word.encode())
+            continue
+        path, problem = shell.path(word), ""
+        if path in STREAMS:
+            shell.streams[number] = shell.streams.get(STREAMS[path], STREAMS[path])
+        elif sign == "<":
+            data, problem = shell.files.open(path)
+            shell.streams[number] = Pipe(data, make=shell.files.device(path))
+        else:
+            problem = shell.files.write(path, b"", append=sign == ">>")
+            shell.streams[number] = None if path == "/dev/null" else Target(shell.files, path)
+        if problem:
+            verb = "open" if sign == "<" else "create"
+            yield shell.complaint(f"can't {verb} {word}: {problem}")
+            return 1
+    return 0
