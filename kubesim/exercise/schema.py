@@ -151,6 +151,7 @@ class ExerciseSpec(Model):
     """The exercise itself."""
 
     title: Sentence = Field(description="One line, as in a table of contents.")
+    tags: list[str] = Field(default=[], description="Kubernetes terms to search for, such as CrashLoopBackOff or RBAC.")
     question: Sentence = Field(description="What a colleague would say who asks for help.")
     guided: bool = Field(
         False, description="The question is Markdown that shows the way: its `sh` blocks are the solution."

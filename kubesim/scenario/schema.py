@@ -365,6 +365,7 @@ class Spec(Model):
     """The scenario itself."""
 
     title: str = Field(description="One line, as in a table of contents.")
+    tags: list[str] = Field(default=[], description="Kubernetes terms to search for, such as CrashLoopBackOff or RBAC.")
     about: str = Field("", description="A paragraph or two that are shown before the run.")
     replayable: bool = Field(False, description="Whether it makes sense on a real cluster, too.")
     seed: int = Field(1, description="Chance: the same seed is the same run, to the byte.")
