@@ -51,7 +51,7 @@ spec:
       say: The next run also has the proxy, and completes without help
     - command:
         run: kubectl logs job/export -c export
-        prints: {matches: (?m)^done$, not: {contains: Connection refused}}
+        prints: {matches: '(?m)^done$', not: {contains: Connection refused}}
       say: The log of the export shows that the proxy answered
   hints:
     - "`kubectl get pods` says 1/2. When is a Pod finished?"
