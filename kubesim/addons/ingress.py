@@ -29,6 +29,9 @@ import msgspec
 from kubesim.addons.program import Program
 from kubesim.api.certificates import curl_name_problem, loaded, make_certificate
 from kubesim.api.meta import with_fields
+from kubesim.api.regexp import PatternError
+from kubesim.api.regexp.limited import LimitedMatcher
+from kubesim.api.regexp.searcher import Submatches, TooComplexError
 from kubesim.api.resources import ENDPOINT_SLICES, INGRESS_CLASSES, INGRESSES, NODES, PODS, SECRETS, SERVICES
 from kubesim.api.services import INGRESS_CLASS_ANNOTATION, service_of_slice
 from kubesim.api.stored import Object, Stored
@@ -71,7 +74,7 @@ DEFAULT_CLASS = "ingressclass.kubernetes.io/is-default-class"
 PAGE = "<html>\r\n<head><title>{title}</title></head>\r\n<body>\r\n<center><h1>{title}</h1></center>\r\n"
 PAGE += "<hr><center>nginx</center>\r\n</body>\r\n</html>\r\n"
 TITLES = {308: "308 Permanent Redirect", 400: "400 The plain HTTP request was sent to HTTPS port",
-          404: "404 Not Found", 502: "502 Bad Gateway",
+          404: "404 Not Found", 500: "500 Internal Server Error", 502: "502 Bad Gateway",
           503: "503 Service Temporarily Unavailable", 504: "504 Gateway Time-out"}  # fmt: skip
 
 OBJECTS: tuple[Object, ...] = (
@@ -184,7 +187,11 @@ class IngressController(Controller):
 
     async def _handle(self, pod: Stored, connection: Connection, call: HttpCall) -> Reply:
         host = call.headers.get("host", "")
-        route = choose(self._current_routes(), host, call.path)
+        try:
+            route = choose(self._current_routes(), host, call.path)
+            path = route.path_inside(call.path) if route is not None else ""
+        except TooComplexError as error:
+            return self._page(pod, connection, 500, f"the path of an Ingress: {error}")
         if route is None:
             return self._page(pod, connection, 404, "no rule of an Ingress fits")
         has_certificate = self._certificate_for(host.partition(":")[0]) is not None
@@ -199,7 +206,7 @@ class IngressController(Controller):
             "x-forwarded-port": str(connection.port), "x-forwarded-proto": scheme, "x-forwarded-scheme": scheme,
             "x-real-ip": connection.source, "x-scheme": scheme,
         }  # fmt: skip
-        passed = HttpCall(call.method, route.path_inside(call.path), headers, call.body, tls=route.backend_tls)
+        passed = HttpCall(call.method, path, headers, call.body, tls=route.backend_tls)
         return await self._pass_on(pod, connection, route, passed, endpoint)
 
     async def _pass_on(
@@ -378,8 +385,8 @@ class Route(msgspec.Struct, frozen=True):
         if not self.rewrite or self.rewrite == self.path:
             return path
         asked, mark, query = path.partition("?")
-        found = re.search(self.path, asked, re.IGNORECASE)
-        groups = [found[0], *found.groups("")] if found is not None else []
+        found = _match_start(LimitedMatcher(), self.path, asked)
+        groups = [found.group(number) for number in range(len(found.slots) // 2)] if found is not None else []
         target = GROUP.sub(lambda match: groups[int(match[1])] if int(match[1]) < len(groups) else "", self.rewrite)
         return f"{target}{mark}{query}"
 
@@ -402,7 +409,8 @@ def choose(routes: Sequence[Route], host: str, path: str) -> Route | None:
     locations = [route for route in routes if route.host == server]
     if any(route.is_pattern for route in locations):
         by_length = sorted(locations, key=lambda route: -len(route.path))
-        return next((route for route in by_length if _begins(route.path, path)), None)
+        matcher = LimitedMatcher()
+        return next((route for route in by_length if _match_start(matcher, route.path, path) is not None), None)
     return next((route for route in locations if _is_path(route, path)), None)
 
 
@@ -469,11 +477,11 @@ def _is_host(wanted: str, host: str) -> bool:
     return not wanted or wanted == host
 
 
-def _begins(pattern: str, path: str) -> bool:
+def _match_start(matcher: LimitedMatcher, pattern: str, path: str) -> Submatches | None:
     try:
-        return re.match(pattern, path, re.IGNORECASE) is not None
-    except re.error:
-        return False
+        return matcher.search(pattern, path, flags="i", anchored=True)
+    except PatternError:
+        return None
 
 
 def _is_path(route: Route, path: str) -> bool:

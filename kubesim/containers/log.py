@@ -15,13 +15,14 @@ from typing import NamedTuple
 
 from kubesim.api.session import STDOUT
 from kubesim.containers.behaviour import LogLine
-from kubesim.containers.program import Interrupted, Program, Read, Sleep, Write
+from kubesim.containers.program import PREEMPT, Interrupted, Program, Read, Sleep, Write
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import date_of
 
 FILE_BYTES_MAX = 10 << 20
 FOR_EVER_NS = 1 << 62
 STEPS_PER_READ = 256  # Enough for a typical script, and about 20 ms of a shell loop.
+STEPS_PER_TURN = 16  # Of a backlog: about a millisecond, or one time slice. An HTTPS request needs some twenty turns.
 PENDING_MAX = 100_000  # Older appended lines are dropped, as log rotation would drop them.
 ENTRY_BYTES_MAX = 16 << 10  # containerd also splits a longer line that arrives in pieces.
 
@@ -126,6 +127,8 @@ def printed_by(program: Program) -> Source:
         elif isinstance(effect, Sleep):
             if effect.seconds is None:
                 return
+            if effect is PREEMPT:
+                yield from [(now_ns, STDOUT, b"")] * STEPS_PER_TURN
             now_ns += round(effect.seconds * NANOSECONDS_PER_SECOND)
             yield now_ns, STDOUT, b""
         else:

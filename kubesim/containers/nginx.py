@@ -12,10 +12,12 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from fnmatch import fnmatchcase
 from functools import lru_cache
 from typing import NamedTuple
 
+from kubesim.api.regexp import PatternError
+from kubesim.api.regexp.limited import LimitedMatcher, matching_names
+from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.web_servers import NGINX_ERROR, NGINX_PAGE, REASONS, TYPES, Readable, Tls
 
@@ -45,6 +47,7 @@ DEFAULT_SITE = """server {
 TOKEN = re.compile(r"""\s+|\#[^\n]*|(\{|\}|;)|"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|((?:\$\{\w+\}|[^\s;{}])+)""")
 BLOCKS = ("events", "http", "server", "location", "upstream", "map", "types", "if", "stream", "geo", "limit_except")
 INCLUDES_MAX = 20
+FILLED_LENGTH_MAX = 1 << 20
 SERVER = "nginx"
 LOGS = "/var/log/nginx"
 TEMPLATES = "/etc/nginx/templates"  # Its entrypoint fills in variables and puts them into FOLDER.
@@ -195,8 +198,7 @@ class Nginx:
 
     def _included_files(self, pattern: str) -> Iterator[tuple[str, str]]:
         folder, _, name = pattern.rpartition("/")
-        names = [each for each in self._files.entries(folder) if fnmatchcase(each, name)]
-        for each in names:
+        for each in matching_names(name, list(self._files.entries(folder))):
             data = self._files.read(f"{folder}/{each}")
             if data is not None:
                 yield f"{folder}/{each}", data.decode(errors="replace")
@@ -267,7 +269,10 @@ class _Answering:
     def at(self, path: str, depth: int = 0) -> HttpAnswer:
         """What is at a path."""
         self._values["uri"] = path
-        location = location_of(self._site.server.all("location"), path)
+        try:
+            location = location_of(self._site.server.all("location"), path)
+        except TooComplexError:
+            return error(500)  # As nginx does at PCRE's match limit.
         scopes = [scope for scope in (location, self._site.server, self._site.http) if scope is not None]
         for scope in scopes[:-1]:
             for each in scope.all("return"):
@@ -339,7 +344,9 @@ class _Answering:
         return f"{scheme}://{host}{wanted}{query[1]}{query[2]}"
 
     def _filled(self, text: str) -> str:
-        return re.sub(r"\$\{?(\w+)\}?", lambda match: self._values.get(match[1], ""), text)
+        """A text with its variables replaced. Their total length is limited, since `try_files` can multiply it."""
+        value_length = FILLED_LENGTH_MAX // max(1, text.count("$"))
+        return re.sub(r"\$\{?(\w+)\}?", lambda match: self._values.get(match[1], "")[:value_length], text)
 
 
 def location_of(locations: Sequence[Directive], path: str) -> Directive | None:
@@ -353,16 +360,17 @@ def location_of(locations: Sequence[Directive], path: str) -> Directive | None:
             best = each
     if best is not None and best.words[1] == "^~":
         return best
+    matcher = LimitedMatcher()
     for each in locations:
-        if each.words[1] in ("~", "~*") and _fits(each.words[-1], path, ignores_case=each.words[1] == "~*"):
+        if each.words[1] in ("~", "~*") and _matches_path(matcher, each, path):
             return each
     return best
 
 
-def _fits(pattern: str, path: str, *, ignores_case: bool) -> bool:
+def _matches_path(matcher: LimitedMatcher, location: Directive, path: str) -> bool:
     try:
-        return re.search(pattern, path, re.IGNORECASE if ignores_case else 0) is not None
-    except re.error:
+        return matcher.contains(location.words[-1], path, flags="i" if location.words[1] == "~*" else "")
+    except PatternError:
         return False
 
 

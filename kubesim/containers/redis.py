@@ -11,11 +11,12 @@ import json
 import re
 import shlex
 from collections.abc import Callable, Generator, Sequence
-from fnmatch import fnmatchcase
 from typing import Any
 
+from kubesim.api.regexp.limited import LimitedMatcher, matching_names
+from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.containers.environment import ContainerEnvironment, substituted
-from kubesim.containers.program import Dial, Effect, Lookup
+from kubesim.containers.program import KEPT_BYTES, PREEMPT, Dial, Effect, Lookup
 from kubesim.containers.shell.files import Files
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
@@ -26,8 +27,12 @@ DEFAULTS = {
 }  # fmt: skip
 UNITS = {"k": 10**3, "kb": 1 << 10, "m": 10**6, "mb": 1 << 20, "g": 10**9, "gb": 1 << 30}
 WRITING = re.compile(r"[hm]?set(ex|nx)?|h?del|(in|de)cr(by)?|[lr](push|pop)|sadd|srem|expire|flush(all|db)")
+ADDING = re.compile(r"[hm]?set(ex|nx)?|(in|de)cr(by)?|[lr]push|sadd")
 READING = re.compile(r"[hm]?get|hgetall|exists|keys|dbsize|lrange|llen|smembers|scard|ttl|type")
 TYPES = {"s": "set", "h": "hash", "l": "list", "r": "list"}  # By the first letter of a command.
+LINE_LENGTH_MAX = 132 << 10  # A little more than Linux allows for one argument of redis-cli.
+DUMP_BYTES_MAX = 4 << 20  # Every write saves all keys.
+TOO_LARGE = "ERR the reply is too large for kubesim's Redis; ask for fewer values"
 
 
 class Status(str):
@@ -90,6 +95,7 @@ class Redis:
             name, _, text = line.strip().partition(" ")
             if name and not name.startswith("#"):
                 self._configure(name, substituted(text.strip().strip("\"'"), environment.variables))
+        self._dump_bytes = 0  # As of the last write.
         self._dump = f"{self.settings['dir'].rstrip('/')}/dump.rdb"
         try:
             self._keys: dict[str, list[Any]] = dict(json.loads(files.read(self._dump) or b"{}"))  # Type, value, end.
@@ -104,13 +110,20 @@ class Redis:
 
     def answer(self, data: bytes, _client: str) -> Generator[Effect, bytes | None, bytes]:
         """The answers to the lines of one connection."""
-        said, password = b"", self.settings["requirepass"]
+        said = bytearray()
+        password = self.settings["requirepass"]
         is_known = not password
-        for line in filter(str.strip, data.decode(errors="replace").splitlines()):
+        for number, line in enumerate(filter(str.strip, data.decode(errors="replace").splitlines())):
+            if number:
+                yield PREEMPT
+            if len(line) > LINE_LENGTH_MAX:
+                return bytes(said) + encoded(RedisError("ERR Protocol error: too big inline request"))
+            if len(said) > KEPT_BYTES:
+                return bytes(said) + encoded(RedisError(TOO_LARGE))
             try:
                 verb, *words = shlex.split(line)
             except ValueError:
-                return said + encoded(RedisError("ERR Protocol error: unbalanced quotes in request"))
+                return bytes(said) + encoded(RedisError("ERR Protocol error: unbalanced quotes in request"))
             if verb.lower() == "auth":
                 is_known = not password or words[-1:] == [password]
                 wrong = RedisError("WRONGPASS invalid username-password pair or user is disabled.")
@@ -121,7 +134,7 @@ class Redis:
                 said += (yield from self._of_master(line)) or encoded(self._run(verb, words))
             else:
                 said += encoded(self._run(verb, words))
-        return said
+        return bytes(said)
 
     def _of_master(self, line: str) -> Generator[Effect, bytes | None, bytes]:
         """What its master answers. The tab at the end keeps replicas of each other from asking in a circle."""
@@ -143,15 +156,23 @@ class Redis:
             return self._of_server(typed, words)
         if writes and self.settings["replicaof"]:
             return RedisError("READONLY You can't write against a read only replica.")
+        if self._dump_bytes > DUMP_BYTES_MAX and ADDING.fullmatch(verb):
+            return RedisError("OOM command not allowed when used memory > 'maxmemory'.")
         try:
             reply = self._of_keys(verb, words, now)
         except RedisError as error:
             return error
+        except TooComplexError as error:
+            return RedisError(f"ERR {error}")
         except ValueError:
             return RedisError("ERR value is not an integer or out of range")
         self._keys = {key: each for key, each in self._keys.items() if each[1] or each[0] == "string"}
         if writes:
-            self._files.keep(self._dump, json.dumps(self._keys).encode())
+            dump = json.dumps(self._keys).encode()
+            self._dump_bytes = len(dump)
+            self._files.keep(self._dump, dump)
+        if isinstance(reply, list) and sum(len(each) for each in reply if isinstance(each, str)) > KEPT_BYTES:
+            return RedisError(TOO_LARGE)
         return reply
 
     def _of_server(self, verb: str, words: list[str]) -> Reply:
@@ -161,7 +182,9 @@ class Redis:
             case ["ping" | "echo", _]:
                 return words[0]
             case ["config", "get"]:
-                names = [name for name in self.settings if any(fnmatchcase(name, each) for each in words[1:])]
+                patterns = words[1 : 1 + len(self.settings)]
+                matched = {name for pattern in patterns for name in matching_names(pattern, list(self.settings))}
+                names = [name for name in self.settings if name in matched]
                 return [each for name in names for each in (name, self.settings[name])]
             case ["config", "set"] if len(words) > 2:
                 self._configure(words[1], words[2])
@@ -228,7 +251,8 @@ class Redis:
             case ["type", key]:
                 return Status(keys[key][0] if key in keys else "none")
             case ["keys", pattern]:
-                return [key for key in keys if fnmatchcase(key, pattern)]
+                matcher = LimitedMatcher()
+                return [key for key in keys if matcher.matches_glob(pattern, key)]
             case ["dbsize"]:
                 return len(keys)
             case ["flushall" | "flushdb", *_]:

@@ -9,14 +9,18 @@ Left out: privileges, transactions over several statements, replication.
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Callable, Generator
 from contextlib import closing
+from functools import lru_cache, partial
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from kubesim.api.regexp.limited import LimitedMatcher, quote_meta
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.program import Effect
+from kubesim.containers.program import PREEMPT, Effect
 from kubesim.containers.shell.files import Files
 from kubesim.sim.clock import date_of
 
@@ -43,13 +47,21 @@ ERRORS = {  # In MySQL's words, and in PostgreSQL's.
 STATEMENT = re.compile(r"""(?:--[^\n]*|'[^']*'|"[^"]*"|\$\$.*?\$\$|[^;])+""", re.DOTALL)
 OF_TABLES = re.compile(r"select|insert|update|delete|with|(create|drop|alter) (unique )?(table|index|view)")
 AS_SQLITE = (
-    (r"\b(?:big)?serial\b|\b\w*int\w*(?:\(\d+\))?([^,]*?) auto_increment", r"INTEGER\1"),
+    (r"\b(?:big)?serial\b|\b(?=\w*int)\w++(?:\(\d+\))?([^,]{0,200}?) auto_increment", r"INTEGER\1"),
     (r"\bdefault now\(\)", "DEFAULT CURRENT_TIMESTAMP"),
     (r"\)\s*engine\s*=.*", ")"),
 )
 FUNCTIONS = "abs avg coalesce count group_concat length like lower max min printf quote replace round substr sum upper"
 FIRST_SCRIPTS = "/docker-entrypoint-initdb.d"
-STEPS_MAX, BYTES_MAX, ROWS_MAX = 1_000_000, 1 << 16, 1000
+PENDING_FILE = "initdb.pending"  # The statements of those scripts that have not run yet.
+STATEMENTS_AT_START = 20
+BYTES_MAX = 1 << 16  # Of one value.
+# The longest value of a statement, and the steps that it may then take. Their product bounds its time and memory.
+LIMITS = ((1 << 10, 1_000_000), (1 << 13, 125_000), (BYTES_MAX, 16_000))
+ROWS_MAX = 1000
+COLUMNS_MAX = 200
+RESULT_BYTES_MAX = 4 << 20
+TOO_EXPENSIVE = "it exceeds the limit on work; simplify it, or select fewer rows"
 PAGES_MAX = 256  # Of 4 KiB, in one database.
 
 
@@ -75,8 +87,15 @@ class Table(msgspec.Struct, frozen=True):
 
 def statements_of(text: str) -> list[str]:
     """The statements of a script, without lines that are comments."""
-    found = (re.sub(r"(?m)^\s*--.*", "", each).strip() for each in STATEMENT.findall(text))
+    found = (re.sub(r"(?m)^[ \t]*--.*", "", each).strip() for each in STATEMENT.findall(text))
     return [each for each in found if each]
+
+
+def _pending_statements(data: bytes | None) -> list[tuple[str, str]]:
+    try:
+        return msgspec.json.decode(data or b"[]", type=list[tuple[str, str]])
+    except msgspec.DecodeError:
+        return []
 
 
 class SqlServer:
@@ -95,6 +114,8 @@ class SqlServer:
         usual = "/var/lib/mysql" if dialect == "mysql" else self._settings.get("PGDATA", "/var/lib/postgresql/data")
         self._folder = next((mount for mount in environment.mounts if mount.startswith("/bitnami/")), usual)
         self._user = self._settings.get("_USER", "postgres" if dialect == "postgres" else "")
+        self._pending_path = f"{self._folder}/{PENDING_FILE}"
+        self._pending = deque(_pending_statements(files.read(self._pending_path)))
         if not self._databases():
             self._initialize()
 
@@ -109,11 +130,19 @@ class SqlServer:
             script = self._files.read(f"{FIRST_SCRIPTS}/{name}") if name.endswith(".sql") else None
             for statement in statements_of((script or b"").decode(errors="replace")):
                 first = statement[4:].strip("` ") if statement.lower().startswith("use ") else first
-                self._run(first, statement)
+                self._pending.append((first, statement))
+        for _ in range(min(STATEMENTS_AT_START, len(self._pending))):
+            self._run(*self._pending.popleft())
+        if self._pending:  # The first query runs the rest, since only a request can yield.
+            self._files.keep(self._pending_path, msgspec.json.encode(list(self._pending)))
 
     def answer(self, data: bytes, client: str) -> Generator[Effect, bytes | None, bytes]:
         """The answer to one query."""
-        yield from ()
+        while self._pending:
+            self._run(*self._pending.popleft())
+            if not self._pending:
+                self._files.remove(self._pending_path)
+            yield PREEMPT
         try:
             query = msgspec.json.decode(data, type=Query)
         except msgspec.DecodeError:
@@ -163,13 +192,14 @@ class SqlServer:
             try:
                 self._confine(connection, database)
                 connection.executescript((self._files.read(self._path(database)) or b"").decode(errors="replace"))
-                cursor = connection.execute(statement)
-                rows = tuple(cursor.fetchmany(ROWS_MAX))
+                cursor, rows = _execute_within_limits(connection, statement)
                 if database and not statement.lower().startswith("select"):
                     connection.set_authorizer(None)
                     self._files.keep(self._path(database), "\n".join(connection.iterdump()).encode())
             except (sqlite3.Error, ValueError) as error:
                 text = str(error)
+                if text in ("interrupted", "user-defined function raised exception"):
+                    return Table(notice=TOO_EXPENSIVE)
                 kind = next((kind for kind in ERRORS if " " in kind and kind in text), "")
                 name = text.split()[1 if kind == "already exists" else -1]
                 is_catalogue = kind == "no such table" and ("." in name or name.startswith("pg_"))
@@ -195,9 +225,12 @@ class SqlServer:
             return sqlite3.SQLITE_DENY if is_unknown or leaves else sqlite3.SQLITE_OK
 
         connection.execute(f"pragma max_page_count = {PAGES_MAX}")
-        connection.setlimit(sqlite3.SQLITE_LIMIT_LENGTH, BYTES_MAX)
+        connection.setlimit(sqlite3.SQLITE_LIMIT_COLUMN, COLUMNS_MAX)
+        like = partial(_like, LimitedMatcher())
+        for argument_count in (2, 3):
+            connection.create_function("like", argument_count, like)
         connection.set_authorizer(authorize)
-        connection.set_progress_handler(lambda: 1, STEPS_MAX)
+        _set_limits(connection, BYTES_MAX, LIMITS[0][1])
 
     def _databases(self) -> list[str]:
         return [name.removesuffix(".sql") for name in self._files.entries(self._folder) if name.endswith(".sql")]
@@ -207,3 +240,57 @@ class SqlServer:
 
     def _error(self, kind: str, name: str) -> Table:
         return Table(error=ERRORS[kind][self._dialect == "postgres"].format(name))
+
+
+def _execute_within_limits(connection: sqlite3.Connection, statement: str) -> tuple[sqlite3.Cursor, tuple[Any, ...]]:
+    """Runs a statement, and again with fewer steps if it needs longer values. A failed attempt changes nothing."""
+    import sqlite3
+
+    for bytes_max, steps_max in LIMITS:
+        _set_limits(connection, bytes_max, steps_max)
+        try:
+            cursor = connection.execute(statement)
+            rows = _fetch_rows(cursor)
+            break
+        except sqlite3.DataError:  # SQLITE_TOOBIG
+            if bytes_max == BYTES_MAX:
+                raise
+    _set_limits(connection, BYTES_MAX, LIMITS[0][1])
+    return cursor, rows
+
+
+def _set_limits(connection: sqlite3.Connection, bytes_max: int, steps_max: int) -> None:
+    import sqlite3
+
+    connection.setlimit(sqlite3.SQLITE_LIMIT_LENGTH, bytes_max)
+    connection.set_progress_handler(lambda: 1, steps_max)
+
+
+def _fetch_rows(cursor: sqlite3.Cursor) -> tuple[Any, ...]:
+    rows = []
+    size = 0
+    for row in islice(cursor, ROWS_MAX):
+        rows.append(row)
+        size += sum(len(value) for value in row if isinstance(value, str | bytes))
+        if size > RESULT_BYTES_MAX:
+            raise ValueError("interrupted")  # SQLite's own word for too many steps.
+    return tuple(rows)
+
+
+def _like(matcher: LimitedMatcher, pattern: object, text: object, escape: object = "") -> bool | None:
+    """SQL's LIKE. SQLite's own counts as one step, however long it takes."""
+    if pattern is None or text is None:
+        return None
+    return matcher.contains(_like_as_regexp(str(pattern), str(escape)), str(text), flags="is")
+
+
+@lru_cache(maxsize=16)
+def _like_as_regexp(pattern: str, escape: str) -> str:
+    parts = []
+    characters = iter(pattern)
+    for character in characters:
+        if character == escape:
+            parts.append(quote_meta(next(characters, "")))
+        else:
+            parts.append({"%": ".*", "_": "."}.get(character) or quote_meta(character))
+    return f"^{''.join(parts)}$"

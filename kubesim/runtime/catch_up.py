@@ -10,10 +10,8 @@ import asyncio
 from collections.abc import Callable
 from contextvars import Context
 
-from kubesim.containers.log import ContainerLog
+from kubesim.containers.log import STEPS_PER_TURN, ContainerLog
 from kubesim.sim import next_turn
-
-STEPS_PER_TURN = 16  # About a millisecond of a shell loop. An HTTPS request needs some twenty turns.
 
 
 class CatchUp:

@@ -12,19 +12,21 @@ crictl's commands that change something, and its formats other than tables.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from functools import partial
 from getopt import GetoptError, gnu_getopt
 
+from kubesim.api.regexp import PatternError
+from kubesim.api.regexp.limited import LimitedMatcher
+from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.api.session import STDERR, STDOUT
 from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.environment import File, Programs, made_file
-from kubesim.containers.log import ContainerLog, Entry
-from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
+from kubesim.containers.log import STEPS_PER_TURN, ContainerLog, Entry
+from kubesim.containers.program import ERR, OUT, PREEMPT, Program, Sleep, Write
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import Result, Tool, plain
-from kubesim.runtime.catch_up import STEPS_PER_TURN
 from kubesim.runtime.cri import RuntimePod
 from kubesim.runtime.exec_sync import environment_in
 from kubesim.runtime.journal import KUBELET_PID, UNIT, Journal
@@ -76,16 +78,20 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
         if "logs" in words and (log := _find_log(runtime, words[-1])) is not None:
             target_ns = log.requested_ns
             while not log.advance(target_ns, STEPS_PER_TURN):
-                yield Sleep(0.0)
-        return (yield from plain(report)(shell, words))
+                yield PREEMPT
+        try:
+            return (yield from plain(report)(shell, words))
+        except (PatternError, TooComplexError) as error:
+            yield Write(ERR, f"crictl: {error}\n".encode())
+            return 1
 
     def report(_shell: Shell, words: Sequence[str]) -> Result:
         try:
             pairs, rest = gnu_getopt(list(words), "aqp:", ["all", "quiet", "name=", "pod="])
             options = {name.strip("-")[:1] if name != "--name" else "name": value for name, value in pairs}
-            name = re.compile(options.get("name", ""))
-        except (GetoptError, re.error) as error:
+        except GetoptError as error:
             return Result("", f"crictl: {error}\n", 1)
+        is_named = partial(LimitedMatcher().contains, options.get("name", ""))
         verb, *rest = rest or [""]
         if verb not in (*HEADS, "logs"):
             return Result("", CRICTL_ONLY, 1)
@@ -95,9 +101,9 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
             return _logs(runtime, rest)
         now_ns, head = clock.now_ns(), HEADS[verb]
         if verb == "ps":
-            rows = _containers(runtime, now_ns, options.get("p", ""), name, is_all="a" in options)
+            rows = _containers(runtime, now_ns, options.get("p", ""), is_named, is_all="a" in options)
         elif verb == "pods":
-            rows = _pods(runtime, now_ns, name)
+            rows = _pods(runtime, now_ns, is_named)
         else:
             rows = _images(runtime)
         if "q" in options:
@@ -107,7 +113,9 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
     return crictl
 
 
-def _containers(runtime: RuntimeService, now_ns: int, pod_id: str, name: re.Pattern[str], *, is_all: bool) -> list[Row]:
+def _containers(
+    runtime: RuntimeService, now_ns: int, pod_id: str, is_named: Callable[[str], bool], *, is_all: bool
+) -> list[Row]:
     """Newest first."""
     found: list[tuple[int, Row]] = []
     for pod in map(runtime.pod_status, runtime.pods()):
@@ -115,7 +123,7 @@ def _containers(runtime: RuntimeService, now_ns: int, pod_id: str, name: re.Patt
         for each in pod.containers:
             sandbox = sandboxes[each.sandbox_id]
             is_wanted = is_all or each.state is ContainerState.RUNNING
-            if not (is_wanted and name.search(each.name) and sandbox.id.startswith(pod_id)):
+            if not (is_wanted and is_named(each.name) and sandbox.id.startswith(pod_id)):
                 continue
             created_ns = each.started_ns or sandbox.created_ns
             image = each.image_ref.partition("sha256:")[2] or each.image
@@ -127,9 +135,9 @@ def _containers(runtime: RuntimeService, now_ns: int, pod_id: str, name: re.Patt
     return [row for _, row in sorted(found, key=lambda each: -each[0])]
 
 
-def _pods(runtime: RuntimeService, now_ns: int, name: re.Pattern[str]) -> list[Row]:
+def _pods(runtime: RuntimeService, now_ns: int, is_named: Callable[[str], bool]) -> list[Row]:
     """Newest first."""
-    sandboxes = [each for uid in runtime.pods() for each in runtime.pod_status(uid).sandboxes if name.search(each.name)]
+    sandboxes = [each for uid in runtime.pods() for each in runtime.pod_status(uid).sandboxes if is_named(each.name)]
     return [
         (
             each.id, _ago(now_ns - each.created_ns), "Ready" if each.ready else "NotReady", each.name,

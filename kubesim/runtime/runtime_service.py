@@ -15,6 +15,7 @@ from types import MappingProxyType
 
 from msgspec import structs
 
+from kubesim.api.traffic import program_of
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views.core_container import EphemeralContainer
 from kubesim.containers.behaviour import Behaviour
@@ -239,8 +240,10 @@ class RuntimeService(ImageService):
         return main, behaviour, not behaviour.log and is_live(spec, main, around, is_told=False)
 
     def _is_undescribed(self, sandbox: Sandbox, spec: ContainerSpec, annotation: str) -> bool:
-        """Whether no behaviour is set for a container, and it does not stand for a component of the cluster."""
+        """Whether no behaviour is set for a container, and it is not a component or an addon of the cluster."""
         if sandbox.namespace == "kube-system" and known_image(spec.image) is not None:
+            return False
+        if self._sim.network.handler(program_of(sandbox.namespace, sandbox.name)) is not None:
             return False
         manifest = self.images.manifest(spec.image)
         built_in = manifest.behaviour if manifest is not None else None

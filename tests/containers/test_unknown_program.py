@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from kubesim.addons.catalogue import Addons
 from kubesim.api.resources import JOBS, PODS
 from kubesim.api.session import STDIN
 from kubesim.api.stored import Object, Stored
@@ -130,6 +131,14 @@ async def test_a_silent_or_described_program_has_no_such_line(pods: Pods) -> Non
     await pods.run("shell", "busybox:1.36")
     assert [await pods.log(name) for name in ("quiet", "pause", "sleep", "shell")] == [""] * 4
     assert await pods.log("loud") == "started\n"
+
+
+async def test_the_pod_of_an_addon_has_no_such_line(pods: Pods) -> None:
+    """Teaches: the ingress controller is simulated, although its image is not in the table."""
+    await Addons(pods.cluster).enable("ingress")
+    await pods.cluster.run_for(60)
+    (controller,) = (await pods.cluster.client.list(PODS, "ingress-nginx")).items
+    assert await pods.cluster.client.logs(controller.name, "ingress-nginx") == ""
 
 
 async def test_an_unknown_program_answers_at_a_forwarded_port(pods: Pods) -> None:

@@ -21,6 +21,9 @@ from dataclasses import dataclass, field
 
 import msgspec
 
+from kubesim.api.regexp.limited import LimitedMatcher
+from kubesim.api.regexp.searcher import TooComplexError
+
 SILENT = frozenset(
     ("acl", "any", "autopath", "bind", "bufsize", "cache", "cancel", "chaos", "debug", "dns64", "dnssec", "dnstap",
      "errors", "geoip", "header", "health", "lameduck", "loadbalance", "local", "log", "loop", "metadata", "minimal",
@@ -32,6 +35,7 @@ ANSWERING = frozenset(
      "secondary", "template", "whoami")
 )  # fmt: skip
 KINDS = ("exact", "prefix", "suffix", "substring", "regex")  # Of a rule about names.
+NAME_LENGTH_MAX = 255
 GROUP = re.compile(r"\{(\d+)\}")
 
 
@@ -62,7 +66,7 @@ class Rewrite(msgspec.Struct, frozen=True):
     new: str
     continues: bool = False
 
-    def apply(self, name: str) -> str | None:
+    def apply(self, name: str, matcher: LimitedMatcher) -> str | None:
         """Another name, None if the rule does not fit."""
         if self.kind == "exact":
             return self.new if name == self.old else None
@@ -72,10 +76,10 @@ class Rewrite(msgspec.Struct, frozen=True):
             return name.removesuffix(self.old) + self.new if name.endswith(self.old) else None
         if self.kind == "substring":
             return name.replace(self.old, self.new) if self.old in name else None
-        found = re.search(self.old, name)
+        found = matcher.search(self.old, name)
         if found is None:
             return None
-        groups = (found[0], *found.groups(""))
+        groups = [found.group(number) for number in range(len(found.slots) // 2)]
         return GROUP.sub(lambda place: groups[int(place[1])] if int(place[1]) < len(groups) else place[0], self.new)
 
 
@@ -108,7 +112,7 @@ def parse(text: str) -> Corefile:
                 _plugin(found, words)
             elif len(within) == 1:
                 _option(found, within[0], words)
-        except (ValueError, re.error) as error:
+        except (ValueError, TooComplexError) as error:
             raise CorefileError(f"Corefile:{number} - Error during parsing: {error}") from None
         if words[-1] == "{":
             within.append(" ".join(words[:-1]))
@@ -153,8 +157,13 @@ def is_below(name: str, zone: str) -> bool:
 def rewritten(rules: Iterable[Rewrite], name: str) -> str:
     """The name that is looked up instead; both without their last dot."""
     name = f"{name}."
+    matcher = LimitedMatcher()
     for rule in rules:
-        if (other := rule.apply(name)) is None:
+        try:
+            other = rule.apply(name, matcher)
+        except TooComplexError:
+            break
+        if other is None or len(other) > NAME_LENGTH_MAX:  # CoreDNS does not rewrite to an invalid name.
             continue
         name = other
         if not rule.continues:
@@ -176,7 +185,7 @@ def rule_of(words: Sequence[str]) -> Rewrite | None:
         raise ValueError("few arguments for a name rule")
     old, new = given[0], given[1]
     if kind == "regex":
-        re.compile(old)
+        LimitedMatcher().compile(old)
     if kind in ("exact", "suffix"):
         old = f"{old.rstrip('.')}."
     if kind in ("exact", "suffix", "regex"):

@@ -10,7 +10,6 @@ import json
 import posixpath
 import re
 from collections.abc import Iterator
-from fnmatch import fnmatchcase
 from typing import Any, NamedTuple
 
 import orjson
@@ -18,6 +17,7 @@ import yaml
 
 from kubesim.api import go_yaml
 from kubesim.api.go_json import syntax_error
+from kubesim.api.regexp.limited import matching_names
 from kubesim.api.stored import Object
 from kubesim.client.kubectl.command import Command
 from kubesim.client.kubectl.errors import KubectlError, PlainError, aggregate, words_of
@@ -112,7 +112,7 @@ def _files(command: Command, terminal: Terminal, name: str) -> Iterator[str]:
     if name == "-" or pattern in beside or folder.startswith("/dev"):
         yield name
         return
-    matches = [posixpath.join(folder, entry) for entry in beside if fnmatchcase(entry, pattern)]
+    matches = [posixpath.join(folder, entry) for entry in matching_names(pattern, beside)]
     if not matches:
         raise KubectlError(f'the path "{name}" does not exist')
     for match in matches:

@@ -16,6 +16,8 @@ from typing import Any
 
 from kubesim.api import meta
 from kubesim.api.meta import merged, with_fields
+from kubesim.api.regexp.limited import LimitedMatcher, quote_meta
+from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.api.resources import BY_KIND
 from kubesim.api.selectors import parse_label_selector
 from kubesim.api.stored import Object
@@ -150,7 +152,7 @@ def _gather(
             items = _patch(items, patch, target)
         for item in items:
             _transform(plan, item)
-    except (AttributeError, KeyError, TypeError, ValueError, re.error) as error:
+    except (AttributeError, KeyError, TypeError, ValueError, TooComplexError) as error:
         why = f"the field {error} is missing" if isinstance(error, KeyError) else f"a field has a wrong value ({error})"
         raise KubectlError(f"invalid Kustomization: in {path} or a file that it names, {why}") from None
     _follow_names(items)
@@ -235,8 +237,9 @@ def _patch(items: list[Item], patch: Any, target: Object | None) -> list[Item]:
     """A patch without a target is for the object whose kind and name it has."""
     if target is None and isinstance(patch, list):
         raise KubectlError("must specify a target for JSON patch")
-    wanted = target if target is not None else {"kind": patch["kind"], "name": re.escape(patch["metadata"]["name"])}
-    chosen = [item for item in items if _is_meant(item, wanted)]
+    wanted = target if target is not None else {"kind": patch["kind"], "name": quote_meta(patch["metadata"]["name"])}
+    matcher = LimitedMatcher()
+    chosen = [item for item in items if _is_meant(item, wanted, matcher)]
     if not chosen and target is None:
         raise KubectlError(f"no resource matches strategic merge patch {patch['kind']}/{patch['metadata']['name']}")
     if isinstance(patch, dict) and patch.get("$patch") == "delete":
@@ -253,7 +256,7 @@ def _patch(items: list[Item], patch: Any, target: Object | None) -> list[Item]:
     return items
 
 
-def _is_meant(item: Item, target: Object) -> bool:
+def _is_meant(item: Item, target: Object, matcher: LimitedMatcher) -> bool:
     obj = item.object
     group, _, version = obj["apiVersion"].rpartition("/")
     namespace = obj["metadata"].get("namespace", "default")
@@ -264,8 +267,9 @@ def _is_meant(item: Item, target: Object) -> bool:
         "name": item.names,
         "namespace": [namespace],
     }
+    patterns = {key: f"^(?:{target[key]})$" for key in texts if target.get(key)}
     return (
-        all(any(re.fullmatch(target.get(key) or ".*", text) for text in each) for key, each in texts.items())
+        all(any(matcher.contains(pattern, text) for text in texts[key]) for key, pattern in patterns.items())
         and parse_label_selector(target.get("labelSelector", "")).matches(obj["metadata"].get("labels"))
         and parse_label_selector(target.get("annotationSelector", "")).matches(annotations_of(obj))
     )

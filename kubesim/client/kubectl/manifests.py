@@ -31,6 +31,7 @@ USUAL_MISTAKES = (
     (re.compile(r"[{,]\s*[\w.]+\[[^\]]*\][^\s:]*:"), "a key with [ ] inside { } needs quotes"),
     (re.compile(r"(?<!\$)[{\[][^\"']*\$\{"), "a text with ${ } inside { } or [ ] needs quotes"),
 )
+HINTED_LENGTH_MAX = 1000  # Those patterns take quadratic time on a long line.
 QUESTION_MARK = "an unquoted ? is not allowed inside { } or [ ]; put the value in quotes"
 NO_BREAK_SPACE = re.compile(r"^[ -]*([\w./-]+:)?\xa0", re.MULTILINE)
 JSON = json.JSONDecoder()
@@ -136,7 +137,7 @@ def compose(text: str, source: str, loader: type[Loader] = StrictLoader) -> tupl
         written = "".join(text.split("\n")[mark.line : mark.line + 1]) if mark else ""
         if problem.startswith("did not find expected ','") and "?" in written and loader.follows_go_syntax:
             problem = QUESTION_MARK
-        problem = next((cause for sign, cause in USUAL_MISTAKES if sign.search(written)), problem)
+        problem = next((cause for sign, cause in USUAL_MISTAKES if sign.search(written[:HINTED_LENGTH_MAX])), problem)
         if mark and (hidden := NO_BREAK_SPACE.search("\n".join(text.split("\n")[: mark.line + 1]))):
             line = f", line {len(text[: hidden.end()].splitlines())}"
             problem = "this line has a no-break space (U+00A0), as text from web pages does; YAML wants plain spaces"

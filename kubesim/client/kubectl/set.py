@@ -8,10 +8,10 @@ from __future__ import annotations
 import re
 from base64 import b64decode
 from collections.abc import Callable, Sequence
-from fnmatch import fnmatchcase
 
 from kubesim.api import quantity
 from kubesim.api.meta import field, merged, with_fields
+from kubesim.api.regexp.limited import matching_names
 from kubesim.api.resources import CONFIG_MAPS, SECRETS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH
@@ -73,7 +73,9 @@ def _containers(session: Session, info: Info, pattern: str) -> list[Object]:
     """The containers whose names match. For a step, `*` does not mean init containers."""
     spec = field(info.object, _pod_spec_path(info))
     lists = LISTS[:1] if session.is_step and pattern == "*" else LISTS
-    return [each for name in lists for each in spec.get(name, ()) if fnmatchcase(each["name"], pattern)]
+    containers = [each for name in lists for each in spec.get(name, ())]
+    selected = matching_names(pattern, [each["name"] for each in containers])
+    return [each for each in containers if each["name"] in selected]
 
 
 def _with_containers(info: Info, changed: list[Object]) -> Object:

@@ -20,6 +20,7 @@ from kubesim.containers.python.source import fitted
 from kubesim.containers.shell.net_tools import dial, look_up, parse_url
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import spinning
+from kubesim.containers.shell.work import SLICE_STEPS
 
 if TYPE_CHECKING:
     from pydantic_monty import ExternalExceptionData, ExternalReturnValue, Monty, MontyRuntimeError, MontySyntaxError
@@ -31,17 +32,32 @@ MEMORY_BYTES_MAX = 256 << 20  # What the interpreter may really take, whatever t
 OWN_BYTES = 10 << 20  # What an interpreter takes itself.
 KILLED, OOM_KILLED = 137, "OOMKilled"
 TURNS, BREATHS_MAX = 50_000, 20  # A loop of a million turns without a pause is taken for an endless one.
-COMPUTING_SECONDS_MAX = 20.0
+SLICE_ITERATIONS = 10_000  # Of loops and calls, after which the program is preempted.
+STATE_BYTES_PER_ITERATION = 16  # Each preemption saves the state, so a program with a large one gets longer slices.
+COMPUTING_SECONDS_MAX = 2.0  # Real ones, for what counts no steps: one call of a built-in function.
 BUSY_SECONDS = 0.01
+CALL_STEPS = 200  # The work of one call to the container, so that a loop of them takes time.
+IDLE_SECONDS_MIN = 0.001  # A shorter sleep counts as such a call.
 PRELUDE = f"""
 import _container
 _turns = 0
+_kubesim_steps_left = {SLICE_ITERATIONS}
+def _kubesim_step():
+    global _kubesim_steps_left
+    _kubesim_steps_left -= 1
+    if not _kubesim_steps_left:
+        _kubesim_steps_left = {SLICE_ITERATIONS}
+        try:
+            _kubesim_steps_left = _container.preempt()
+        except Exception:  # Monty cannot pause inside of a built-in function that calls back, such as `sorted`.
+            pass
+    return True
 def _turn():
     global _turns
     _turns += 1
     if _turns % {TURNS} == 0:
         _container.breathe()
-    return True
+    return _kubesim_step()
 """
 NOTHING: Answer = {"return_value": None}
 STREAMS = {"stdout": OUT, "stderr": ERR}
@@ -162,8 +178,8 @@ class PythonProcess:
     def _settings(self) -> dict[str, Any]:
         from pydantic_monty import ExternalModule
 
-        calls = ("accept", "breathe", "complain", "connect", "exit", "fetch", "flush", "getpid", "hostname", "read",
-                 "reply", "resolve", "run", "write")  # fmt: skip
+        calls = ("accept", "breathe", "complain", "connect", "exit", "fetch", "flush", "getpid", "hostname",
+                 "preempt", "read", "reply", "resolve", "run", "write")  # fmt: skip
         return {
             "script_name": self._name,
             "limits": {"max_memory": self._memory(), "max_turn_duration_secs": COMPUTING_SECONDS_MAX},
@@ -181,9 +197,14 @@ class PythonProcess:
 
     def _do(self, wish: str, arguments: tuple[Any, ...]) -> Generator[Effect, bytes | None, Answer]:
         """Does something for the program; what it returns, or the exception that it raises there."""
+        if wish != "sleep" or float(arguments[0]) < IDLE_SECONDS_MIN:
+            yield from self._shell.work.spend(CALL_STEPS)
         if wish == "sleep":
             self._breaths = 0
             yield Sleep(float(arguments[0]))
+        elif wish == "preempt":
+            yield from self._shell.work.spend(SLICE_STEPS)
+            return {"return_value": max(SLICE_ITERATIONS, len(self._state) // STATE_BYTES_PER_ITERATION)}
         elif wish == "breathe":
             self._breaths += 1
             yield from spinning(self._shell) if self._breaths >= BREATHS_MAX else (Sleep(0.0),)

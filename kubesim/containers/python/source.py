@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 from functools import lru_cache
+from typing import NamedTuple
 
 from kubesim.containers.python.library import LIBRARY
 
@@ -20,6 +21,16 @@ CALLS = {
     "sys.stdout.write": "write", "sys.stderr.write": "complain", "sys.stdout.flush": "flush",
     "sys.stderr.flush": "flush",
 }  # fmt: skip
+UNPARSABLE = (SyntaxError, ValueError, RecursionError, MemoryError)  # The last two: it is nested too deeply.
+
+
+class Edit(NamedTuple):
+    """Text that replaces `length` bytes at a line and a column."""
+
+    line: int
+    column: int
+    text: str
+    length: int = 0
 
 
 @lru_cache(maxsize=256)
@@ -27,7 +38,7 @@ def missing_module(code: str) -> str:
     """A module that a program imports and that is not there; "" if all are."""
     try:
         nodes = list(ast.walk(ast.parse(code)))
-    except (SyntaxError, ValueError):
+    except UNPARSABLE:
         return ""  # It says so itself when it is run.
     names = [each.name for node in nodes if isinstance(node, ast.Import) for each in node.names]
     names += [node.module or "." for node in nodes if isinstance(node, ast.ImportFrom)]
@@ -35,25 +46,66 @@ def missing_module(code: str) -> str:
 
 
 def fitted(code: str) -> str:
-    """A program whose calls lead to where they are answered, and whose loops count their turns."""
+    """A program whose calls lead to where they are answered, and whose loops and functions count their steps."""
     try:
         tree = ast.parse(code)
-    except (SyntaxError, ValueError):
+    except UNPARSABLE:
         return code
-    edits: list[tuple[int, int, str]] = []  # Line, column in bytes, and what is put there in place of …
-    lengths: dict[tuple[int, int], int] = {}  # … so many bytes.
+    edits: list[Edit] = []
+    # Python 3.11 reports unreliable positions inside of f-strings.
+    in_strings = {inner for node in ast.walk(tree) if isinstance(node, ast.JoinedStr) for inner in ast.walk(node)}
     for node in ast.walk(tree):
         if isinstance(node, ast.Call) and (target := CALLS.get(_dotted(node.func))) and _is_on_one_line(node.func):
-            edits.append((node.func.lineno, node.func.col_offset, f"_container.{target}"))
-            lengths[node.func.lineno, node.func.col_offset] = (node.func.end_col_offset or 0) - node.func.col_offset
+            length = (node.func.end_col_offset or 0) - node.func.col_offset
+            edits.append(Edit(node.func.lineno, node.func.col_offset, f"_container.{target}", length))
+        elif node in in_strings:
+            continue
         elif isinstance(node, ast.While):
-            edits.append((node.test.lineno, node.test.col_offset, "_turn() and ("))
-            edits.append((node.test.end_lineno or 0, node.test.end_col_offset or 0, ")"))
+            edits += _wrap(node.test, "_turn")
+        elif isinstance(node, ast.For | ast.FunctionDef | ast.AsyncFunctionDef):
+            edits += _count_step(node.body)
+        elif isinstance(node, ast.Lambda):
+            edits += _wrap(node.body, "_kubesim_step")
+        elif isinstance(node, ast.ListComp | ast.SetComp | ast.GeneratorExp):
+            edits += _count_items(node.generators, node.elt)
+        elif isinstance(node, ast.DictComp):
+            edits += _count_items(node.generators, node.value)
     lines = [line.encode() for line in code.split("\n")]
-    for line, column, text in sorted(edits, key=lambda edit: edit[:2], reverse=True):
+    edits.reverse()
+    # From the end, and at one position inner nodes first, so that the text for outer nodes ends up before theirs.
+    for line, column, text, length in sorted(edits, key=lambda edit: edit[:2], reverse=True):
         before = lines[line - 1]
-        lines[line - 1] = before[:column] + text.encode() + before[column + lengths.get((line, column), 0) :]
+        lines[line - 1] = before[:column] + text.encode() + before[column + length :]
     return b"\n".join(lines).decode()
+
+
+def _count_step(body: list[ast.stmt]) -> list[Edit]:
+    """Makes a block call `_kubesim_step` before anything else, without adding a line."""
+    for first in body:
+        if isinstance(first, ast.If):
+            return _wrap(first.test, "_kubesim_step")
+        if isinstance(first, ast.For):
+            return _wrap(first.iter, "_kubesim_step")
+        if isinstance(first, ast.With):
+            return _wrap(first.items[0].context_expr, "_kubesim_step")
+        if isinstance(first, ast.Try):
+            return _count_step(first.body)
+        if not hasattr(first, "body") and not isinstance(first, ast.Match):  # A simple statement.
+            return [Edit(first.lineno, first.col_offset, "_kubesim_step(); ")]
+    return []
+
+
+def _count_items(generators: list[ast.comprehension], element: ast.expr) -> list[Edit]:
+    """Makes each loop of a comprehension call `_kubesim_step`, in what it evaluates first for an item."""
+    following = [*(each.iter for each in generators[1:]), element]
+    firsts = [each.ifs[0] if each.ifs else then for each, then in zip(generators, following, strict=True)]
+    return [edit for first in firsts for edit in _wrap(first, "_kubesim_step")]
+
+
+def _wrap(node: ast.expr, counter: str) -> list[Edit]:
+    """`(_kubesim_step() and (NODE))`, which has the value of the node."""
+    opening = Edit(node.lineno, node.col_offset, f"({counter}() and (")
+    return [opening, Edit(node.end_lineno or 0, node.end_col_offset or 0, "))")]
 
 
 def _dotted(node: ast.expr) -> str:
