@@ -24,9 +24,10 @@ from kubesim.api.session import STDERR, STDOUT
 from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.environment import File, Programs, made_file
 from kubesim.containers.log import STEPS_PER_TURN, ContainerLog, Entry
-from kubesim.containers.program import ERR, OUT, PREEMPT, Program, Sleep, Write
+from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import Result, Tool, plain
+from kubesim.containers.shell.work import SLICE_STEPS
 from kubesim.runtime.cri import RuntimePod
 from kubesim.runtime.exec_sync import environment_in
 from kubesim.runtime.journal import KUBELET_PID, UNIT, Journal
@@ -78,7 +79,8 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
         if "logs" in words and (log := _find_log(runtime, words[-1])) is not None:
             target_ns = log.requested_ns
             while not log.advance(target_ns, STEPS_PER_TURN):
-                yield PREEMPT
+                yield from shell.work.spend(SLICE_STEPS)
+                shell.work.reset()  # The work is the container's, so it must not slow this session down.
         try:
             return (yield from plain(report)(shell, words))
         except (PatternError, TooComplexError) as error:

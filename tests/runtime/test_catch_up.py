@@ -14,6 +14,7 @@ from kubesim.cluster import SimCluster
 from kubesim.containers.log import STEPS_PER_READ, ContainerLog
 from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop
 from tests.containers.conftest import Pods
+from tests.service.control.test_ssh import ssh
 
 BUSYBOX = "busybox:1.36"
 COUNTER = "i=0; while true; do echo $i; echo $i > /tmp/index.html; i=$((i+1)); sleep 0.125; done"
@@ -96,6 +97,22 @@ async def test_exec_sees_the_files_as_they_are_now(pods: Pods) -> None:
     """Teaches: `exec` and `cp` start after process 1 has caught up."""
     await pods.run("x", BUSYBOX, "sh", "-c", COUNTER, seconds=AGE_SECONDS)
     assert await pods.sh("x", "cat /tmp/index.html") == f"{last_count(pods)}\n"
+
+
+async def test_crictl_waits_for_the_backlog(pods: Pods) -> None:
+    """Teaches: the node has the same log as `kubectl logs`."""
+    await pods.run("x", BUSYBOX, "sh", "-c", COUNTER, pod={"nodeName": "node-1"}, seconds=AGE_SECONDS)
+    printed = await ssh(pods.cluster, "crictl logs $(crictl ps -q --name '^(m+)+ain$')")
+    assert printed.split()[-1] == str(last_count(pods))
+
+
+async def test_a_log_file_says_that_it_is_incomplete_until_the_backlog_is_computed(pods: Pods) -> None:
+    """Teaches: reading a file cannot wait, but it starts the catch-up."""
+    await pods.run("x", BUSYBOX, "sh", "-c", COUNTER, pod={"nodeName": "node-1"}, seconds=AGE_SECONDS)
+    command = "tail -n 1 /var/log/pods/default_x_*/main/0.log"
+    assert "still being computed" in await ssh(pods.cluster, command)
+    await pods.cluster.run_for(1)
+    assert (await ssh(pods.cluster, command)).endswith(f" stdout F {last_count(pods)}\n")
 
 
 async def test_a_request_gets_the_page_as_it_is_now(pods: Pods) -> None:
