@@ -23,6 +23,7 @@ from kubesim.containers.shell.tools import Result, Tool, now, plain
 VERSION_OPTIONS = ("-v", "-V", "--version", "-version", "version")
 PI, PI_DIGITS_MAX = re.compile(r"\bbpi\((\d{1,6})\)"), 4000
 PRINT = re.compile(r"""\s*console\.log\((?:'([^']*)'|"([^"]*)"|process\.env\.(\w+)|(\d+(?: *[-+*] *\d+)*))\)[;\s]*""")
+SCRIPT_LENGTH_MAX = 4096  # Of JavaScript.
 NGINX_SIGNALS = {"reload": "HUP", "quit": "QUIT", "stop": "TERM"}
 
 
@@ -107,7 +108,7 @@ def node(shell: Shell, words: Sequence[str]) -> Result:
     script = _value(words, "-e")
     if not script:
         return Result(f"v{version_in(shell, 'node')}\n" if set(words) & set(VERSION_OPTIONS) else "")
-    if PRINT.sub("", script):
+    if len(script) > SCRIPT_LENGTH_MAX or PRINT.sub("", script):
         return Result("", "kubesim: this JavaScript program is not run here\n")
     lines = [
         arithmetic(term, shell.lookup, shell.assign)

@@ -22,7 +22,7 @@ from kubesim.containers.shell.tools import Shell, Tool, input_of
 from kubesim.containers.sql import Query, Table, statements_of
 
 PATIENCE_SECONDS, READY_SECONDS = 30.0, 3.0  # Of a client, and of pg_isready.
-ADDRESS = re.compile(r"[a-z+]+://(?:([^:@/]*)(?::([^@/]*))?@)?([^:/?,]*)(?::(\d+))?[^/]*(?:/([\w-]*))?.*")
+ADDRESS = re.compile(r"[a-z+]+://(?:([^:@/]*)(?::([^@/]*))?@)?([^:/?,]*)(?::(\d+))?[^/]*(?:/([\w-]*))?.*", re.DOTALL)
 Arguments = dict[str, str]  # By long name; "" has the words that are no options, as a shell would quote them.
 
 
@@ -88,7 +88,7 @@ def arguments_of(client: Client, words: Sequence[str]) -> Arguments:
             found |= {name: text for name, text in parts if text or name == "dbname"}
             others = [each for each in others if each != word]
         elif client is POSTGRES and "=" in word:  # "dbname=shop user=app"
-            found |= {"dbname": "", **dict(re.findall(r"(\w+)=(\S*)", word.replace("user=", "username=")))}
+            found |= {"dbname": "", **dict(re.findall(r"\b(\w+)=(\S*)", word.replace("user=", "username=")))}
     return {**found, "": shlex.join(others)}
 
 

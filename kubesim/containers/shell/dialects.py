@@ -71,7 +71,8 @@ def complaint(dialect: Dialect, name: str, line: int, text: str) -> bytes:
 
 def shown_prompt(template: str, name: str, user: str, host: str, directory: str, home: str) -> str:
     r"""PS1 with its signs replaced: `\u@\h:\w\$ `."""
-    short = re.sub(rf"^{re.escape(home)}(?=/|$)", "~", directory) if home not in ("", "/") else directory
+    is_at_home = home not in ("", "/") and f"{directory}/".startswith(f"{home}/")
+    short = f"~{directory[len(home) :]}" if is_at_home else directory
     signs = {
         "u": user, "h": host, "H": host, "w": short, "W": short.rpartition("/")[2] or "/", "s": name, "v": VERSION,
         "$": "#" if user == "root" else "$", "n": "\n", "e": "\033", "[": "", "]": "", "\\": "\\",

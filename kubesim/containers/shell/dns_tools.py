@@ -85,7 +85,7 @@ def question_of(words: Sequence[str]) -> Question:
             server = word[1:]
         elif word.upper() in TYPES:
             type_ = word
-        elif word[0] not in "+-":
+        elif not word.startswith(("+", "-")):
             name = word
     options = frozenset(word.lstrip("+") for word in words if word.startswith("+"))
     return Question(name or ".", type_.upper(), server, options)

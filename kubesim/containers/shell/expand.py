@@ -273,6 +273,10 @@ class Variables:
             pieces = [("".join(text for text, _ in pieces).replace("~", self.home(), 1), True)]
         return (yield from fields(pieces, self))
 
+    def environment_variables(self) -> dict[str, str]:
+        """What the programs that it starts find."""
+        return {name: self.variables[name] for name in self.exported if name in self.variables}
+
     def home(self) -> str:
         """Where `cd` goes."""
         return self.variables.get("HOME", "/root" if self.environment.user_id == 0 else "/")
@@ -461,8 +465,11 @@ def _replaced(value: str, pattern: str, other: str, scope: Variables, *, everywh
 
 def fields(pieces: Pieces, scope: Variables) -> Working[list[str]]:
     """Splits what is not quoted at the characters of $IFS, and replaces patterns by the names that match."""
-    if len(pieces) == 1 and pieces[0][1] and BREAK not in pieces[0][0]:
-        return [pieces[0][0]]
+    whole = "".join([text for text, _ in pieces])
+    if pieces and BREAK not in whole and all(quoted for _, quoted in pieces):
+        return [whole]
+    if "IFS" not in scope.variables and whole.isalnum():  # A fast path for `$i`.
+        return [whole]
     separators = dict.fromkeys(map(ord, set(scope.variables.get("IFS", BLANKS))), BREAK)
     words: list[str] = []
     word: list[str] = []  # The parts of the current word; none if it has not begun.

@@ -267,7 +267,8 @@ class Processes:
         A loop that neither waits nor asks keeps a core busy after its first thousand rounds.
         """
         paused, asked, read = (now > then for now, then in zip(self.waited(), before, strict=True))
-        if foresees and is_eternal and (paused or rounds > FORESEEN_ROUNDS):
+        keeps_forking = len(self.running) > FORESEEN_ROUNDS  # It ends at the limit of processes.
+        if foresees and is_eternal and (paused or (rounds > FORESEEN_ROUNDS and not keeps_forking)):
             yield from () if paused else (FOR_EVER,)
             yield Sleep(None)
         if asked and not paused:

@@ -552,10 +552,6 @@ class Shell(Variables):
         child.variables, child.code = self.environment_variables(), 0
         return child.shell(words)
 
-    def environment_variables(self) -> dict[str, str]:
-        """What the programs that it starts find."""
-        return {name: self.variables[name] for name in self.exported if name in self.variables}
-
     def _call(self, function: Command, arguments: Sequence[str]) -> Program:
         before, self.arguments = self.arguments, list(arguments)
         outer, self.hidden = self.hidden, {}

@@ -212,7 +212,7 @@ def test_what_is_too_large_is_an_error(script: str, error: str) -> None:
 async def test_a_probe_that_spins_times_out(pods: Pods) -> None:
     """Teaches: the Pod does not become ready."""
     probe = {"exec": {"command": ["awk", "BEGIN { while (1); }"]}}
-    await pods.run("x", "busybox", "sleep", "1d", readinessProbe=probe)
+    await pods.run("x", "busybox", "sleep", "1d", readinessProbe=probe, seconds=12)
     assert not pods.status("x")["containerStatuses"][0]["ready"]
 
 
@@ -222,3 +222,11 @@ async def test_a_substitution_that_only_fills_memory_cannot_be_read(pods: Pods) 
     log = await pods.log("x")
     assert log.startswith("held\n")
     assert "larger than 8 MiB" in log
+
+
+async def test_a_loop_that_keeps_forking_ends_its_container(pods: Pods, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Teaches: a shell that cannot fork exits."""
+    monkeypatch.setattr(processes, "PIDS_MAX", 64)
+    await pods.run("x", "busybox", "sh", "-c", "while :; do sleep 100 & done")
+    assert pods.state("x")["exitCode"] == 2
+    assert "can't fork" in await pods.log("x")
