@@ -9,7 +9,7 @@ SOURCES := kubesim kubesim_fidelity tests benchmarks examples tools
 LOCKED := --no-deps --require-hashes
 COMPILE := $(BIN)/uv --quiet pip compile --upgrade --no-annotate --custom-compile-command "make lock" pyproject.toml
 EVERYWHERE := --universal --generate-hashes --python-version 3.11
-QUICK := tests/api tests/apiserver/http tests/cli tests/client tests/service
+QUICK := tests/api tests/apiserver/http tests/cli tests/client tests/kubectl tests/serve/service
 
 .PHONY: demo site test lint types layers unit e2e kubelet nightly pythons newest bench reference screenshot fmt lock clean
 .DEFAULT_GOAL := help
@@ -70,7 +70,7 @@ nightly: $(VENV)/.dev  ## Random tests with many more examples than in `make tes
 	KILLS=$(KILLS) $(BIN)/pytest -q tests/etcd/test_durability.py
 	EXPLORATIONS=$(SCHEDULES) $(BIN)/pytest -q -n 2 tests/testing/test_own_controllers.py
 	EXPLORATIONS=$(EXAMPLES) $(BIN)/pytest -q -n 2 tests/testing/test_mistakes.py tests/testing/test_unusual.py
-	KUBESIM_WHY_EXAMPLES=$(EXAMPLES) $(BIN)/pytest -q --timeout=7200 tests/why/test_chains.py
+	KUBESIM_WHY_EXAMPLES=$(EXAMPLES) $(BIN)/pytest -q --timeout=7200 tests/history/why/test_chains.py
 	SHELL_EXAMPLES=$(EXAMPLES) $(BIN)/pytest -q --timeout=7200 tests/containers/shell/test_random_scripts.py
 	WHOLE_LIBRARY=1 $(BIN)/pytest -q -m e2e tests/e2e/test_course.py
 	DASHBOARD_MINUTES=$(MINUTES) $(BIN)/pytest -q -m e2e tests/e2e/test_dashboard_memory.py
@@ -90,10 +90,10 @@ bench: $(VENV)/.dev  ## Measure against the budgets
 reference: $(VENV)/.dev  ## Renew the generated pages in docs/reference
 	$(BIN)/python -m kubesim.cli.reference > docs/reference/cli.md
 	$(BIN)/python -m kubesim_fidelity.kubectl.reference > docs/reference/kubectl.md
-	$(BIN)/python -m kubesim.scenario.reference > docs/reference/scenarios.md
-	$(BIN)/python -m kubesim.exercise.reference > docs/reference/exercises.md
+	$(BIN)/python -m kubesim.lessons.scenario.reference > docs/reference/scenarios.md
+	$(BIN)/python -m kubesim.lessons.exercise.reference > docs/reference/exercises.md
 	$(BIN)/python -m tools.first_class
-	$(BIN)/python -m kubesim.fidelity.reference > docs/reference/coverage.md
+	$(BIN)/python -m kubesim.cli.coverage.reference > docs/reference/coverage.md
 
 screenshot: $(VENV)/.dev  ## Renew the picture in the README
 	$(BIN)/python -m tools.screenshot

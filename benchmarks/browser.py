@@ -34,7 +34,7 @@ KEY_TO_TEXT = """void (window.took = new Promise((end) => addEventListener("keyd
 
 
 def browser() -> list[Figure]:
-    from kubesim.browser.site.files import build_site
+    from kubesim.serve.browser.site.files import build_site
 
     with TemporaryDirectory(ignore_cleanup_errors=True) as name:
         build_site(site := Path(name, "site"))
@@ -44,7 +44,7 @@ def browser() -> list[Figure]:
 
 
 def visits(site: Path, profile: Path, slower: int) -> Iterator[Figure]:
-    from kubesim.browser.site.files import SiteHandler
+    from kubesim.serve.browser.site.files import SiteHandler
     from tests.e2e.browser import Browser
     from tests.e2e.visitor import FRAME, READY, SCREEN, Student, serving
 

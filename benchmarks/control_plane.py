@@ -27,7 +27,7 @@ from benchmarks.https import PODS as REPLICAS
 from benchmarks.https import credentials, lists, megabytes, session
 from benchmarks.measure import Figure, now
 from benchmarks.user import DEPLOYMENTS, PODS, deployment, new_user
-from kubesim.service import certificates
+from kubesim.serve.service import certificates
 
 NODES = 500
 PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")

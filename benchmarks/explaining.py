@@ -12,10 +12,10 @@ from benchmarks.measure import Figure
 from benchmarks.user import DEPLOYMENTS, ROOT, User, deployment, new_user
 from kubesim.cluster import SimCluster
 from kubesim.history.why import PastOfCluster
-from kubesim.service.control.watch import Telling
-from kubesim.service.control.why import answered
-from kubesim.service.dashboard_feed import Feed
-from kubesim.service.history_limit import keep_history_short
+from kubesim.serve.service.control.watch import Telling
+from kubesim.serve.service.control.why import answered
+from kubesim.serve.service.dashboard_feed import Feed
+from kubesim.serve.service.history_limit import keep_history_short
 from kubesim.sim import Tasks, run
 
 

@@ -24,22 +24,22 @@ import msgspec
 
 from kubesim.addons.catalogue import Addons
 from kubesim.api.stored import Object
-from kubesim.client.kubectl.encoding import to_json
-from kubesim.client.kubectl.kubectl import Output, Text
-from kubesim.client.shell import StudentShell
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.events import Line
 from kubesim.history.narration.words import clock
 from kubesim.history.recording import Change, RecordingWriter
 from kubesim.history.recording.writer import decode_lines
+from kubesim.history.web import report_of
+from kubesim.kubectl.encoding import to_json
+from kubesim.kubectl.kubectl import Output, Text
+from kubesim.kubectl.shell import StudentShell
 from kubesim.kubelet import NodeConfig
 from kubesim.scheduler.config.file import API_VERSION, KIND, parse_configuration
 from kubesim.scheduler.framework.interface import Plugin
-from kubesim.service.control.why import explain_object
+from kubesim.serve.service.control.why import explain_object
 from kubesim.sim import SimLoop
 from kubesim.sim.simulation import resume, virtual_loop
 from kubesim.testing.story import Story
-from kubesim.web import report_of
 
 __all__ = ["Cluster"]
 

@@ -59,7 +59,11 @@ def test_the_wheel_holds_what_it_needs_and_no_more(wheel: Path) -> None:
     assert "kubesim/_scenarios/01-node-failure/lesson.md" in names
     assert "kubesim/_exercises/02-service-without-an-answer/start.yaml" in names
     assert "kubesim/_courses/topics.yaml" in names
-    assert {"kubesim/web/page/index.html", "kubesim/web/page/main.js", "kubesim/web/page/style.css"} <= set(names)
+    assert {
+        "kubesim/history/web/page/index.html",
+        "kubesim/history/web/page/main.js",
+        "kubesim/history/web/page/style.css",
+    } <= set(names)
     assert "kubesim/cli/top/top.tcss" in names
     folders = {name.split("/")[0].partition("-")[0] for name in names}
     assert folders == {"kubesim", "kubesim_fidelity"}

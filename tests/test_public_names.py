@@ -4,9 +4,15 @@ from __future__ import annotations
 
 import importlib
 import inspect
+import pickle
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
+import kubesim
+from kubesim._moved import MOVED, current_name
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import Profile
 
@@ -80,3 +86,33 @@ async def test_a_profile_that_emits_no_events_is_hollow(sim) -> None:
     for profile, is_hollow in ((Profile("mine"), False), (Profile("mine", emits_events=False), True)):
         cluster = SimCluster(1, behavior=profile)
         assert cluster.runtimes["node-1"].is_hollow is is_hollow
+
+
+@pytest.mark.parametrize("old", MOVED)
+def test_an_old_path_gives_the_module_at_the_new_path(old: str) -> None:
+    """Teaches: classes imported through either path are identical."""
+    assert importlib.import_module(f"kubesim.{old}") is importlib.import_module(f"kubesim.{MOVED[old]}")
+
+
+def test_a_submodule_moves_with_its_package() -> None:
+    """Teaches: a pickle that names an old path still loads."""
+    found = pickle.loads(b"ckubesim.client.kubectl.errors\nKubectlError\n.")
+    assert found is importlib.import_module("kubesim.kubectl").KubectlError
+    with pytest.raises(ModuleNotFoundError, match=r"kubesim\.scenario\.missing"):
+        importlib.import_module("kubesim.scenario.missing")
+
+
+def test_python_runs_a_module_by_its_old_path() -> None:
+    """Teaches: `kubesim envtest` has written this command into users' scripts."""
+    command = [sys.executable, "-m", "kubesim.client.kubectl.process", "version", "--client"]
+    assert "Client Version" in subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+
+def test_a_documented_old_path_has_a_stub_for_type_checkers() -> None:
+    """Teaches: mypy does not run import hooks."""
+    root = Path(kubesim.__file__).parent
+    for module, names in PUBLIC.items():
+        if names and (old := module.removeprefix("kubesim.")) in MOVED:
+            path = root.joinpath(*old.split("."))
+            stub = path / "__init__.pyi" if (path / "__init__.pyi").exists() else path.with_suffix(".pyi")
+            assert f"from {current_name(module)} import *" in stub.read_text()

@@ -133,21 +133,17 @@ def test_every_module_says_what_it_is() -> None:
 def test_every_module_is_used() -> None:
     """Teaches: dead code teaches nothing. Entry points are used from outside."""
     used = {
-        "kubesim.browser.site.compiling",
-        "kubesim.browser.site.orjson_on_msgspec",
+        "kubesim.serve.browser.site.compiling",
+        "kubesim.serve.browser.site.orjson_on_msgspec",
         "kubesim.cli.main",
         "kubesim.cli.reference",
         "kubesim.notebook",
-        "kubesim.kubelet.runtime.pages",
         "kubesim.testing.plugin",
         "kubesim.testing.strategies",
         "kubesim.testing.workloads",
-        "kubesim.exercise.reference",
-        "kubesim.scenario.reference",
-        "kubesim.fidelity.reference",
-        "kubesim.waiting",
-        "kubesim.compare",
-        "kubesim.recording",
+        "kubesim.lessons.exercise.reference",
+        "kubesim.lessons.scenario.reference",
+        "kubesim.cli.coverage.reference",
     }
     for path in FILES:
         for node in ast.walk(tree_of(path)):
@@ -156,10 +152,8 @@ def test_every_module_is_used() -> None:
                 used.update(f"{node.module}.{alias.name}" for alias in node.names)
             elif isinstance(node, ast.Constant) and isinstance(node.value, str):
                 used.add(node.value.partition(":")[0])  # Commands are named in a table.
-    verbs = (ROOT / "client" / "kubectl" / "verbs.txt").read_text(encoding="utf-8")
-    used.update(
-        f"kubesim.client.kubectl.{line[4:].partition(':')[0]}" for line in verbs.splitlines() if line[:4] == "  = "
-    )
+    verbs = (ROOT / "kubectl" / "verbs.txt").read_text(encoding="utf-8")
+    used.update(f"kubesim.kubectl.{line[4:].partition(':')[0]}" for line in verbs.splitlines() if line[:4] == "  = ")
     unused = [name for name in modules() if name not in used and not is_package(name)]
     assert not unused
 
@@ -169,14 +163,15 @@ def is_package(name: str) -> bool:
 
 
 def imports() -> dict[str, set[str]]:
-    """Who imports whom, inside of functions and for types, too; packages hand names on and do not count."""
-    known = {name for name in modules() if not is_package(name)}
-    found: dict[str, set[str]] = {name: set() for name in known}
-    for name in known:
-        for node in ast.walk(tree_of((ROOT / Path(*name.split(".")[1:])).with_suffix(".py"))):
+    """The modules that each module imports, also inside functions, for types, and through a package's `__init__`."""
+    found: dict[str, set[str]] = {name: set() for name in modules()}
+    for name, targets in found.items():
+        path = ROOT / Path(*name.split(".")[1:])
+        for node in ast.walk(tree_of(path / "__init__.py" if is_package(name) else path.with_suffix(".py"))):
             if isinstance(node, ast.ImportFrom) and node.module:
-                targets = {node.module, *(f"{node.module}.{alias.name}" for alias in node.names)}
-                found[name] |= (targets & known) - {name}
+                submodules = [f"{node.module}.{alias.name}" for alias in node.names]
+                targets.update(each if each in found else node.module for each in submodules)
+        targets.discard(name)
     return found
 
 

@@ -26,7 +26,7 @@ OLDEST, NEWEST = (3, 11), (3, 14)
 SECONDS_MAX = 300
 PIP = (sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet")
 VERSION = "import sys; print(sys.implementation.name, *sys.version_info[:3])"
-LESSONS = "from kubesim.scenario import library; print(*library())"
+LESSONS = "from kubesim.lessons.scenario import library; print(*library())"
 
 
 class Trial(NamedTuple):

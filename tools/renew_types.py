@@ -1,8 +1,8 @@
-"""Renews `kubesim/types/` from Kubernetes' Go source: `python -m tools.renew_types KUBERNETES/staging/src/k8s.io`.
+"""Renews `kubesim/api/types/` from Kubernetes' Go source: `python -m tools.renew_types KUBERNETES/staging/src/k8s.io`.
 
 Writes a file for each package that is there already, and for new versions of API groups. What the files hold is said in
-`kubesim/types/__init__.py`; only names, numbers and marks are taken, no comments. Afterwards `git diff kubesim/types`
-shows what the release has changed, and the tests name what else has to follow (docs/changing.md).
+`kubesim/api/types/__init__.py`; only names, numbers and marks are taken, no comments. Afterwards `git diff
+kubesim/api/types` shows what the release has changed, and the tests name what else has to follow (docs/changing.md).
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from kubesim.types import FOLDER
+from kubesim.api.types import FOLDER
 
 # Packages that are no API group, or lie elsewhere: folder below the source, and the types that are taken (all if none).
 ELSEWHERE: dict[str, tuple[str, frozenset[str]]] = {

@@ -23,13 +23,14 @@ from kubesim.addons import (
 from kubesim.addons.cloud import SimCloud
 from kubesim.addons.dns import MANIFESTS as DNS_MANIFESTS
 from kubesim.addons.dns import ClusterResolver, CoreDns
-from kubesim.addons.metrics_server import MANIFESTS, NAMESPACE, SERVICE, MetricsServer
+from kubesim.addons.metrics_server import MANIFESTS, NAMESPACE, SERVICE
 from kubesim.api.errors import BadRequestError, NotFoundError
 from kubesim.api.resources import NODES, PODS, resource_of
 from kubesim.api.session import STDOUT
 from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate
 from kubesim.cluster import ADMIN, CONTROL_PLANE, Component, SimCluster
+from kubesim.cluster.metrics_server import MetricsServer
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.runtime import SimulatedRuntime
 from kubesim.sim import Simulation

@@ -1,6 +1,6 @@
 """An apiserver as kubectl needs it: a transport, and beside it tables, discovery, OpenAPI and every other path.
 
-`kubesim.apiserver.http.local` is a front in this process, `kubesim.client.kubectl.remote` one behind HTTPS.
+`kubesim.apiserver.http.local` is a front in this process, `kubesim.kubectl.remote` one behind HTTPS.
 """
 
 from __future__ import annotations

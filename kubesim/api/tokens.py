@@ -1,7 +1,7 @@
 """Signed tokens (JWT): anyone can read their claims, only the holder of the key can issue them.
 
 Three parts in base64 without padding, joined by dots: header, claims, and the signature of the first two. Who signs is
-a `TokenSigner`: a served cluster has an RSA key (kubesim.service), a virtual run a keyed hash that needs no other
+a `TokenSigner`: a served cluster has an RSA key (kubesim.serve.service), a virtual run a keyed hash that needs no other
 program and gives the same token for the same seed.
 Upstream: pkg/serviceaccount/jwt.go, with go-jose.
 """

@@ -8,8 +8,8 @@ import click
 
 from kubesim.cli.completion_items import names_in
 from kubesim.cli.service_options import output_option, print_json, profile_options
-from kubesim.service.control.client import ask
-from kubesim.service.profile import existing
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.profile import existing
 
 
 @click.group(short_help="List, enable and disable addons.", context_settings={"help_option_names": ["-h", "--help"]})

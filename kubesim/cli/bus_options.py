@@ -9,8 +9,8 @@ import platform
 
 import click
 
-from kubesim.bridge.address import AddressError, BrokerAddress, parse_address
 from kubesim.cli.visible import visible
+from kubesim.serve.bridge.address import AddressError, BrokerAddress, parse_address
 
 
 def broker(url: str) -> BrokerAddress:
@@ -34,7 +34,7 @@ def joined(url: str | None, student: str | None) -> dict[str, str]:
             raise click.UsageError("--student is a name in a classroom; add --classroom URL")
         return {}
     if url and (address := broker(url)).is_teacher:
-        from kubesim.bridge.posting import refusal
+        from kubesim.serve.bridge.posting import refusal
 
         if why := refusal(address):
             click.echo(visible(f"Warning: the classroom {address} is not reached ({why}); trying on."), err=True)

@@ -16,8 +16,8 @@ from kubesim.cli.visible import visible
 if TYPE_CHECKING:
     from rich.table import Table
 
-    from kubesim.bridge.address import BrokerAddress
-    from kubesim.bridge.roster import Roster
+    from kubesim.serve.bridge.address import BrokerAddress
+    from kubesim.serve.bridge.roster import Roster
 
 SETTLE_SECONDS = 1.5  # Until what a broker holds has arrived.
 REFRESH_SECONDS = 0.5
@@ -46,7 +46,7 @@ def classroom(url: str, once: bool, page: bool, port: int, remove_gone: bool, ou
       kubesim classroom mqtt://broker:1883/classroom --page
       kubesim classroom http://192.168.1.20:8089/monday --page
     """
-    from kubesim.bridge.roster import Roster
+    from kubesim.serve.bridge.roster import Roster
 
     address = broker(url)
     roster = Roster(address.prefix)
@@ -77,7 +77,7 @@ def check_own(address: BrokerAddress) -> None:
 
 async def tidy(address: BrokerAddress, roster: Roster) -> None:
     """Removes the clusters that are off."""
-    from kubesim.bridge.classroom_listener import remove_gone
+    from kubesim.serve.bridge.classroom_listener import remove_gone
 
     await gather(address, roster)
     if failure := await remove_gone(address, roster):
@@ -86,8 +86,8 @@ async def tidy(address: BrokerAddress, roster: Roster) -> None:
 
 async def gather(address: BrokerAddress, roster: Roster) -> None:
     """Listens until what the broker holds has arrived; a ClickException if it is not reached."""
-    from kubesim.bridge.classroom_listener import listen
-    from kubesim.bridge.posting import POST_SECONDS
+    from kubesim.serve.bridge.classroom_listener import listen
+    from kubesim.serve.bridge.posting import POST_SECONDS
 
     failures: list[str] = [""]
     listening = asyncio.create_task(listen(address, roster, failures.append))
@@ -102,7 +102,7 @@ async def show_table(address: BrokerAddress, roster: Roster) -> None:
     """The table on the terminal, until Ctrl-C."""
     from rich.live import Live
 
-    from kubesim.bridge.classroom_listener import listen
+    from kubesim.serve.bridge.classroom_listener import listen
 
     state = [f"connecting to {address} …"]
     listening = asyncio.create_task(listen(address, roster, lambda failure: state.__setitem__(0, failure)))
@@ -117,7 +117,7 @@ async def show_table(address: BrokerAddress, roster: Roster) -> None:
 
 async def show_page(address: BrokerAddress, roster: Roster, port: int) -> None:
     """The page, until Ctrl-C."""
-    from kubesim.bridge.page import serve_page
+    from kubesim.serve.bridge.page import serve_page
 
     try:
         await serve_page(address, roster, port, click.echo)

@@ -8,8 +8,8 @@ from typing import Any
 import click
 
 from kubesim.cli.service_options import SPEED, Number, output_option, print_json, profile_options
-from kubesim.service.control.client import ask
-from kubesim.service.profile import STEP_SECONDS_MAX, existing
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.profile import STEP_SECONDS_MAX, existing
 
 
 @click.command(short_help="Pause a cluster's time.")

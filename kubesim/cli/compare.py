@@ -167,7 +167,7 @@ def show(result: Report, *, everything: bool, report: Path | None, output: str) 
     from kubesim.history.compare.runs import as_object
 
     if report is not None:
-        from kubesim.web.compared import compared_page
+        from kubesim.history.web.compared import compared_page
 
         write_page(report, compared_page(result))
     if output == "json":

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from kubesim.history.compare.pair import Rules
     from kubesim.history.compare.recorded_run import RecordedRun
     from kubesim.history.compare.runs import Report
-    from kubesim.scenario import Loaded
+    from kubesim.lessons.scenario import Loaded
 
 REAL, SIMULATED = "real", "simulated"
 RUNS_MAX = 50
@@ -77,7 +77,7 @@ def simulate(loaded: Loaded, seed: int, file: Path) -> None:
     """Plays one run in virtual time, without narration."""
     from kubesim.cli.run import write_trace
     from kubesim.cluster import NotReachedError
-    from kubesim.scenario import ScenarioError, run_scenario
+    from kubesim.lessons.scenario import ScenarioError, run_scenario
     from kubesim.sim import run
 
     recording = io.BytesIO()
@@ -90,7 +90,7 @@ def simulate(loaded: Loaded, seed: int, file: Path) -> None:
 
 def hollow(loaded: Loaded) -> Loaded:
     """The same scenario on hollow nodes."""
-    from kubesim.scenario import load_scenario
+    from kubesim.lessons.scenario import load_scenario
 
     return load_scenario(loaded.path, ["cluster.behavior=hollow"], consent=loaded.consent)
 
@@ -128,8 +128,8 @@ def play(wish: RealRuns, loaded: Loaded, file: Path) -> None:
     from kubesim.cli.main import INTERRUPTED
     from kubesim.cli.real_options import until_interrupted
     from kubesim.client.kubeconfig import KubeconfigError, access_of, load
-    from kubesim.realcluster.errors import RealClusterError
-    from kubesim.realcluster.session import Options
+    from kubesim.interop.realcluster.errors import RealClusterError
+    from kubesim.interop.realcluster.session import Options
 
     options = Options(
         driver=wish.driver, allowed_contexts=wish.allowed, allow_disruption=wish.allow_disruption,

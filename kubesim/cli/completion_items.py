@@ -16,7 +16,7 @@ def scenario_names(_context: Any, _parameter: Any, incomplete: str) -> list[Comp
     """The library's scenarios that begin so; else the shell offers files."""
     from click.shell_completion import CompletionItem
 
-    from kubesim.scenario import library
+    from kubesim.lessons.scenario import library
 
     names = [name for name in library() if name.startswith(incomplete)]
     return [CompletionItem(name) for name in names] or [CompletionItem(incomplete, type="file")]
@@ -26,7 +26,7 @@ def exercise_names(_context: Any, _parameter: Any, incomplete: str) -> list[Comp
     """The exercises that begin so; else the shell offers files."""
     from click.shell_completion import CompletionItem
 
-    from kubesim.exercise import exercises
+    from kubesim.lessons.exercise import exercises
 
     names = [name for name in exercises() if name.startswith(incomplete)]
     return [CompletionItem(name) for name in names] or [CompletionItem(incomplete, type="file")]
@@ -34,15 +34,15 @@ def exercise_names(_context: Any, _parameter: Any, incomplete: str) -> list[Comp
 
 def course_names(_context: Any, _parameter: Any, incomplete: str) -> list[str]:
     """The courses that begin so."""
-    from kubesim.exercise.course import courses
+    from kubesim.lessons.exercise.course import courses
 
     return [name for name in courses() if name.startswith(incomplete)]
 
 
 def profile_names(context: Any, _parameter: Any, incomplete: str) -> list[str]:
     """The profiles in the data folder."""
-    from kubesim.service.home import home_folder
-    from kubesim.service.profile import all_profiles
+    from kubesim.serve.service.home import home_folder
+    from kubesim.serve.service.profile import all_profiles
 
     names = [profile.name for profile in all_profiles(home_folder(context.params.get("data_dir")))]
     return [name for name in names if name.startswith(incomplete)]
@@ -52,10 +52,10 @@ def names_in(path: str) -> Callable[[Any, Any, str], list[str]]:
     """The names of what a running cluster lists under a path of its control endpoint, or of the Kubernetes API."""
 
     def names(context: Any, _parameter: Any, incomplete: str) -> list[str]:
-        from kubesim.service import ServiceError
-        from kubesim.service.control.client import ask
-        from kubesim.service.home import home_folder
-        from kubesim.service.profile import DEFAULT_NAME, existing
+        from kubesim.serve.service import ServiceError
+        from kubesim.serve.service.control.client import ask
+        from kubesim.serve.service.home import home_folder
+        from kubesim.serve.service.profile import DEFAULT_NAME, existing
 
         home, name = home_folder(context.params.get("data_dir")), context.params.get("profile_name")
         try:

@@ -15,17 +15,17 @@ from kubesim.api.files import read_file
 from kubesim.cli.component_switch import start, stop
 from kubesim.cli.context_options import kubeconfig_options
 from kubesim.cli.main import INTERRUPTED
-from kubesim.service import ServiceError
+from kubesim.serve.service import ServiceError
 
 if TYPE_CHECKING:
     from kubesim.api.tokens import Trust
     from kubesim.api.wire import Transport
     from kubesim.client.client import Client
     from kubesim.client.kubeconfig import Access
+    from kubesim.interop.realcluster.reporting_transport import Tell
     from kubesim.kubelet import NodeConfig
-    from kubesim.realcluster.reporting_transport import Tell
     from kubesim.scheduler import SchedulerConfiguration
-    from kubesim.service.component import Install, Look
+    from kubesim.serve.service.component import Install, Look
     from kubesim.sim import Host, Simulation
 
 HELP = {"help_option_names": ["-h", "--help"]}
@@ -76,7 +76,7 @@ def scheduler(access: Access, any_version: bool, leader_elect: bool, config: Pat
     Example:
       kubesim component scheduler --kubeconfig admin.conf --config scheduler.yaml
     """
-    from kubesim.realcluster import components
+    from kubesim.interop.realcluster import components
 
     configuration = read(config) if config is not None else None
 
@@ -111,7 +111,7 @@ def controller_manager(
     Example:
       kubesim component controller-manager --controllers '*,-nodelifecycle'
     """
-    from kubesim.realcluster import components
+    from kubesim.interop.realcluster import components
 
     authority = access.authority if authority_file is None else content(authority_file)
     chosen = components.chosen_controllers(
@@ -160,7 +160,7 @@ def kubelet(access: Access, any_version: bool, names: tuple[str, ...], behavior:
     Example:
       kubesim component kubelet --node-name node-4 --register-with-taints kubesim.dev/simulated=true:NoSchedule
     """
-    from kubesim.realcluster import components
+    from kubesim.interop.realcluster import components
 
     configs = [configuration_of(name, node) for name in names or (socket.gethostname().lower(),)]
 
@@ -193,9 +193,9 @@ def proxy(access: Access, any_version: bool, name: str, node_ip: str, mode: str,
     Example:
       kubesim component proxy --node-name node-1 --proxy-mode nftables --rules rules.nft
     """
+    from kubesim.interop.realcluster import components
     from kubesim.kubelet import NodeConfig
     from kubesim.proxy import ProxyConfig
-    from kubesim.realcluster import components
 
     if file is not None:
         check_writable(file)
@@ -219,7 +219,7 @@ def check_writable(file: Path) -> None:
 
 def run(name: str, access: Access, install: Install, *, any_version: bool, look: Look | None = None) -> int:
     """Runs a component until a signal ends it. `look` may refuse once it knows the cluster."""
-    from kubesim.service.component import ComponentProcess
+    from kubesim.serve.service.component import ComponentProcess
     from kubesim.sim.wall_timers import run_in_wall_time
 
     process = ComponentProcess(name, access, install, sys.stderr, any_version=any_version, look=look)
@@ -240,8 +240,8 @@ def read(config: Path) -> SchedulerConfiguration:
 
 def trust_of(key_file: Path | None, authority: bytes) -> Trust:
     """What the controllers sign with."""
-    from kubesim.realcluster.components import trust_without_key
-    from kubesim.service.signing import key_pair_trust
+    from kubesim.interop.realcluster.components import trust_without_key
+    from kubesim.serve.service.signing import key_pair_trust
 
     text = authority.decode(errors="replace")
     if key_file is None:
@@ -262,8 +262,8 @@ def content(file: Path) -> bytes:
 
 def configuration_of(name: str, node: dict[str, str]) -> NodeConfig:
     """What a machine of that name is."""
+    from kubesim.interop.realcluster.components import taint_of
     from kubesim.kubelet import NodeConfig
-    from kubesim.realcluster.components import taint_of
 
     changes: dict[str, Any] = {"address": node["node_ip"], "pod_cidr": node["pod_cidr"]}
     changes["labels"] = pairs(node["node_labels"], "--node-labels")

@@ -10,8 +10,8 @@ from typing import Any
 import click
 
 from kubesim.cli.service_options import profile_options
-from kubesim.service.control.client import ask
-from kubesim.service.profile import Profile, existing
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.profile import Profile, existing
 
 NAMES = ("scheduler", "controller-manager", "apiserver", "etcd", "kubelet", "kube-proxy", "container-runtime")
 WITHOUT = {

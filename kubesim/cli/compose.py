@@ -11,10 +11,10 @@ import click
 
 from kubesim.cli.service_options import profile_options
 from kubesim.cli.visible import visible
-from kubesim.service.profile import Profile
+from kubesim.serve.service.profile import Profile
 
 if TYPE_CHECKING:
-    from kubesim.compose import Conversion
+    from kubesim.interop.compose import Conversion
 
 FILE = click.Path(dir_okay=False, path_type=Path)
 Command = Callable[..., Any]
@@ -89,7 +89,7 @@ def up(
 
 def converted(files: tuple[Path, ...], env_files: tuple[Path, ...], chosen: tuple[str, ...]) -> Conversion:
     """The objects of the files, or of the Compose file in this folder."""
-    from kubesim.compose import ComposeError, convert, default_files, load_project
+    from kubesim.interop.compose import ComposeError, convert, default_files, load_project
 
     try:
         return convert(

@@ -15,11 +15,11 @@ from kubesim.cli.real_options import until_interrupted
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import access_of, load
-from kubesim.client.kubectl import Kubectl
 from kubesim.cluster.looking import is_ready
-from kubesim.compose import Conversion
-from kubesim.service import ServiceError
-from kubesim.service.profile import Profile
+from kubesim.interop.compose import Conversion
+from kubesim.kubectl import Kubectl
+from kubesim.serve.service import ServiceError
+from kubesim.serve.service.profile import Profile
 from kubesim.sim import Simulation
 
 NAMESPACE = "default"

@@ -12,12 +12,12 @@ from kubesim.cli import exercise
 from kubesim.cli.completion_items import course_names
 from kubesim.cli.library_list import step_line
 from kubesim.cli.service_options import classroom_options, data_dir_option, output_option, print_json, print_table
-from kubesim.service import ServiceError
-from kubesim.service.home import tick
-from kubesim.service.profile import Profile
+from kubesim.serve.service import ServiceError
+from kubesim.serve.service.home import tick
+from kubesim.serve.service.profile import Profile
 
 if TYPE_CHECKING:
-    from kubesim.exercise.course import Learned
+    from kubesim.lessons.exercise.course import Learned
 
 
 class ShowsByDefault(click.Group):
@@ -56,8 +56,8 @@ def show(name: str, home: Path, output: str) -> None:
     Example:
       kubesim course show ckad
     """
-    from kubesim.exercise.course import overview
-    from kubesim.service.course import learned_in
+    from kubesim.lessons.exercise.course import overview
+    from kubesim.serve.service.course import learned_in
 
     learned = learned_in(home)
     first_open = moved(learned, name).at if name else ""
@@ -97,7 +97,7 @@ def start(
       kubesim course start cka 3
     """
     from kubesim.cli.bus_options import joined
-    from kubesim.service.course import learned_in
+    from kubesim.serve.service.course import learned_in
 
     learned = moved(learned_in(home), name, step)
     if mqtt and learned.at.startswith("lesson/"):
@@ -117,8 +117,8 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
       kubesim course next
       kubesim course next --skip
     """
-    from kubesim.exercise.course import read_course
-    from kubesim.service.course import learned_in, loaded_step
+    from kubesim.lessons.exercise.course import read_course
+    from kubesim.serve.service.course import learned_in, loaded_step
 
     profile, learned = Profile(home, profile_name), learned_in(home)
     if not learned.course:
@@ -142,7 +142,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
 
 def moved(learned: Learned, name: str, step: str = "") -> Learned:
     """The student at another step; ServiceError if there is no such course or step."""
-    from kubesim.scenario import ScenarioError
+    from kubesim.lessons.scenario import ScenarioError
 
     try:
         return learned.going(name, step)
@@ -154,8 +154,8 @@ def enter(profile: Profile, learned: Learned, *, replace: bool, **classroom: str
     """Plays a lesson, or starts the cluster of an exercise."""
     from kubesim.cli.exercise_texts import print_prose
     from kubesim.cli.run import run
-    from kubesim.exercise.course import file_of, read_course
-    from kubesim.service.course import keep_place
+    from kubesim.lessons.exercise.course import file_of, read_course
+    from kubesim.serve.service.course import keep_place
 
     for number, chapter in enumerate(read_course(learned.course).chapters, 1):
         if learned.at in chapter.steps:
@@ -181,7 +181,7 @@ def finish(profile: Profile, seconds: float) -> bool:
     """Judges the exercise of a profile. If it is solved, says why and asks its questions."""
     from kubesim.cli.exercise_texts import print_prose
     from kubesim.cli.timeline import Quiz, Timeline
-    from kubesim.exercise import load_exercise
+    from kubesim.lessons.exercise import load_exercise
 
     goals, solved = exercise.judged(profile, seconds)
     exercise.print_goals(goals)

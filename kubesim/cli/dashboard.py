@@ -24,8 +24,8 @@ def dashboard(profile_name: str, home: Path, *, only_url: bool) -> None:
     """
     import webbrowser
 
-    from kubesim.service.control.client import ask
-    from kubesim.service.profile import existing
+    from kubesim.serve.service.control.client import ask
+    from kubesim.serve.service.profile import existing
 
     url = ask(existing(home, profile_name), "POST", "dashboard")["url"]
     if only_url:

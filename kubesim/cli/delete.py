@@ -10,8 +10,8 @@ import click
 
 from kubesim.cli.service_options import each_profile
 from kubesim.cli.visible import visible
-from kubesim.service import daemon, kubeconfig
-from kubesim.service.profile import DEFAULT_NAME, Profile, all_profiles
+from kubesim.serve.service import daemon, kubeconfig
+from kubesim.serve.service.profile import DEFAULT_NAME, Profile, all_profiles
 
 NO_CONTEXT = "kubectl has no context now: `kubesim start` gives it one, `kubectl config get-contexts` lists others"
 

@@ -13,8 +13,8 @@ from kubesim.api.files import read_file
 from kubesim.cli.etcd_options import check_packages
 from kubesim.cli.main import FAILED, INTERRUPTED
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
-from kubesim.service.control.client import ask
-from kubesim.service.profile import existing
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.profile import existing
 
 # -- etcd snapshot -------------------------------------------------------------------------------------
 # `kubesim etcd snapshot`: the state of an etcd in a file that a real etcd takes, too.

@@ -15,13 +15,13 @@ from kubesim.cli.completion_items import exercise_names, profile_names
 from kubesim.cli.library_list import list_options, print_library
 from kubesim.cli.service_options import Number, classroom_options, data_dir_option, output_option, print_json
 from kubesim.cli.visible import visible
-from kubesim.service import ServiceError
-from kubesim.service.hints import PROFILE, addressed, forget_hints, give_hint
-from kubesim.service.profile import Profile, Settings
+from kubesim.serve.service import ServiceError
+from kubesim.serve.service.hints import PROFILE, addressed, forget_hints, give_hint
+from kubesim.serve.service.profile import Profile, Settings
 
 if TYPE_CHECKING:
     from kubesim.cli.exercise_texts import Texts
-    from kubesim.exercise import Exercise, Task
+    from kubesim.lessons.exercise import Exercise, Task
 
 ASK_SECONDS = 0.5
 WAIT_SECONDS_MAX = 3600
@@ -96,7 +96,7 @@ def start(
     """
     from kubesim.cli.bus_options import joined
     from kubesim.cli.exercise_cluster import allowed
-    from kubesim.exercise import Task
+    from kubesim.lessons.exercise import Task
 
     profile = Profile(home, profile_name)
     refuse_other_clusters(profile)
@@ -112,7 +112,7 @@ def open_exercise(profile: Profile, found: Exercise | Task, *, replace: bool, **
     """Gives the profile the cluster of an exercise, and the student its question and files."""
     from kubesim.cli.exercise_cluster import ask_before_replacing, begin
     from kubesim.cli.exercise_texts import places
-    from kubesim.service.task_run import PLACE
+    from kubesim.serve.service.task_run import PLACE
 
     refuse_other_clusters(profile)
     if profile.exists() and profile.settings().exercise and not replace:
@@ -181,7 +181,7 @@ def print_goals(goals: list[dict[str, Any]]) -> None:
             seen = f": {goal['seen']}"
         click.echo(f"{'✔' if goal['holds'] else '✘'} {visible(goal['say'] + seen)}")
     if any(goal["points"] != 1 for goal in goals):
-        from kubesim.exercise.progress import Result, points_of
+        from kubesim.lessons.exercise.progress import Result, points_of
 
         reached = points_of([Result(**goal) for goal in goals])
         click.echo(f"{reached} of {sum(goal['points'] for goal in goals)} points")
@@ -189,7 +189,7 @@ def print_goals(goals: list[dict[str, Any]]) -> None:
 
 def judged(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]], bool]:
     """The goals, and whether all hold; asks again for so many seconds while some could still come to hold."""
-    from kubesim.service.control.client import ask
+    from kubesim.serve.service.control.client import ask
 
     if seconds and exercise_settings(profile).exercise_scripts:  # They take a while, so they run once.
         ask(profile, "POST", "skip", {"seconds": seconds})
@@ -205,11 +205,11 @@ def judged(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]], bool
 
 def goals_now(profile: Profile) -> list[dict[str, Any]]:
     """Every goal as it stands; where scripts judge, they run for that."""
-    from kubesim.service.control.client import ask
+    from kubesim.serve.service.control.client import ask
 
     settings = exercise_settings(profile)
     if settings.exercise_scripts:
-        from kubesim.service.task_run import task_run
+        from kubesim.serve.service.task_run import task_run
 
         for problem in task_run(profile).check():
             click.echo(visible(problem), err=True)
@@ -273,7 +273,7 @@ def reset(profile_name: str, home: Path) -> None:
     """
     profile = Profile(home, profile_name)
     settings = exercise_settings(profile)
-    from kubesim.service import daemon
+    from kubesim.serve.service import daemon
 
     if not settings.exercise_scripts and daemon.begin_anew(profile):
         from kubesim.cli.start import write_kubeconfig
@@ -300,8 +300,8 @@ def test_(name: str) -> int:
     """
     from kubesim.cli.trust import consent_for
     from kubesim.cluster import NotReachedError
-    from kubesim.exercise import find_exercise, load_exercise, read_task
-    from kubesim.scenario import ScenarioError
+    from kubesim.lessons.exercise import find_exercise, load_exercise, read_task
+    from kubesim.lessons.scenario import ScenarioError
 
     try:
         path = find_exercise(name)
@@ -314,9 +314,9 @@ def test_(name: str) -> int:
 
 def is_sound(found: Exercise) -> bool:
     """Plays the solution and every repair, and prints what comes of each."""
-    from kubesim.exercise import Result
-    from kubesim.exercise.progress import points_of
-    from kubesim.exercise.trial import trial, try_repair
+    from kubesim.lessons.exercise import Result
+    from kubesim.lessons.exercise.progress import points_of
+    from kubesim.lessons.exercise.trial import trial, try_repair
     from kubesim.sim import run
 
     spec, untouched = found.spec, list[Result]()
@@ -351,7 +351,7 @@ def exercise_settings(profile: Profile) -> Settings:
 
 def current(profile: Profile) -> Exercise | Task:
     """The exercise of a profile; ServiceError if there is none."""
-    from kubesim.service.exercise import read_exercise
+    from kubesim.serve.service.exercise import read_exercise
 
     return read_exercise(Path(exercise_settings(profile).exercise))
 
@@ -359,9 +359,9 @@ def current(profile: Profile) -> Exercise | Task:
 def named(name: str) -> Exercise | Task:
     """The exercise of that name or path; ServiceError if there is none."""
     from kubesim.cli.trust import consent_for
-    from kubesim.exercise import find_exercise
-    from kubesim.scenario import ScenarioError
-    from kubesim.service.exercise import read_exercise
+    from kubesim.lessons.exercise import find_exercise
+    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.serve.service.exercise import read_exercise
 
     try:
         path = find_exercise(name)
@@ -380,7 +380,7 @@ def step_of(profile: Profile) -> int:
     """How many steps of a task the student has done."""
     if not exercise_settings(profile).exercise_scripts:
         return 0
-    from kubesim.service.task_run import Standing
+    from kubesim.serve.service.task_run import Standing
 
     return Standing.of(profile).step
 

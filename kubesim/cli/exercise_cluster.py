@@ -10,13 +10,13 @@ import msgspec
 
 from kubesim.cli.start import chosen_port, hide_progress, show_progress, write_kubeconfig
 from kubesim.cli.visible import visible
-from kubesim.exercise import Exercise, Task
-from kubesim.exercise.files import give
-from kubesim.scenario.library import NUMBER
-from kubesim.service import ServiceError, kubeconfig
-from kubesim.service.control.client import ask
-from kubesim.service.exercise_cluster import renew, settings_of
-from kubesim.service.profile import Profile
+from kubesim.lessons.exercise import Exercise, Task
+from kubesim.lessons.exercise.files import give
+from kubesim.lessons.scenario.library import NUMBER
+from kubesim.serve.service import ServiceError, kubeconfig
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.exercise_cluster import renew, settings_of
+from kubesim.serve.service.profile import Profile
 
 SCRIPTS_SHOWN = 5
 

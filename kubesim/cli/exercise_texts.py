@@ -12,11 +12,11 @@ from typing import NamedTuple
 import click
 
 from kubesim.cli.visible import visible
-from kubesim.exercise import Exercise, Task
-from kubesim.exercise.schema import SHELL_BLOCK, Value
-from kubesim.exercise.script import Place
-from kubesim.exercise.task import CONTEXT
-from kubesim.service.hints import addressed
+from kubesim.lessons.exercise import Exercise, Task
+from kubesim.lessons.exercise.schema import SHELL_BLOCK, Value
+from kubesim.lessons.exercise.script import Place
+from kubesim.lessons.exercise.task import CONTEXT
+from kubesim.serve.service.hints import addressed
 
 
 class Texts(NamedTuple):

@@ -17,12 +17,12 @@ from kubesim.cli.completion_items import exercise_names
 from kubesim.cli.grade_report import ignored_remarks, print_csv, print_grades
 from kubesim.cli.service_options import Number
 from kubesim.cli.visible import visible
-from kubesim.service import ServiceError
+from kubesim.serve.service import ServiceError
 
 if TYPE_CHECKING:
-    from kubesim.exercise import Exercise, Task
-    from kubesim.service.grading import Grade, Try
-    from kubesim.service.profile import Profile
+    from kubesim.lessons.exercise import Exercise, Task
+    from kubesim.serve.service.grading import Grade, Try
+    from kubesim.serve.service.profile import Profile
 
 STUDENT_SECONDS, AGENT_SECONDS = 60, 600
 PARALLEL_MAX = 64
@@ -113,7 +113,7 @@ def grade(
 def exercises_named(names: Sequence[str]) -> list[Exercise | Task]:
     """The exercises, practices and courses with these names or paths, each exercise once."""
     from kubesim.cli.exercise import named
-    from kubesim.exercise.course import courses, files, read_course
+    from kubesim.lessons.exercise.course import courses, files, read_course
 
     library = files()
     found = []
@@ -129,14 +129,14 @@ def exercises_named(names: Sequence[str]) -> list[Exercise | Task]:
 
 def path_of(exercise: Exercise | Task) -> Path:
     """The file that defines it."""
-    from kubesim.exercise import Task
+    from kubesim.lessons.exercise import Task
 
     return (exercise.path if isinstance(exercise, Task) else exercise.start.path).resolve()
 
 
 def agent_jobs(exercises: Sequence[Exercise | Task], agents: Sequence[str], times: int, limit: float) -> list[Job]:
     """So many jobs for each agent and exercise."""
-    from kubesim.service import grading
+    from kubesim.serve.service import grading
 
     tries = [
         grading.Try(command, exercise, None, command, number, limit)
@@ -149,8 +149,8 @@ def agent_jobs(exercises: Sequence[Exercise | Task], agents: Sequence[str], time
 
 def student_jobs(exercises: Sequence[Exercise | Task], path: Path, scratch: Path, limit: float | None) -> list[Job]:
     """A job for each student and exercise. Reports the files that belong to no student."""
-    from kubesim.service.grading import Try
-    from kubesim.submissions.grading import grade_submission, read_submissions
+    from kubesim.serve.service.grading import Try
+    from kubesim.serve.submissions.grading import grade_submission, read_submissions
 
     submissions, ignored = read_submissions(path, exercises, scratch)
     for remark in ignored_remarks([each._asdict() for each in ignored]):
@@ -166,7 +166,7 @@ def student_jobs(exercises: Sequence[Exercise | Task], path: Path, scratch: Path
 def ask_before_scripts(exercises: Sequence[Exercise | Task], jobs: Sequence[Job]) -> None:
     """Asks before scripts run that others have written: those of tasks, and those that students have handed in."""
     from kubesim.cli.exercise_cluster import allowed
-    from kubesim.exercise import Task
+    from kubesim.lessons.exercise import Task
 
     scripts = [script for job in jobs for script in job.scripts]
     scripts += [str(script) for each in exercises if isinstance(each, Task) for script in each.scripts()]
@@ -178,8 +178,8 @@ def run(jobs: Sequence[Job], parallel: int, output: str) -> list[Grade]:
     import orjson
 
     from kubesim.cli.start import hide_progress, show_progress
-    from kubesim.service.grading import not_graded, stop
-    from kubesim.service.profile import Profile
+    from kubesim.serve.service.grading import not_graded, stop
+    from kubesim.serve.service.profile import Profile
 
     with TemporaryDirectory(prefix="kubesim-grade-") as home:
         profiles = [Profile(Path(home), f"grade-{number}") for number in range(1, min(parallel, len(jobs)) + 1)]

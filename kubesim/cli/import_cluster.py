@@ -51,9 +51,9 @@ def import_cluster(
       kubesim import cluster.yaml -o my-cluster
       kubesim import --context prod -o my-cluster && kubesim what-if drain node-3 --on my-cluster
     """
-    from kubesim.importing import ImportingError, assemble, read_objects, write_scenario
-    from kubesim.service.home import home_folder
-    from kubesim.service.profile import DEFAULT_NAME
+    from kubesim.interop.importing import ImportingError, assemble, read_objects, write_scenario
+    from kubesim.serve.service.home import home_folder
+    from kubesim.serve.service.profile import DEFAULT_NAME
 
     if bool(files) == (context is not None):
         raise click.UsageError("name files, or a live cluster with --context")
@@ -78,7 +78,7 @@ def import_cluster(
 
 def check(path: Path) -> None:
     """Loads the written scenario, so that an error shows now."""
-    from kubesim.scenario import ScenarioError, load_scenario
+    from kubesim.lessons.scenario import ScenarioError, load_scenario
 
     try:
         load_scenario(path)
@@ -101,9 +101,9 @@ def objects_of(access: Access, namespace: str = "") -> list[Object]:
     from kubesim.cli.real_options import print_message, until_interrupted
     from kubesim.client.client import Client
     from kubesim.client.http import HttpTransport
-    from kubesim.importing import fetch
-    from kubesim.realcluster.cluster_time import greet
-    from kubesim.realcluster.errors import RealClusterError
+    from kubesim.interop.importing import fetch
+    from kubesim.interop.realcluster.cluster_time import greet
+    from kubesim.interop.realcluster.errors import RealClusterError
     from kubesim.sim import Simulation
 
     found: list[Object] = []

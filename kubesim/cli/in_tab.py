@@ -1,7 +1,7 @@
 """`kubesim` in the terminal of a browser tab: those commands that ask a running cluster, as they are everywhere.
 
 They call `ask` and expect the answer at once, which a tab's one thread cannot give. So the first request without an
-answer ends the attempt, and `kubesim.browser.desk` comes back with it.
+answer ends the attempt, and `kubesim.serve.browser.desk` comes back with it.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from tempfile import TemporaryDirectory
 import click
 
 from kubesim.api.stored import Object
-from kubesim.browser.journal import Attempt
 from kubesim.cli.main import BAD_INPUT, Commands
-from kubesim.service.control.client import IN_PROCESS
-from kubesim.service.profile import Profile, Settings
+from kubesim.serve.browser.journal import Attempt
+from kubesim.serve.service.control.client import IN_PROCESS
+from kubesim.serve.service.profile import Profile, Settings
 
 HERE = (
     "why", "explain-schedule", "trace-packet", "proxy", "etcd get", "node", "component stop", "component start", "ssh",

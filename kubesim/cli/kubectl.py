@@ -11,8 +11,8 @@ from pathlib import Path
 import click
 
 from kubesim.cli.service_options import profile_options
-from kubesim.service import ServiceError
-from kubesim.service.profile import Profile, existing
+from kubesim.serve.service import ServiceError
+from kubesim.serve.service.profile import Profile, existing
 
 KUBECTL_CONFIG = "kubectl.config"
 
@@ -44,7 +44,7 @@ def kubectl(arguments: tuple[str, ...], builtin: bool, profile_name: str, home: 
             "kubectl is not installed, so kubesim's own is used; `kubesim kubectl help` lists its verbs.", err=True
         )
         told.touch()
-    from kubesim.client.kubectl.process import main
+    from kubesim.kubectl.process import main
 
     return main(arguments, environment)
 

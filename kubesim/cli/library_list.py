@@ -9,7 +9,7 @@ from typing import Any
 import click
 
 from kubesim.cli.service_options import Command, data_dir_option, output_option, print_json
-from kubesim.service.home import steps_done
+from kubesim.serve.service.home import steps_done
 
 
 def list_options(command: Command) -> Command:
@@ -30,8 +30,8 @@ def print_library(
 
     `told`: the one of these that stands in place of the title.
     """
-    from kubesim.client.kubectl.command import unknown
-    from kubesim.exercise.course import Learned, files, overview
+    from kubesim.kubectl.command import unknown
+    from kubesim.lessons.exercise.course import Learned, files, overview
 
     topics = {each["name"]: each for each in overview(Learned(steps_done(home)))["topics"]}
     if topic and topic not in topics:
@@ -53,7 +53,7 @@ def print_library(
 
 def step_line(item: Mapping[str, Any], name: str, *, is_at: bool = False) -> str:
     """A step with its tick, level and title."""
-    from kubesim.exercise.course import LEVELS
+    from kubesim.lessons.exercise.course import LEVELS
 
     mark = click.style("✔", fg="green") if item["done"] else " "
     level = click.style(f"{LEVELS[item['level']]:<6}", dim=True)

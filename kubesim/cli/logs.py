@@ -8,8 +8,8 @@ from threading import Event
 import click
 
 from kubesim.cli.service_options import profile_options
-from kubesim.service.daemon import last_lines
-from kubesim.service.profile import existing
+from kubesim.serve.service.daemon import last_lines
+from kubesim.serve.service.profile import existing
 
 POLL_SECONDS = 0.25
 

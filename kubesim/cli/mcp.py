@@ -12,8 +12,8 @@ from typing import Any
 import click
 
 from kubesim.cli.service_options import profile_options
-from kubesim.service import ServiceError
-from kubesim.service.profile import existing
+from kubesim.serve.service import ServiceError
+from kubesim.serve.service.profile import existing
 
 
 @click.command(short_help="Offer a cluster to an AI agent, over MCP.")
@@ -29,7 +29,7 @@ def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
     Example:
       kubesim mcp --config --tools kubectl,why
     """
-    from kubesim.service.agent_tools import TOOLS, AgentTools, chosen, client_settings, need_mcp
+    from kubesim.serve.service.agent_tools import TOOLS, AgentTools, chosen, client_settings, need_mcp
 
     need_mcp()
     profile, names = existing(home, profile_name), chosen(tools) if tools is not None else TOOLS

@@ -182,7 +182,7 @@ def name_of(folder: Path) -> str:
 def narration(folder: Path) -> str:
     """What the scenario tells. The tests of the library compare every run with this file."""
     from kubesim.cli.timeline import Timeline
-    from kubesim.scenario import load_scenario, run_scenario
+    from kubesim.lessons.scenario import load_scenario, run_scenario
     from kubesim.sim import run
 
     loaded, told = load_scenario(folder / "scenario.yaml"), io.StringIO()

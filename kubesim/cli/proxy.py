@@ -7,8 +7,8 @@ from pathlib import Path
 import click
 
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
-from kubesim.service.control.client import ask
-from kubesim.service.profile import existing
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.profile import existing
 
 MODES = ("iptables", "ipvs", "nftables")
 

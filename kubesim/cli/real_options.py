@@ -13,8 +13,8 @@ from kubesim.cli.context_options import kubeconfig_options
 from kubesim.cli.main import INTERRUPTED
 
 if TYPE_CHECKING:
-    from kubesim.realcluster.plan import Plan
-    from kubesim.realcluster.session import Session
+    from kubesim.interop.realcluster.plan import Plan
+    from kubesim.interop.realcluster.session import Session
     from kubesim.sim import Simulation
 
 Command = Callable[..., Any]
@@ -29,7 +29,7 @@ def real_options(command: Command) -> Command:
         *args: Any, driver: str, allowed: tuple[str, ...], allow_disruption: bool, skip_impossible: bool,
         any_version: bool, slack: float, **rest: Any,
     ) -> Any:  # fmt: skip
-        from kubesim.realcluster.session import Options
+        from kubesim.interop.realcluster.session import Options
 
         options = Options(
             driver=driver, allowed_contexts=allowed, allow_disruption=allow_disruption,

@@ -19,8 +19,8 @@ from kubesim.cli.run import write_trace
 
 if TYPE_CHECKING:
     from kubesim.client.kubeconfig import Access
-    from kubesim.realcluster.namespace_recording import Attached
-    from kubesim.realcluster.session import Options
+    from kubesim.interop.realcluster.namespace_recording import Attached
+    from kubesim.interop.realcluster.session import Options
     from kubesim.sim import Simulation
 
 
@@ -31,7 +31,7 @@ class DurationType(click.ParamType[float]):
 
     def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> float:
         """Refuses what is none."""
-        from kubesim.scenario.values import parse_duration
+        from kubesim.lessons.scenario.values import parse_duration
 
         try:
             return parse_duration(f"{value}s" if str(value).isdecimal() else str(value))
@@ -85,8 +85,8 @@ def attach(
     access: Access, options: Options, namespace: str, seconds: float | None, file: Path, draft_folder: Path | None
 ) -> int:
     """Records a namespace; Ctrl-C is the usual end."""
-    from kubesim.realcluster.namespace_recording import attach as attach_to
-    from kubesim.realcluster.scenario_draft import draft
+    from kubesim.interop.realcluster.namespace_recording import attach as attach_to
+    from kubesim.interop.realcluster.scenario_draft import draft
     from kubesim.sim.wall_timers import run_in_wall_time
 
     async def main(sim: Simulation) -> Attached:

@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from kubesim.service import ServiceError
+from kubesim.serve.service import ServiceError
 
 
 def read(path: Path) -> list[dict[str, Any]]:
@@ -26,7 +26,7 @@ def played(scenario: str, seed: int | None = None, overrides: tuple[str, ...] = 
     from kubesim.cli.trust import load_with_consent
     from kubesim.cluster import NotReachedError
     from kubesim.history.recording import decode_lines
-    from kubesim.scenario import ScenarioError, run_scenario
+    from kubesim.lessons.scenario import ScenarioError, run_scenario
     from kubesim.sim import SimulationError
     from kubesim.sim import run as run_on_virtual_time
 
@@ -43,7 +43,7 @@ def seconds_of(_: click.Context, __: click.Parameter, text: str | None) -> float
     """The callback of --at: `120`, `80s` or `1m20s`."""
     if text is None:
         return None
-    from kubesim.scenario.values import parse_duration
+    from kubesim.lessons.scenario.values import parse_duration
 
     try:
         return parse_duration(text)

@@ -16,12 +16,12 @@ from kubesim.cli.run import write_trace
 from kubesim.cli.timeline import Timeline
 from kubesim.cli.trust import load_with_consent
 from kubesim.cluster import NotReachedError
-from kubesim.scenario import Loaded, ScenarioError, Verdict
+from kubesim.lessons.scenario import Loaded, ScenarioError, Verdict
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:
     from kubesim.client.kubeconfig import Access
-    from kubesim.realcluster.session import Options
+    from kubesim.interop.realcluster.session import Options
     from kubesim.sim import Simulation
 
 
@@ -74,8 +74,8 @@ def load(scenario: str, *, force: bool) -> Loaded:
 
 async def remove_leftovers(sim: Simulation, access: Access, options: Options) -> int:
     """`--clean-up`."""
-    from kubesim.realcluster.errors import RealClusterError
-    from kubesim.realcluster.session import Session
+    from kubesim.interop.realcluster.errors import RealClusterError
+    from kubesim.interop.realcluster.session import Session
 
     async with Session(sim, access, options, print_message) as session:
         problems = await session.clean_leftovers(everything=True)
@@ -89,8 +89,8 @@ async def play(
     dry_run: bool, quiet: bool,
 ) -> int:  # fmt: skip
     """Plays the scenario once."""
-    from kubesim.realcluster.errors import RealClusterError
-    from kubesim.realcluster.session import Session
+    from kubesim.interop.realcluster.errors import RealClusterError
+    from kubesim.interop.realcluster.session import Session
 
     recording = io.BytesIO()
     timeline = Timeline(sys.stdout, quiet=quiet)

@@ -67,8 +67,8 @@ def rows_of(run: Path) -> list[dict[str, Any]]:
 
 def figure_of(rows: list[dict[str, Any]], form: str, seconds: float | None, theme: str) -> tuple[str, str]:
     """What it is, and the text of its file."""
-    from kubesim.web import data_of
-    from kubesim.web.figures import FILM_SECONDS, film_frames, frame_at, markdown_of, minutes, svg_of
+    from kubesim.history.web import data_of
+    from kubesim.history.web.figures import FILM_SECONDS, film_frames, frame_at, markdown_of, minutes, svg_of
 
     data = data_of(rows)
     title = data["title"] or data["name"] or "A recorded run"
@@ -83,7 +83,7 @@ def figure_of(rows: list[dict[str, Any]], form: str, seconds: float | None, them
 
 def write_report(path: Path, rows: Iterable[dict[str, Any]]) -> None:
     """Writes the page for the rows of a recording, and says where it is."""
-    from kubesim.web import ReportError, report_of
+    from kubesim.history.web import ReportError, report_of
 
     try:
         text = report_of(rows)

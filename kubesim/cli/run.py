@@ -20,7 +20,7 @@ from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.timeline import Quiz, Timeline
 from kubesim.cli.trust import load_with_consent
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.scenario import (
+from kubesim.lessons.scenario import (
     Line,
     Loaded,
     RunResult,
@@ -29,16 +29,16 @@ from kubesim.scenario import (
     library,
     run_scenario,
 )
-from kubesim.scenario.chapters import QUICK_SECONDS, Chapters
-from kubesim.scenario.questions import Question
-from kubesim.scenario.runner import WaitedInVainError
-from kubesim.service.home import home_of_environment, tick
+from kubesim.lessons.scenario.chapters import QUICK_SECONDS, Chapters
+from kubesim.lessons.scenario.questions import Question
+from kubesim.lessons.scenario.runner import WaitedInVainError
+from kubesim.serve.service.home import home_of_environment, tick
 from kubesim.sim import Mode, SimLoop, SimulationError
 from kubesim.sim import run as run_on_virtual_time
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:
-    from kubesim.bridge.run_bus import RunBus
+    from kubesim.serve.bridge.run_bus import RunBus
 
 
 class SpeedType(click.ParamType[float | None]):
@@ -161,7 +161,7 @@ def is_browser_download(path: Path) -> bool:
     """Whether the file was saved by the browser version, which users and learning platforms may have renamed."""
     if path.suffix.lower() not in (".json", ".txt"):
         return False
-    from kubesim.submissions.downloads import HEAD_BYTES, is_download
+    from kubesim.serve.submissions.downloads import HEAD_BYTES, is_download
 
     head = b""
     with suppress(OSError), path.open("rb") as file:  # Whatever reads the file next reports the error.
@@ -298,7 +298,7 @@ def bus_for(url: str | None, name: str) -> RunBus | None:
     address = broker(url)
     if address.is_teacher:
         raise click.UsageError("a run is published to a broker only; write mqtt://HOST:1883/classroom")
-    from kubesim.bridge.run_bus import RunBus
+    from kubesim.serve.bridge.run_bus import RunBus
 
     return RunBus(address, name)
 

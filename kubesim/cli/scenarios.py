@@ -11,7 +11,7 @@ from kubesim.cli.library_list import list_options, print_library
 from kubesim.cli.service_options import profile_options
 from kubesim.cli.trust import consent_for
 from kubesim.cli.visible import visible
-from kubesim.scenario import ScenarioError, find_scenario, load_library, load_scenario
+from kubesim.lessons.scenario import ScenarioError, find_scenario, load_library, load_scenario
 
 
 @click.group(short_help="The library of scenarios.", context_settings={"help_option_names": ["-h", "--help"]})
@@ -46,7 +46,7 @@ def list_(topic: str, home: Path, output: str, *, real: bool) -> None:
 
 def on_a_real_cluster(name: str) -> dict[str, object]:
     """Whether `kubesim replay` plays a lesson."""
-    from kubesim.realcluster.plan import why_not_replayable
+    from kubesim.interop.realcluster.plan import why_not_replayable
 
     why = why_not_replayable(load_scenario(find_scenario(name), runs_code=False))
     return {"replayable": not why, "onRealCluster": f"no: {why}" if why else "yes"}
@@ -96,8 +96,8 @@ def save(folder: Path, profile_name: str, home: Path) -> None:
       kubesim run my-lesson/
     """
     from kubesim.history.scenario_writer import write_files
-    from kubesim.service.control.client import ask
-    from kubesim.service.profile import existing
+    from kubesim.serve.service.control.client import ask
+    from kubesim.serve.service.profile import existing
 
     if folder.is_dir() and any(folder.iterdir()):
         raise click.ClickException(f"{folder} is not empty; choose a new folder")

@@ -68,7 +68,7 @@ def _play(scenario: str, config: str, seed: int | None, overrides: tuple[str, ..
     """The end of one run."""
     from kubesim.cli.trust import load_with_consent
     from kubesim.cluster import NotReachedError, SimCluster
-    from kubesim.scenario import ScenarioError, find_scenario, run_scenario
+    from kubesim.lessons.scenario import ScenarioError, find_scenario, run_scenario
     from kubesim.sim import SimulationError
     from kubesim.sim import run as run_on_virtual_time
 

@@ -44,9 +44,9 @@ def schema_text(kind: str) -> str:
     import msgspec
 
     from kubesim.containers.behaviour import Behaviour
-    from kubesim.exercise.course import Course
-    from kubesim.exercise.schema import ExerciseFile
-    from kubesim.scenario.schema import Scenario
+    from kubesim.lessons.exercise.course import Course
+    from kubesim.lessons.exercise.schema import ExerciseFile
+    from kubesim.lessons.scenario.schema import Scenario
 
     if kind == "course":
         found = msgspec.json.schema(Course)
@@ -61,8 +61,8 @@ def schema_text(kind: str) -> str:
 def _as_written(model: Any) -> Schema:
     from pydantic.json_schema import GenerateJsonSchema
 
-    from kubesim.scenario.schema import SHARE, parse_share
-    from kubesim.scenario.values import DURATION, as_list, parse_duration
+    from kubesim.lessons.scenario.schema import SHARE, parse_share
+    from kubesim.lessons.scenario.values import DURATION, as_list, parse_duration
 
     class AsWritten(GenerateJsonSchema):
         def str_schema(self, schema: Any) -> Schema:

@@ -57,7 +57,7 @@ def play(wish: RealRuns, rules: Rules, archive: ZipFile) -> dict[str, Any]:
 
 def machine(wish: RealRuns) -> dict[str, Any]:
     """What was tried: versions, and what the cluster's machines are made with."""
-    from kubesim.realcluster.drivers.minikube import machines_of
+    from kubesim.interop.realcluster.drivers.minikube import machines_of
 
     return {
         "apiVersion": VERSION,

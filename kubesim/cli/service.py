@@ -9,9 +9,9 @@ import click
 
 from kubesim.cli.completion_items import names_in
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
-from kubesim.service import ServiceError
-from kubesim.service.control.client import ask
-from kubesim.service.profile import existing
+from kubesim.serve.service import ServiceError
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.profile import existing
 
 
 @click.command(short_help="Open a Service, or list all.")

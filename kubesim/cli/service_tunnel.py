@@ -12,9 +12,9 @@ import click
 
 from kubesim.api.session import STDERR, STDIN
 from kubesim.client.http.sessions import PROTOCOLS
-from kubesim.service.control.client import PREFIX, admin_context
-from kubesim.service.errors import StoppedError
-from kubesim.service.profile import Profile
+from kubesim.serve.service.control.client import PREFIX, admin_context
+from kubesim.serve.service.errors import StoppedError
+from kubesim.serve.service.profile import Profile
 from kubesim.sim import Tasks
 
 HOST = "127.0.0.1"

@@ -20,11 +20,11 @@ import click
 from kubesim.api.session import STDERR, STDIN, Frame, session_pair
 from kubesim.cli.service_options import profile_options
 from kubesim.cli.ssh import typed_into
-from kubesim.service import ServiceError
-from kubesim.service.profile import Profile, existing, write_atomically
+from kubesim.serve.service import ServiceError
+from kubesim.serve.service.profile import Profile, existing, write_atomically
 
 if TYPE_CHECKING:
-    from kubesim.client.shell import StudentShell
+    from kubesim.kubectl.shell import StudentShell
 
 SAVED = "shell.json"
 COPIED_BYTES_MAX = 16 << 20
@@ -54,7 +54,7 @@ def shell(script: str | None, folder: Path | None, profile_name: str, home: Path
 
 async def sit_down(profile: Profile, script: str | None, folder: Path | None) -> int:
     """Opens what was kept, serves the terminal, and keeps what has changed."""
-    from kubesim.service.desk import COMMANDS, Desk
+    from kubesim.serve.service.desk import COMMANDS, Desk
 
     is_terminal, path = sys.stdin.isatty() and sys.stdout.isatty(), profile.folder / SAVED
     editor = partial(edit, termios.tcgetattr(sys.stdin)) if is_terminal else None
@@ -82,7 +82,7 @@ async def sit_down(profile: Profile, script: str | None, folder: Path | None) ->
 
 async def talk(student: StudentShell, script: str | None, *, is_terminal: bool) -> int:
     """Carries keys and output until the shell ends, or its window is closed."""
-    from kubesim.client.kubectl.process import raw_terminal
+    from kubesim.kubectl.process import raw_terminal
 
     ours, theirs = session_pair()
 

@@ -41,8 +41,8 @@ def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
       kubesim site --serve
       kubesim site public/
     """
-    from kubesim.browser.site.fetching import SiteError, cache_folder
-    from kubesim.browser.site.files import CDN, build_site, server_of
+    from kubesim.serve.browser.site.fetching import SiteError, cache_folder
+    from kubesim.serve.browser.site.files import CDN, build_site, server_of
 
     if folder is None and not serve:
         raise click.UsageError("name a FOLDER for the files, or try them with --serve")
@@ -85,10 +85,10 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
     Example:
       kubesim share my-exercise/ --site https://example.com/kubesim/
     """
-    from kubesim.browser.journal import OpeningError
-    from kubesim.browser.links import MAIN_FILES, packed, unpack
-    from kubesim.exercise import load_exercise
-    from kubesim.scenario import ScenarioError, load_scenario
+    from kubesim.lessons.exercise import load_exercise
+    from kubesim.lessons.scenario import ScenarioError, load_scenario
+    from kubesim.serve.browser.journal import OpeningError
+    from kubesim.serve.browser.links import MAIN_FILES, packed, unpack
 
     folder = folder.parent if folder.name in MAIN_FILES else folder
     if not any((folder / name).is_file() for name in MAIN_FILES):
@@ -106,9 +106,9 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
 
 def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:
     """Plays a student's download: the terminal, the goals, and whether it ends as in the tab."""
-    from kubesim.browser.journal import OpeningError
-    from kubesim.browser.replay import read_journal, replay
     from kubesim.cli.exercise import print_goals
+    from kubesim.serve.browser.journal import OpeningError
+    from kubesim.serve.browser.replay import read_journal, replay
 
     try:
         ended = replay(read_journal(path, shared))

@@ -17,8 +17,8 @@ from kubesim.api.session import ERROR, STDERR, STDIN, Session, Status, session_p
 from kubesim.cli.completion_items import names_in
 from kubesim.cli.output import is_minikube
 from kubesim.cli.service_options import profile_options
-from kubesim.service.control.client import PREFIX, admin_context, ask
-from kubesim.service.profile import Profile, existing
+from kubesim.serve.service.control.client import PREFIX, admin_context, ask
+from kubesim.serve.service.profile import Profile, existing
 
 READ_BYTES = 64 << 10
 PAUSED = "The clock is paused: a command that takes time waits until you run `kubesim step` or `kubesim resume`."
@@ -64,7 +64,7 @@ def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Pat
     settings = profile.settings()
     port = settings.control_port or settings.port
     address = f"https://127.0.0.1:{port}{PREFIX}{path}?{urlencode(query)}"
-    from kubesim.client.kubectl.process import raw_terminal
+    from kubesim.kubectl.process import raw_terminal
 
     with asyncio.Runner() as runner, raw_terminal(is_terminal=is_terminal):
         return runner.run(talk(profile, address))

@@ -19,11 +19,11 @@ from kubesim.cli.etcd_servers import check_etcd_servers, etcd_servers_options
 from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.many_nodes import advise_numpy
 from kubesim.cli.service_options import SPEED, classroom_options, profile_options
-from kubesim.service import ServiceError, daemon, kubeconfig
-from kubesim.service.profile import NEW_ADDONS, STARTING, Profile, Settings, write_pid
+from kubesim.serve.service import ServiceError, daemon, kubeconfig
+from kubesim.serve.service.profile import NEW_ADDONS, STARTING, Profile, Settings, write_pid
 
 if TYPE_CHECKING:
-    from kubesim.scenario import Loaded
+    from kubesim.lessons.scenario import Loaded
 
 # -- minikube options ----------------------------------------------------------------------------------
 # Options of `minikube start` that `kubesim start` accepts: a node's size, addons, driver and Kubernetes version.
@@ -136,7 +136,7 @@ class SizeType(click.ParamType[int]):
 
     def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> int:
         """Refuses what is no size, or too small to work with."""
-        from kubesim.service.history_limit import parse_size
+        from kubesim.serve.service.history_limit import parse_size
 
         try:
             size = parse_size(str(value))
@@ -288,7 +288,7 @@ def start(
 
 def scenario_settings(profile: Profile, changes: dict[str, Any]) -> dict[str, Any]:
     """The settings from a scenario; only for a new profile, and without options that contradict it."""
-    from kubesim.scenario.nodes import nodes_of
+    from kubesim.lessons.scenario.nodes import nodes_of
 
     if profile.has_state():
         raise ServiceError(
@@ -309,7 +309,7 @@ def scenario_settings(profile: Profile, changes: dict[str, Any]) -> dict[str, An
 def checked_scenario(name: str) -> Loaded:
     """The scenario, with the user's consent: the service that loads it next has no terminal to ask on."""
     from kubesim.cli.trust import load_with_consent
-    from kubesim.scenario import ScenarioError
+    from kubesim.lessons.scenario import ScenarioError
 
     try:
         return load_with_consent(name)
@@ -395,7 +395,7 @@ def is_free(port: int) -> bool:
 
 def prepare(profile: Profile) -> None:
     """What the service needs before it can serve."""
-    from kubesim.service.certificates import ensure
+    from kubesim.serve.service.certificates import ensure
 
     ensure(profile.folder)
 
@@ -466,7 +466,7 @@ def report(profile: Profile, settings: Settings, path: Path, ready: dict[str, An
     if settings.speed != 1:
         click.echo(f"{settings.speed:g} virtual seconds pass per second")
     if "kubelet" in settings.without:
-        from kubesim.service.join import FIRST_NODE, write_files
+        from kubesim.serve.service.join import FIRST_NODE, write_files
 
         click.echo(write_files(profile, FIRST_NODE))
 
@@ -476,7 +476,7 @@ def run_in_foreground(profile: Profile, settings: Settings, path: Path, lock: in
     import os
     import signal
 
-    from kubesim.service.serve import run_service
+    from kubesim.serve.service.serve import run_service
 
     write_pid(lock, os.getpid(), STARTING)
     prepare(profile)

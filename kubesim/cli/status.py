@@ -11,8 +11,8 @@ import click
 from kubesim.cli.main import FAILED
 from kubesim.cli.output import is_minikube, minikube_output_option, print_json
 from kubesim.cli.service_options import print_table, profile_options
-from kubesim.service.control.client import ask
-from kubesim.service.profile import existing
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.profile import existing
 
 PARTS = ("Host", "Kubelet", "APIServer", "Kubeconfig")
 HOST_DOWN, CLUSTER_DOWN, KUBECONFIG_WRONG = 1, 2, 4  # minikube's exit code is the sum of what is the matter.

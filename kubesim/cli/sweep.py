@@ -99,7 +99,7 @@ def sweep(
 def check_consent(target: str, variants: Sequence[Planned], *, untrusted: bool) -> None:
     """Loads each variant of a scenario here, because a worker process cannot ask the user."""
     from kubesim.cli.trust import consent_for
-    from kubesim.scenario import ScenarioError, find_scenario, load_scenario
+    from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
     from kubesim.testing.sweep import is_test, overrides_of
 
     if is_test(target):
@@ -144,7 +144,7 @@ def is_newer(target: str, results: Path) -> bool:
 
 def played(target: str, runs: Sequence[Planned], jobs: int, dask: str | None) -> Iterator[Outcome]:
     """Each run as it ends. What cannot be played at all is bad input."""
-    from kubesim.scenario import ScenarioError
+    from kubesim.lessons.scenario import ScenarioError
     from kubesim.testing.sweep import play
     from kubesim.testing.sweep_runs import chunks_of, in_processes, on_dask
 

@@ -17,8 +17,8 @@ from kubesim.sim import Clock
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:  # `why` and `watch` print lines without a simulator.
-    from kubesim.scenario import Counted, Judged, RunResult, Scenario
-    from kubesim.scenario.questions import Question
+    from kubesim.lessons.scenario import Counted, Judged, RunResult, Scenario
+    from kubesim.lessons.scenario.questions import Question
 
 STYLES = {
     "say": "italic cyan", "step": "bold", "fault": "bold red", "warning": "yellow", "met": "green",
@@ -84,7 +84,7 @@ class Timeline:
 
     def verdicts(self, result: RunResult, wall: float) -> None:
         """The end of the story."""
-        from kubesim.scenario import Verdict
+        from kubesim.lessons.scenario import Verdict
 
         self.end_progress()
         met = sum(entry.verdict is Verdict.MET for entry in result.judged)

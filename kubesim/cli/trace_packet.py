@@ -12,8 +12,8 @@ from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.recording_file import seconds_of
 from kubesim.cli.service_options import output_option, print_json, profile_options
-from kubesim.service.control.client import ask
-from kubesim.service.profile import existing
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.profile import existing
 
 
 @click.command("trace-packet", short_help="Show how a packet finds a Pod, hop by hop.")
@@ -65,8 +65,8 @@ def trace_packet(
 def in_scenario(name: str, seconds: float | None, body: dict[str, object]) -> dict[str, Any]:
     """Plays a scenario up to a moment, and traces there."""
     from kubesim.cli.trust import load_with_consent
-    from kubesim.scenario import ScenarioError
-    from kubesim.service.trace_in_run import trace_in_run
+    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.serve.service.trace_in_run import trace_in_run
 
     try:
         loaded = load_with_consent(name)

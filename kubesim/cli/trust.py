@@ -10,9 +10,9 @@ import click
 
 from kubesim.api.consent import TRUSTED, Consent, is_inside
 from kubesim.cli.visible import visible
-from kubesim.scenario import Loaded, ScenarioError, find_scenario, load_scenario
-from kubesim.scenario.library import library_folder
-from kubesim.service.home import home_of_environment
+from kubesim.lessons.scenario import Loaded, ScenarioError, find_scenario, load_scenario
+from kubesim.lessons.scenario.library import library_folder
+from kubesim.serve.service.home import home_of_environment
 
 TRUSTED_LIST = "trusted-folders"  # A file beside the profiles, with one directory per line.
 

@@ -9,7 +9,7 @@ import click
 
 from kubesim.cli.narration_options import line_printer, tell_option
 from kubesim.cli.service_options import profile_options
-from kubesim.service import ServiceError
+from kubesim.serve.service import ServiceError
 
 ASK_SECONDS = 0.3
 
@@ -29,9 +29,9 @@ def watch(tell: str, profile_name: str, home: Path, output: str) -> None:
       kubesim watch
       kubesim watch --tell components
     """
-    from kubesim.service.control.client import ask
-    from kubesim.service.daemon import wait_until_gone
-    from kubesim.service.profile import existing
+    from kubesim.serve.service.control.client import ask
+    from kubesim.serve.service.daemon import wait_until_gone
+    from kubesim.serve.service.profile import existing
 
     profile, show = existing(home, profile_name), line_printer(output, of_day=True)
     number = ask(profile, "POST", "watch", {"tell": tell})["next"]

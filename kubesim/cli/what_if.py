@@ -18,8 +18,8 @@ from kubesim.cli.record import DurationType
 from kubesim.cli.service_options import print_json
 
 if TYPE_CHECKING:
-    from kubesim.scenario import Loaded
-    from kubesim.what_if import Question
+    from kubesim.interop.what_if import Question
+    from kubesim.lessons.scenario import Loaded
 
 Command = Callable[..., Any]
 T = TypeVar("T")
@@ -80,9 +80,9 @@ class Copy:
     def ask(self, question: Question[T]) -> T:
         """Computes the answer; an invalid question ends with exit code 2."""
         from kubesim.cluster import NotReachedError
-        from kubesim.scenario import ScenarioError
+        from kubesim.interop.what_if import WhatIfError, ask
+        from kubesim.lessons.scenario import ScenarioError
         from kubesim.sim import SimulationError, run
-        from kubesim.what_if import WhatIfError, ask
 
         try:
             return run(lambda: ask(self._loaded, question, self._seed))
@@ -96,7 +96,7 @@ def meant(
 ) -> Iterator[Loaded]:
     """The cluster that is meant, as a scenario that makes it."""
     from kubesim.cli.trust import load_with_consent
-    from kubesim.scenario import ScenarioError, load_scenario
+    from kubesim.lessons.scenario import ScenarioError, load_scenario
 
     if sum(each is not None for each in (on, profile_name, context)) != 1:
         raise click.UsageError("say which cluster: --on FILE_OR_NAME, -p PROFILE or --context NAME")
@@ -107,7 +107,7 @@ def meant(
             raise click.ClickException(str(error)) from None
         return
     from kubesim.cli.import_cluster import check, live_objects
-    from kubesim.importing import ImportingError, assemble, write_scenario
+    from kubesim.interop.importing import ImportingError, assemble, write_scenario
 
     with tempfile.TemporaryDirectory(prefix="kubesim-what-if-") as name:
         folder = Path(name)
@@ -124,9 +124,9 @@ def meant(
 def kubeconfig_of(profile_name: str, data_dir: Path | None) -> Path:
     """How to reach a profile that runs."""
     from kubesim.cli.kubectl import own_kubeconfig
-    from kubesim.service import ServiceError
-    from kubesim.service.home import home_folder
-    from kubesim.service.profile import existing
+    from kubesim.serve.service import ServiceError
+    from kubesim.serve.service.home import home_folder
+    from kubesim.serve.service.profile import existing
 
     try:
         return own_kubeconfig(existing(home_folder(data_dir), profile_name))
@@ -145,7 +145,7 @@ def drain(nodes: tuple[str, ...], seconds: float, *, copy: Copy, output: str) ->
     Example:
       kubesim what-if drain node-1 node-2 --on my-cluster
     """
-    from kubesim.what_if import drain as question
+    from kubesim.interop.what_if import drain as question
 
     return answered(copy.ask(lambda cluster: question(cluster, nodes, seconds)), output)
 
@@ -161,7 +161,7 @@ def crash(nodes: tuple[str, ...], seconds: float, *, copy: Copy, output: str) ->
     Example:
       kubesim what-if crash node-2 --on my-cluster --for 30m
     """
-    from kubesim.what_if import crash as question
+    from kubesim.interop.what_if import crash as question
 
     return answered(copy.ask(lambda cluster: question(cluster, nodes, seconds)), output)
 
@@ -179,7 +179,7 @@ def scale(target: str, replicas: int, namespace: str, seconds: float, *, copy: C
     Example:
       kubesim what-if scale deployment/web 20 --on my-cluster
     """
-    from kubesim.what_if import scale as question
+    from kubesim.interop.what_if import scale as question
 
     return answered(copy.ask(lambda cluster: question(cluster, target, replicas, namespace, seconds)), output)
 
@@ -199,8 +199,8 @@ def fit(file: Path, replicas: int | None, *, as_many: bool, copy: Copy, output: 
     import msgspec
 
     from kubesim.cli.what_if_table import print_capacity, print_not_running
-    from kubesim.importing import ImportingError, read_objects
-    from kubesim.what_if import fit as question
+    from kubesim.interop.importing import ImportingError, read_objects
+    from kubesim.interop.what_if import fit as question
 
     if as_many and replicas is not None:
         raise click.UsageError("say either --replicas or --max")

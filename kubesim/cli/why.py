@@ -10,7 +10,7 @@ import click
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.recording_file import played, read
 from kubesim.cli.service_options import output_option, print_json, profile_options
-from kubesim.service import ServiceError
+from kubesim.serve.service import ServiceError
 
 
 @click.command(short_help="Say why an object is as it is, or what it waits for.")
@@ -70,8 +70,8 @@ def why(
 
 def of_cluster(home: Path, profile_name: str, body: dict[str, object]) -> dict[str, Any]:
     """Asks the running cluster."""
-    from kubesim.service.control.client import ask
-    from kubesim.service.profile import existing
+    from kubesim.serve.service.control.client import ask
+    from kubesim.serve.service.profile import existing
 
     return ask(existing(home, profile_name), "POST", "why", body)
 
@@ -80,8 +80,8 @@ def of_lines(lines: list[dict[str, Any]], wanted: str, namespace: str, at: str |
     """Asks a recording."""
     from kubesim.api.errors import ApiError
     from kubesim.history.why import PastOfRecording
-    from kubesim.scenario.values import parse_duration
-    from kubesim.service.control.why import answered
+    from kubesim.lessons.scenario.values import parse_duration
+    from kubesim.serve.service.control.why import answered
 
     try:
         return answered(PastOfRecording(lines, parse_duration(at) if at else None), wanted, namespace)

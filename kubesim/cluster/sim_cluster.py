@@ -36,7 +36,6 @@ from kubesim.client.client import Client
 from kubesim.client.gate import Gate
 from kubesim.client.in_process import InProcessTransport
 from kubesim.client.informer import Informer, Informers, Selection
-from kubesim.client.kubectl import Kubectl
 from kubesim.client.loop_detector import LoopDetector
 from kubesim.client.throttle import CONTROLLER_RATE_LIMIT, SCHEDULER_RATE_LIMIT, RateLimit, ThrottledTransport
 from kubesim.cluster.looking import Looking
@@ -45,6 +44,7 @@ from kubesim.controllers import ALL_CONTROLLERS, ALLOCATING_CONTROLLERS, Control
 from kubesim.etcd.balancer import Balancer, Etcd, make_etcd
 from kubesim.history.recording.facts import condition
 from kubesim.history.recording.observer import Observer, follow_custom_kinds
+from kubesim.kubectl import Kubectl
 from kubesim.kubelet import Kubelet, NodeConfig, default_nodes
 from kubesim.proxy import PodNetwork, ProxyConfig
 from kubesim.runtime import ContainerRuntime, Disks, PodPorts, Profile, make_registries, make_runtime
@@ -362,7 +362,7 @@ class SimCluster(Looking):
         """Starts the program of metrics-server, unless it is installed; True if it was not."""
         if METRICS_SERVER in self.faults.targets():
             return False
-        from kubesim.addons.metrics_server import MetricsServer  # Most clusters have none.
+        from kubesim.cluster.metrics_server import MetricsServer  # Most clusters have none.
 
         machine = self.sim.on(self.faults.hosts[CONTROL_PLANE])
         self.add(METRICS_SERVER, lambda client: MetricsServer(machine, client, CONTROL_PLANE))

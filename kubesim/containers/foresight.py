@@ -16,7 +16,9 @@ from kubesim.containers.commands import SHELLS, run_words, uses_network
 from kubesim.containers.environment import ContainerEnvironment, File
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import (
+    FOR_EVER,
     PREEMPT,
+    SERVES,
     SLICES_AT_ONCE_MAX,
     Dial,
     Exit,
@@ -27,10 +29,7 @@ from kubesim.containers.program import (
     Use,
 )
 
-ENDS, SERVES, SUCCEEDS = "ends", "serves", "succeeds"  # What is expected of an unknown program; the last at once.
-MOMENT_SECONDS = 1.0  # How long such a program takes where it is meant to end.
 EFFECTS_MAX = 400
-FOR_EVER = Use(float("inf"))  # What a busy loop says when it is played ahead.
 TOKEN_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 

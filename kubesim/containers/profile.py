@@ -28,9 +28,10 @@ from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.behaviour import Behaviour, LogLine
 from kubesim.containers.commands import stressed, uses_network, with_keygen
 from kubesim.containers.entrypoint import Main, is_long_running, main_of, prompt_of
-from kubesim.containers.foresight import ENDS, MOMENT_SECONDS, NOTHING, Around, foresee
+from kubesim.containers.foresight import NOTHING, Around, foresee
 from kubesim.containers.known_images import KnownImage, known_image
 from kubesim.containers.listening import listener_of
+from kubesim.containers.program import ENDS, MOMENT_SECONDS
 from kubesim.containers.sigterm import answering_sigterm
 from kubesim.containers.start_errors import start_error, unmet_demand
 from kubesim.containers.workload import Workload

@@ -172,3 +172,12 @@ def at_once(program: Generator[Effect, bytes | None, Result]) -> Result:
     except StopIteration as end:
         result: Result = end.value
         return result
+
+
+FOR_EVER = Use(float("inf"))  # The effect of a busy loop in a program that is evaluated ahead of time.
+
+# What a program that is not simulated is assumed to do.
+ENDS = "ends"  # It exits after MOMENT_SECONDS.
+SERVES = "serves"  # It keeps running.
+SUCCEEDS = "succeeds"  # It exits at once.
+MOMENT_SECONDS = 1.0

@@ -22,14 +22,14 @@ from kubesim.containers.entrypoint import (
     prompt_of,
 )
 from kubesim.containers.environment import ContainerEnvironment, File, Folder, Running, substituted
-from kubesim.containers.foresight import ENDS, SERVES, TOKEN_FOLDER
+from kubesim.containers.foresight import TOKEN_FOLDER
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.image_programs import missing
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.listening import DATABASES, Listener, listener_of, listens_at, serves_files, wanted_ports
 from kubesim.containers.log import ContainerLog, Source, printed_by, printed_lines, silent
 from kubesim.containers.nginx import FOLDER, LOGS, MAIN, TEMPLATES, ConfigurationError, Nginx
-from kubesim.containers.program import ERR, OUT, Effect, Program, ServeBytes, ServeHttp, at_once
+from kubesim.containers.program import ENDS, ERR, OUT, SERVES, Effect, Program, ServeBytes, ServeHttp, at_once
 from kubesim.containers.unknown_program import UNKNOWN, not_simulated
 from kubesim.containers.web_servers import (
     Answerer,

@@ -31,7 +31,7 @@ from kubesim.api.traffic import (
     kernel_of,
 )
 from kubesim.api.wire import DELETED, Options
-from kubesim.cluster import SimCluster
+from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording.facts import condition
 from kubesim.proxy.kernel import Kernel
 from kubesim.proxy.network import OUTSIDE
@@ -85,7 +85,7 @@ class Target(NamedTuple):
     tls: bool = False
 
 
-async def trace_packet(cluster: SimCluster, source: str, target: str, namespace: str = "default") -> PacketTrace:
+async def trace_packet(cluster: ObservedCluster, source: str, target: str, namespace: str = "default") -> PacketTrace:
     """Sends one request from `source` (a Pod, a node, "outside") to `target`; TraceError if there is no such thing."""
     sender = sender_of(cluster, source, namespace)
     wanted = target_of(cluster, target, namespace)
@@ -110,7 +110,7 @@ async def trace_packet(cluster: SimCluster, source: str, target: str, namespace:
     return PacketTrace(source, target, reply.outcome, _verdict(reply, why), hops, reply.code)
 
 
-async def _resolve(cluster: SimCluster, sender: Sender, name: str) -> Addresses:
+async def _resolve(cluster: ObservedCluster, sender: Sender, name: str) -> Addresses:
     if sender.node == OUTSIDE:
         hop = Hop("dns", OUTSIDE, f"{name}: names of the cluster are not known outside")
         return Addresses(reason="NXDOMAIN", hops=(hop,))
@@ -119,7 +119,7 @@ async def _resolve(cluster: SimCluster, sender: Sender, name: str) -> Addresses:
     return found
 
 
-async def _send(cluster: SimCluster, sender: Sender, connection: Connection) -> Reply:
+async def _send(cluster: ObservedCluster, sender: Sender, connection: Connection) -> Reply:
     if cluster.sim.network.is_down(sender.node):
         return Reply("lost", reason=f"the machine of {sender.node} is down", node=sender.node)
     handler = cluster.sim.network.handler(kernel_of(sender.node))
@@ -128,14 +128,14 @@ async def _send(cluster: SimCluster, sender: Sender, connection: Connection) -> 
     return reply
 
 
-def _kernel(cluster: SimCluster, node: str) -> Kernel:
+def _kernel(cluster: ObservedCluster, node: str) -> Kernel:
     kernel = cluster.pod_network.kernels.get(node)
     if kernel is None:
         raise TraceError(f'there is no machine called "{node}"')
     return kernel
 
 
-def _with_age(cluster: SimCluster, hop: Hop) -> Hop:
+def _with_age(cluster: ObservedCluster, hop: Hop) -> Hop:
     """Says how old the rules are, if kube-proxy no longer updates them."""
     kernel = cluster.pod_network.kernels.get(hop.at)
     if hop.kind != "rules" or kernel is None or kernel.frozen_seconds is None:
@@ -145,7 +145,7 @@ def _with_age(cluster: SimCluster, hop: Hop) -> Hop:
     return msgspec.structs.replace(hop, text=text, facts=hop.facts | {"stale_seconds": round(age, 3)})
 
 
-def _certificate(cluster: SimCluster, reply: Reply, host: str) -> tuple[Hop, ...]:
+def _certificate(cluster: ObservedCluster, reply: Reply, host: str) -> tuple[Hop, ...]:
     """Whose certificate a server with TLS has shown, and what a client says that was given no authority."""
     if not (presented := loaded(reply.certificates)):
         return ()
@@ -174,7 +174,7 @@ def _verdict(reply: Reply, why: str) -> str:
 # -- what the words mean ----------------------------------------------------------------------------------
 
 
-def sender_of(cluster: SimCluster, source: str, namespace: str) -> Sender:
+def sender_of(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
     """The Pod, the node or "outside"."""
     if source == OUTSIDE:
         return Sender(OUTSIDE, OUTSIDE_ADDRESS, namespace, f"a client outside of the cluster ({OUTSIDE_ADDRESS})")
@@ -195,7 +195,7 @@ def sender_of(cluster: SimCluster, source: str, namespace: str) -> Sender:
     raise TraceError(f'there is no Pod "{key}" and no node "{name}" ({known})')
 
 
-def target_of(cluster: SimCluster, target: str, namespace: str) -> Target:
+def target_of(cluster: ObservedCluster, target: str, namespace: str) -> Target:
     """An address or a name, from SERVICE, svc/NAME, pod/NAME, a node, an IP or a URL."""
     match = TARGET.fullmatch(target)
     if match is None or int(match["port"] or 0) > 65535:
@@ -205,7 +205,7 @@ def target_of(cluster: SimCluster, target: str, namespace: str) -> Target:
     return found._replace(tls=tls)
 
 
-def _target(cluster: SimCluster, match: re.Match[str], namespace: str) -> Target:
+def _target(cluster: ObservedCluster, match: re.Match[str], namespace: str) -> Target:
     usual = HTTPS_PORT if match["scheme"] == "https" else 0
     host, port, path = match["host"], int(match["port"] or usual), match["path"] or "/"
     kind, slash, name = host.partition("/")
@@ -220,7 +220,7 @@ def _target(cluster: SimCluster, match: re.Match[str], namespace: str) -> Target
     return Target(host, port or _port_of(cluster, host, namespace) or HTTP_PORT, path)
 
 
-def _pod_target(cluster: SimCluster, key: str, port: int, path: str) -> Target:
+def _pod_target(cluster: ObservedCluster, key: str, port: int, path: str) -> Target:
     pod = cluster.get(PODS, key)
     if pod is None:
         raise TraceError(f'there is no Pod "{key}"')
@@ -232,7 +232,7 @@ def _pod_target(cluster: SimCluster, key: str, port: int, path: str) -> Target:
     return Target(address, port or next(iter(declared), HTTP_PORT), path)
 
 
-def _port_of(cluster: SimCluster, host: str, namespace: str) -> int:
+def _port_of(cluster: ObservedCluster, host: str, namespace: str) -> int:
     """The first port of the Service that a name or an address means; 0 if it means none."""
     labels = host.split(".")
     service = cluster.get(SERVICES, f"{(*labels, namespace)[1]}/{labels[0]}")
@@ -250,7 +250,7 @@ def _addresses(service: Object) -> list[str]:
 # -- why there is no answer -------------------------------------------------------------------------------
 
 
-async def story_of(cluster: SimCluster, reply: Reply) -> str:
+async def story_of(cluster: ObservedCluster, reply: Reply) -> str:
     """Why a connection to `reply.address` failed, in a sentence; "" if there is no more to say than its reason."""
     present = next((pod for pod in cluster.all(PODS) if _ip(pod) == reply.address and not _is_host(pod)), None)
     if present is not None:
@@ -273,7 +273,7 @@ def _of_pod(pod: Stored, reply: Reply) -> str:
     return f"the Pod {pod.key} runs, but no container in it listens at port {reply.port}"
 
 
-def _of_node(cluster: SimCluster, pod: Stored) -> str:
+def _of_node(cluster: ObservedCluster, pod: Stored) -> str:
     """A Pod that does not answer although it is there: its machine may be dead."""
     name = pod.object["spec"].get("nodeName", "")
     network = cluster.sim.network
@@ -295,7 +295,9 @@ def _known_as(kernel: Kernel, reply: Reply) -> tuple[str, Endpoint, int] | None:
     return None
 
 
-async def _of_the_dead(cluster: SimCluster, kernel: Kernel, namespace: str, endpoint: Endpoint, revision: int) -> str:
+async def _of_the_dead(
+    cluster: ObservedCluster, kernel: Kernel, namespace: str, endpoint: Endpoint, revision: int
+) -> str:
     """A Pod that is gone and still in a node's rules."""
     knows = f"{kernel.name}'s kube-proxy still knows {endpoint.ip}"
     name = endpoint.pod
@@ -309,7 +311,7 @@ async def _of_the_dead(cluster: SimCluster, kernel: Kernel, namespace: str, endp
     return f"{knows}; the Pod {namespace}/{name} {since}"
 
 
-async def _deleted_for(cluster: SimCluster, namespace: str, name: str, revision: int) -> float | None:
+async def _deleted_for(cluster: ObservedCluster, namespace: str, name: str, revision: int) -> float | None:
     """How long ago a Pod was deleted, if the history since `revision` tells."""
     options = Options(resource_version=str(revision), field_selector=f"metadata.name={name}")
     try:

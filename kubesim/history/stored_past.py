@@ -20,8 +20,8 @@ from kubesim.api.resources import EVENTS, LEASES, RESOURCES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED, DELETED, MODIFIED
 from kubesim.apiserver.storage import at_revision, decode, etcd_prefix
-from kubesim.cluster import SimCluster
 from kubesim.etcd.messages import KeyValue
+from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording import Change
 from kubesim.history.recording.moments import Heartbeat, Moment, Written, resource_made_up
 from kubesim.sim import Origin
@@ -38,7 +38,7 @@ time_of = attrgetter("time_ns")
 class StoredPast:
     """What is known up to `until_ns` (None: now). `changes_max`: of more changes only the newest are known."""
 
-    def __init__(self, cluster: SimCluster, until_ns: int | None = None, changes_max: int | None = None) -> None:
+    def __init__(self, cluster: ObservedCluster, until_ns: int | None = None, changes_max: int | None = None) -> None:
         trace, clock, store = cluster.sim.trace, cluster.sim.clock, cluster.etcd.store
         self.now_ns = clock.now_ns() if until_ns is None else until_ns
         self.began_unix_ns = clock.unix_ns() - clock.now_ns()

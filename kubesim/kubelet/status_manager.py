@@ -15,11 +15,11 @@ from typing import Any
 
 from kubesim.api.errors import ApiError, ConflictError, NotFoundError, TransportError
 from kubesim.api.resources import PODS
+from kubesim.api.types import struct
 from kubesim.client.client import Client
 from kubesim.kubelet.pod_state import PodState, Stage
 from kubesim.kubelet.pod_status import DISRUPTION_TARGET, OWNED_CONDITIONS, TERMINATION_BY_KUBELET
 from kubesim.sim import CAUSES, Cause, Simulation, Tasks
-from kubesim.types import struct
 
 SYNC_PERIOD_SECONDS = 10.0
 

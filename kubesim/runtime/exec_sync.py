@@ -15,7 +15,7 @@ from kubesim.api.traffic import ANSWERED, CONNECTED, REFUSED, Addresses, HttpCal
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.container import Container
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.foresight import SUCCEEDS, TOKEN_FOLDER
+from kubesim.containers.foresight import TOKEN_FOLDER
 from kubesim.containers.http_message import HttpRequest
 from kubesim.containers.program import (
     ERR,
@@ -23,6 +23,7 @@ from kubesim.containers.program import (
     OUT,
     PREEMPT,
     SLICES_AT_ONCE_MAX,
+    SUCCEEDS,
     Control,
     Dial,
     Lookup,

@@ -21,7 +21,7 @@ from kubesim.api.views.core_container import EphemeralContainer
 from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.entrypoint import TERMINATION_LOG, Main, leaves_message, main_of
 from kubesim.containers.environment import File, Folder, size_of
-from kubesim.containers.foresight import ENDS, SERVES, Around
+from kubesim.containers.foresight import Around
 from kubesim.containers.known_images import known_image, own_image
 from kubesim.containers.listening import listener_of
 from kubesim.containers.profile import (
@@ -32,7 +32,7 @@ from kubesim.containers.profile import (
     is_live,
     told_behaviour,
 )
-from kubesim.containers.program import Control, Exit, Signal, Use
+from kubesim.containers.program import ENDS, SERVES, Control, Exit, Signal, Use
 from kubesim.containers.running_container import ExecError, RunningContainer
 from kubesim.containers.start_errors import RUNC_BYTES, app_armor_profiles, missing_profile
 from kubesim.runtime.catch_up import CatchUp

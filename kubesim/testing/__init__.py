@@ -15,10 +15,10 @@ Names are imported on first use, since pytest loads the plugin in every run of a
 
 from __future__ import annotations
 
-import sys
 from importlib import import_module
-from types import ModuleType
 from typing import TYPE_CHECKING, Any
+
+from kubesim._moved import MOVED
 
 if TYPE_CHECKING:
     from kubesim.testing import faults
@@ -40,12 +40,6 @@ _MODULES = {
     "simulate": "simulated",
     "until": "conditions",
 }
-# Released modules, and those that have their names now.
-_MOVED = {
-    "exploration": "simulated", "kopf_process": "programs", "leadership": "operator_process", "usual_life": "play",
-    "operator_transport": "operator_process", "sweep_plan": "sweep_runs", "sweep_plot": "sweep_results",
-    "sweep_settings": "sweep_runs", "sweep_workers": "sweep_runs",
-}  # fmt: skip
 
 __all__ = [
     "always",
@@ -63,18 +57,8 @@ __all__ = [
 
 
 def __getattr__(name: str) -> Any:
-    if name == "faults" or name in _MOVED:
+    if name == "faults" or f"testing.{name}" in MOVED:
         return import_module(f"kubesim.testing.{name}")
     if name not in _MODULES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(import_module(f"kubesim.testing.{_MODULES[name]}"), name)
-
-
-class _Moved(ModuleType):
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith("_"):  # Tools ask every module for such names, which is no reason to import a cluster.
-            raise AttributeError(name)
-        return getattr(import_module(f"{__name__}.{_MOVED[self.__name__.rpartition('.')[2]]}"), name)
-
-
-sys.modules.update({f"{__name__}.{old}": _Moved(f"{__name__}.{old}") for old in _MOVED})

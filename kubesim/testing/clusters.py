@@ -8,10 +8,10 @@ from functools import partial
 from typing import Any
 
 from kubesim.api.wire import Request, Response, Transport
-from kubesim.checks import Watching, check_settled
 from kubesim.client.client import Client
 from kubesim.client.gate import WRITES
 from kubesim.cluster import CONTROL_PLANE, Component, SimCluster
+from kubesim.testing.checks import Watching, check_settled
 from kubesim.testing.conditions import PRESENT
 from kubesim.testing.errors import BrokenInvariantError
 from kubesim.testing.hot_loops import HotLoops

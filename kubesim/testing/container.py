@@ -149,7 +149,7 @@ def account_folder() -> Path:
     import atexit
     import shutil
 
-    from kubesim.service import certificates
+    from kubesim.serve.service import certificates
 
     folder = Path(mkdtemp(prefix="kubesim-operator-"))
     atexit.register(shutil.rmtree, folder, ignore_errors=True)

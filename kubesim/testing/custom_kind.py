@@ -10,7 +10,7 @@ import msgspec
 from kubesim.api.custom_resources import storage_row
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
-from kubesim.client.kubectl.manifests import read_manifests
+from kubesim.kubectl.manifests import read_manifests
 
 if TYPE_CHECKING:
     from hypothesis.strategies import SearchStrategy

@@ -22,14 +22,14 @@ from urllib.parse import urlsplit
 
 from kubesim.apiserver.http import HttpFront
 from kubesim.cluster import SimCluster
-from kubesim.service.request_faults import RequestFaults
+from kubesim.serve.service.request_faults import RequestFaults
 from kubesim.sim import SimLoop, run
 from kubesim.sim.clock import wall_now
 
 PROGRAMS = ("etcd", "kube-apiserver")
 NODES = "KUBESIM_NODES"
 SCRIPT = '#!/bin/sh\nexec {python} -m kubesim.testing.envtest {program} "$@"\n'
-KUBECTL = '#!/bin/sh\nexec {python} -m kubesim.client.kubectl.process "$@"\n'  # For suites that call `user.Kubectl()`.
+KUBECTL = '#!/bin/sh\nexec {python} -m kubesim.kubectl.process "$@"\n'  # For suites that call `user.Kubectl()`.
 HEALTHY = b'HTTP/1.1 200 OK\r\nContent-Length: 17\r\nConnection: close\r\n\r\n{"health":"true"}'
 HELP = """A simulated kube-apiserver for envtest. Other flags are accepted and have no effect.
 

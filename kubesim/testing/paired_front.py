@@ -20,8 +20,8 @@ from kubesim.apiserver.http.listener import FOR_EVER_SECONDS
 from kubesim.apiserver.http.metrics import Metrics
 from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
-from kubesim.service import certificates
-from kubesim.service.request_faults import hang_up
+from kubesim.serve.service import certificates
+from kubesim.serve.service.request_faults import hang_up
 from kubesim.sim import Tasks
 from kubesim.sim.wall_timers import WallTimer, WallTimers
 

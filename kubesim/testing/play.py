@@ -19,9 +19,9 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate
 from kubesim.client.client import Client
 from kubesim.client.informer import Informers
-from kubesim.client.kubectl import KubectlError
 from kubesim.cluster import ADMIN, NotReachedError, SimCluster
 from kubesim.cluster.looking import UnknownKindError
+from kubesim.kubectl import KubectlError
 from kubesim.sim import Chance, DeadlockError, LivelockError, Process, run
 from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs

@@ -6,8 +6,8 @@
 
 A test that asks for `cluster` or `sim`, itself or through a fixture, has a loop of its own in virtual time; its async
 fixtures run there, too. Other plugins for coroutines (pytest-asyncio, anyio) keep all other tests. After the test the
-invariants of `kubesim.checks` must hold. `@pytest.mark.cluster(nodes=5, seed=3)` passes arguments to SimCluster. With
-`kubesim_async = auto` in the configuration every coroutine test runs on virtual time.
+invariants of `kubesim.testing.checks` must hold. `@pytest.mark.cluster(nodes=5, seed=3)` passes arguments to
+SimCluster. With `kubesim_async = auto` in the configuration every coroutine test runs on virtual time.
 
 `kubesim_server` is a cluster for programs outside of the test, on a clock that runs ten times as fast as the wall's.
 

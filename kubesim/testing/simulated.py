@@ -25,8 +25,8 @@ import msgspec
 
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
-from kubesim.client.kubectl.manifests import read_manifests
 from kubesim.cluster import NotReachedError
+from kubesim.kubectl.manifests import read_manifests
 from kubesim.sim import collecting_rarely
 from kubesim.sim.clock import computing_seconds
 from kubesim.testing.coverage import COVERED, Coverage, coverage_of

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from contextlib import redirect_stderr, redirect_stdout
 
 from kubesim.cluster import NotReachedError
-from kubesim.scenario import Verdict, find_scenario, load_scenario, run_scenario
+from kubesim.lessons.scenario import Verdict, find_scenario, load_scenario, run_scenario
 from kubesim.sim import SimulationError, run
 from kubesim.testing.sweep_runs import Outcome, Planned
 

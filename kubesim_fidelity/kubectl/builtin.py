@@ -11,9 +11,9 @@ from functools import partial
 
 from kubesim.api.front import Reply
 from kubesim.api.session import STDERR, STDOUT
-from kubesim.client.kubectl.terminal import Terminal
-from kubesim.client.shell import StudentShell
 from kubesim.cluster import SimCluster
+from kubesim.kubectl.shell import StudentShell
+from kubesim.kubectl.terminal import Terminal
 from kubesim.sim import run
 from kubesim_fidelity.kubectl.player import POLL_SECONDS, STEP_SECONDS, TIMED_OUT, filled, in_namespace
 from kubesim_fidelity.kubectl.transcripts import Answer, Case, Command

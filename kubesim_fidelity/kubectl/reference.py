@@ -6,8 +6,8 @@ import sys
 from collections import Counter
 from typing import NamedTuple
 
-from kubesim.client.kubectl.help import spelling, usage_of
-from kubesim.client.kubectl.verbs import Verb, root
+from kubesim.kubectl.help import spelling, usage_of
+from kubesim.kubectl.verbs import Verb, root
 
 
 class Known(NamedTuple):
@@ -48,7 +48,7 @@ DIFFERENT = (
 
 HEAD = """# The built-in kubectl
 
-<!-- Made by `make reference` from kubesim/client/kubectl/verbs.txt and kubesim_fidelity/kubectl/reference.py. -->
+<!-- Made by `make reference` from kubesim/kubectl/verbs.txt and kubesim_fidelity/kubectl/reference.py. -->
 
 kubesim has a kubectl of its own, with the words, columns and exit codes of v1.36.
 

@@ -16,8 +16,8 @@ from contextlib import suppress
 from kubesim.api.errors import ApiError
 from kubesim.api.meta import field
 from kubesim.api.wire import Options
-from kubesim.client.kubectl import Kubectl
-from kubesim.client.kubectl.command import RefusedError, targets
+from kubesim.kubectl import Kubectl
+from kubesim.kubectl.command import RefusedError, targets
 
 KUBECTL = "$KUBECTL "
 COMMAND_SECONDS = 0.3  # What a kubectl of the recordings takes before the next command of its line begins.

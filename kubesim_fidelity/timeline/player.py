@@ -25,9 +25,9 @@ from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED
 from kubesim.client.client import Client
-from kubesim.client.kubectl.command import KubectlError
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change, RecordingWriter, condition, decode_lines
+from kubesim.kubectl.command import KubectlError
 from kubesim.kubelet import NodeConfig
 from kubesim.runtime import HOLLOW
 from kubesim.sim import Chance, Clock, Tasks, UnknownTargetError, because

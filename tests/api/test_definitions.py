@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from kubesim import protobuf, types
+from kubesim.api import protobuf, types
+from kubesim.api.protobuf.message import codec_of, message
 from kubesim.api.schema import STRICT, Schema
 from kubesim.api.schema.definitions import definition, descriptions
-from kubesim.protobuf.message import codec_of, message
 
 CORE = "io.k8s.api.core.v1."
 CACHES = (types.read_package, message, codec_of)

@@ -8,10 +8,10 @@ import pytest
 
 import kubesim.api.views as views
 from kubesim.api.stored import Stored
+from kubesim.api.types import is_struct, shown, underlying
 from kubesim.api.views import Deployment, EndpointSlice, Event, Node, Pod, Service, View, deref, read
 from kubesim.api.views.base import wire_name, without_nulls
 from kubesim.api.views.meta import ApiObject
-from kubesim.types import is_struct, shown, underlying
 
 PLAIN = {
     "string": {str}, "meta.v1.Time": {str}, "meta.v1.MicroTime": {str}, "meta.v1.Duration": {str},

@@ -13,8 +13,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubesim.api import go_yaml, yaml_nodes
-from kubesim.client.kubectl.documents import from_yaml
-from kubesim.client.kubectl.manifests import ManifestError, parse_manifests
+from kubesim.kubectl.documents import from_yaml
+from kubesim.kubectl.manifests import ManifestError, parse_manifests
 
 MANIFEST = "apiVersion: example.com/v1\nkind: Sample\nmetadata: {name: a}\nspec:\n  value: %s\n"
 RECORDED = [json.loads(line) for line in Path(__file__).with_name("kubectl_yaml.jsonl").read_text().splitlines()]

@@ -13,7 +13,7 @@ import orjson
 import pytest
 
 from tests.cli.conftest import Call
-from tests.compare.planting import source, with_other_words, without_event
+from tests.history.compare.planting import source, with_other_words, without_event
 
 GOLDEN = Path(__file__).parent.parent / "golden" / "timelines"
 FIRST_POD = str(GOLDEN / "first-pod.jsonl.gz")

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.exercise.course import LEVELS, Learned, courses, files, overview, read_course, topics
-from kubesim.service.hints import addressed
+from kubesim.lessons.exercise.course import LEVELS, Learned, courses, files, overview, read_course, topics
+from kubesim.serve.service.hints import addressed
 from tests.cli.conftest import Call
 from tools import first_class
 

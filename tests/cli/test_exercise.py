@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.exercise import exercises
-from kubesim.service.profile import Profile, Settings
+from kubesim.lessons.exercise import exercises
+from kubesim.serve.service.profile import Profile, Settings
 from tests.cli.conftest import Call
 
 

@@ -53,20 +53,26 @@ def test_help_imports_no_command(tmp_path: Path) -> None:
     """Teaches: the list of commands is a table."""
     modules = imported(tmp_path, "--help")
     ours = {name for name in modules if name.startswith("kubesim")}
-    assert ours == {"kubesim", "kubesim.cli", "kubesim.cli.main", "kubesim.cli.visible"}
+    assert ours == {"kubesim", "kubesim._moved", "kubesim.cli", "kubesim.cli.main", "kubesim.cli.visible"}
     assert among(modules, ("asyncio", "msgspec", "rich", "ssl", "yaml")) == []
 
 
 def test_a_lesson_imports_what_it_plays(tmp_path: Path) -> None:
     """Teaches: no server, no files of etcd, no addons and no shell, as long as the lesson has none."""
-    others = ("kubesim.addons", "kubesim.apiserver.http", "kubesim.etcd.storage", "kubesim.exercise", "kubesim.web")
+    others = (
+        "kubesim.addons",
+        "kubesim.apiserver.http",
+        "kubesim.etcd.storage",
+        "kubesim.lessons.exercise",
+        "kubesim.history.web",
+    )
     assert among(imported(tmp_path, "run node-failure"), (*SERVING, *SELDOM, SHELL, *others)) == []
 
 
 def test_a_service_starts_without_what_few_clusters_need(served: Path) -> None:
     """Teaches: the command makes the certificates meanwhile, and scenarios are read when there is one."""
     modules = set(re.findall(r"^import time:.*\| +(\S+)$", (served / "log-of-start").read_text(), re.MULTILINE))
-    assert "kubesim.service.https_server" in modules
+    assert "kubesim.serve.service.https_server" in modules
     assert among(modules, (*SELDOM, "click", "cryptography", "pydantic", "rich")) == []
 
 

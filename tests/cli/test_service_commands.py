@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.cli.main import main
-from kubesim.service.profile import Profile, Settings, write_pid
+from kubesim.serve.service.profile import Profile, Settings, write_pid
 
 
 @pytest.fixture

@@ -1,6 +1,6 @@
 """Files of the first release, in tests/golden/stored: whatever is new, they open and mean what they meant.
 
-The state of a cluster is opened in tests/service/test_state.py. Never write these files again.
+The state of a cluster is opened in tests/serve/service/test_state.py. Never write these files again.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import pytest
 
 from kubesim.history.picture import Picture, clock_of
 from kubesim.history.recording import read_recording
-from kubesim.web import data_of
+from kubesim.history.web import data_of
 from tests.cli.conftest import Call
 
 STORED = Path(__file__).parent.parent / "golden" / "stored"

@@ -10,7 +10,7 @@ import pytest
 from kubesim.cli.terminal import wrapped
 from kubesim.cli.timeline import ACTOR_COLUMN, ACTOR_WIDTH, Timeline, laid_out
 from kubesim.cli.visible import visible
-from kubesim.scenario import Line
+from kubesim.lessons.scenario import Line
 
 ESCAPE = "\x1b"
 LONG = Line(75.0, "taint-eviction-controller", "Pod a is deleted " + "and more " * 12, "300.0 s after " + "b " * 60)

@@ -22,8 +22,8 @@ from kubesim.cli.top.app import Top
 from kubesim.cli.top.rows import rows
 from kubesim.cluster import SimCluster
 from kubesim.history.picture import Picture, node_of, pod_of
-from kubesim.service import ServiceError
-from kubesim.service.control.control import PREFIX, Control
+from kubesim.serve.service import ServiceError
+from kubesim.serve.service.control.control import PREFIX, Control
 from kubesim.sim import SimLoop
 
 ADMIN = User("kubernetes-admin", (MASTERS,))

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from kubesim.cli import trust
-from kubesim.scenario import ScenarioError
+from kubesim.lessons.scenario import ScenarioError
 from tests.cli.conftest import Call, Files
-from tests.service.test_host_webhooks import webhook
+from tests.serve.service.test_host_webhooks import webhook
 
 PLUGIN = """\
 from kubesim.scheduler.framework.interface import Plugin

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from kubesim.api.session import STDIN, session_pair
-from kubesim.client.shell import Console, StudentShell
 from kubesim.cluster import SimCluster
+from kubesim.kubectl.shell import Console, StudentShell
 
 
 async def with_web(cluster: SimCluster) -> StudentShell:

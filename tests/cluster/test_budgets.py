@@ -17,8 +17,8 @@ from kubesim.api.resources import (
 )
 from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate, Options, Request
-from kubesim.client.kubectl.command import KubectlError
 from kubesim.cluster import SimCluster
+from kubesim.kubectl.command import KubectlError
 
 ADMIN = ClientCertificate("kubernetes-admin", ("system:masters",))
 LABELS = {"app": "web"}

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from kubesim.containers.foresight import ENDS, LIVE, SERVES, Around, Foresight, foresee
+from kubesim.containers.foresight import LIVE, Around, Foresight, foresee
 from kubesim.containers.known_images import known_image
+from kubesim.containers.program import ENDS, SERVES
 
 
 @pytest.mark.parametrize(

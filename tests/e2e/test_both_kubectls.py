@@ -22,12 +22,12 @@ import pytest
 
 from kubesim.addons.catalogue import Addons
 from kubesim.api.resources import SERVICE_ACCOUNTS
-from kubesim.client.kubectl import Kubectl
-from kubesim.client.kubectl.remote import RemoteFront
-from kubesim.client.kubectl.terminal import Terminal
+from kubesim.kubectl import Kubectl
+from kubesim.kubectl.remote import RemoteFront
+from kubesim.kubectl.terminal import Terminal
 from kubesim.sim.clock import wall_now
 from kubesim.testing.server import Server
-from tests.client.kubectl.random_objects import KINDS, LEAST, create_random
+from tests.kubectl.random_objects import KINDS, LEAST, create_random
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 

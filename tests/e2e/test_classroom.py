@@ -12,8 +12,8 @@ import orjson
 import pytest
 from aiohttp import web
 
-from kubesim.bridge.page import app_of
-from kubesim.bridge.roster import Roster
+from kubesim.serve.bridge.page import app_of
+from kubesim.serve.bridge.roster import Roster
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(120)]
 

@@ -11,13 +11,13 @@ from threading import Event
 import pytest
 
 from kubesim.cli.timeline import Quiz
-from kubesim.exercise import exercises, load_exercise
-from kubesim.exercise.course import courses, file_of, read_course
-from kubesim.exercise.schema import SHELL_BLOCK, Mistake
-from kubesim.scenario.questions import Question
-from kubesim.service import ServiceError
-from kubesim.service.control.client import ask
-from kubesim.service.profile import Profile
+from kubesim.lessons.exercise import exercises, load_exercise
+from kubesim.lessons.exercise.course import courses, file_of, read_course
+from kubesim.lessons.exercise.schema import SHELL_BLOCK, Mistake
+from kubesim.lessons.scenario.questions import Question
+from kubesim.serve.service import ServiceError
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.profile import Profile
 from tests.cli.conftest import Call
 from tests.cli.conftest import call as call
 from tests.e2e.conftest import Served

@@ -9,7 +9,7 @@ from zipfile import ZipFile
 
 import pytest
 
-from kubesim.scenario import find_scenario, load_scenario
+from kubesim.lessons.scenario import find_scenario, load_scenario
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
 

@@ -44,7 +44,7 @@ PLACEHOLDER = re.compile(r"[A-Z][A-Z_]*(=[A-Z])?|.*[…·].*|.*\b(HOST|NAME|FILE
 ELSEWHERE = ("--context", "--speed", "--mqtt", "kubesim site", "kubesim share")
 WITHOUT_A_SERVED_CLUSTER = ("run", "scenarios", "version", "completion")
 QUESTIONS = ("trace-packet", "what-if", "exercise", "auth")
-NEEDS_A_REAL_CLUSTER = ("kubesim.realcluster.session",)
+NEEDS_A_REAL_CLUSTER = ("kubesim.interop.realcluster.session",)
 OF_THE_READER = ("WebsiteController", "my-tool")  # A snippet that uses them is only read, and its imports are tried.
 PASTED_AS_A_WHOLE = "docs/course.md"  # By test_course.py.
 WITH_CLUSTERS_OF_ITS_OWN = "docs/reference/etcd.md"
@@ -139,7 +139,7 @@ def test_every_command_is_one_that_the_program_understands() -> None:
 
 
 def simulated() -> list[str]:
-    """Commands that make a cluster of their own. Lessons are run plainly elsewhere (tests/scenario)."""
+    """Commands that make a cluster of their own. Lessons are run plainly elsewhere (tests/lessons/scenario)."""
     found = [
         each.text
         for each in commands()

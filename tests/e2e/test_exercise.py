@@ -12,11 +12,11 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.conftest import Served
-from tests.service.test_host_webhooks import webhook
+from tests.serve.service.test_host_webhooks import webhook
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
 
-FOREIGN = Path(__file__).parents[1] / "exercise" / "foreign"
+FOREIGN = Path(__file__).parents[1] / "lessons" / "exercise" / "foreign"
 MENDED = '{"spec":{"selector":{"app":"shop"}}}'
 
 

@@ -23,21 +23,21 @@ import yaml
 
 from kubesim.api.front import Reply
 from kubesim.api.session import STDERR, STDOUT
-from kubesim.client.kubectl import Command
-from kubesim.client.kubectl.command import parse_words
-from kubesim.client.kubectl.terminal import Terminal
-from kubesim.client.shell import StudentShell
 from kubesim.cluster import SimCluster
-from kubesim.exercise import load_exercise
-from kubesim.exercise.course import files
-from kubesim.exercise.trial import attempt_at
-from kubesim.exercise.workplace import run_within, ssh
-from kubesim.scenario import load_scenario
-from kubesim.scenario.nodes import cluster_of
-from kubesim.service.temporary_endpoint import served
+from kubesim.kubectl import Command
+from kubesim.kubectl.command import parse_words
+from kubesim.kubectl.shell import StudentShell
+from kubesim.kubectl.terminal import Terminal
+from kubesim.lessons.exercise import load_exercise
+from kubesim.lessons.exercise.course import files
+from kubesim.lessons.exercise.trial import attempt_at
+from kubesim.lessons.exercise.workplace import run_within, ssh
+from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario.nodes import cluster_of
+from kubesim.serve.service.temporary_endpoint import served
 from kubesim.sim import run
 from kubesim_fidelity.kubectl.comparison import AGE
-from tests.client.kubectl.recorded import by_a_process, masked, text_in
+from tests.kubectl.recorded import by_a_process, masked, text_in
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 SHOWN = re.compile(r"^    (?:\$ )?(kubectl (?:.*<<'?EOF'?(?:\n.*)*?\n *EOF|.*))$", re.MULTILINE)
@@ -196,6 +196,6 @@ def test_both_kubectls_answer_alike(step: str, tmp_path: Path, certificates: Pat
 def test_ours_as_a_process_reads_as_the_real_one(tmp_path: Path) -> None:
     """Teaches: over HTTPS, with the pipes, files and editor of this machine, it is the same kubectl."""
     program = tmp_path / "kubectl"
-    program.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m kubesim.client.kubectl.process "$@"\n')
+    program.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m kubesim.kubectl.process "$@"\n')
     program.chmod(0o755)
     assert by_a_process("apply", str(program)) == text_in("apply")

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from tests.compose.test_as_compose import CASES, written
+from tests.interop.compose.test_as_compose import CASES, written
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
 TWO_CRASH = """

@@ -18,7 +18,7 @@ import pytest
 
 from kubesim.history.recording import ordered_outcome, read_recording
 from tests.e2e.conftest import Served
-from tests.realcluster.conftest import install_stand_ins
+from tests.interop.realcluster.conftest import install_stand_ins
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
 

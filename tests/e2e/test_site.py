@@ -13,11 +13,11 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.browser.site.bundle import in_node, write
-from kubesim.browser.site.fetching import npm_package
-from kubesim.browser.site.files import SiteHandler, build_site, made
-from kubesim.exercise import load_exercise
-from kubesim.exercise.course import file_of, files, read_course, title_in
+from kubesim.lessons.exercise import load_exercise
+from kubesim.lessons.exercise.course import file_of, files, read_course, title_in
+from kubesim.serve.browser.site.bundle import in_node, write
+from kubesim.serve.browser.site.fetching import npm_package
+from kubesim.serve.browser.site.files import SiteHandler, build_site, made
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served, without
 from tests.e2e.programs import recording_hashes

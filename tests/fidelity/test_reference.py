@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from kubesim.fidelity.reference import reference
+from kubesim.cli.coverage.reference import reference
 
 PAGE = Path(__file__).parent.parent.parent / "docs" / "reference" / "coverage.md"
 
 
 def test_the_page_is_up_to_date() -> None:
-    """Teaches: python -m kubesim.fidelity.reference > docs/reference/coverage.md."""
+    """Teaches: python -m kubesim.cli.coverage.reference > docs/reference/coverage.md."""
     assert PAGE.read_text(encoding="utf-8") == reference()
 
 

@@ -12,11 +12,11 @@ from hypothesis import strategies as st
 
 from kubesim.api.stored import Stored
 from kubesim.apiserver.kinds.core.pod import merge_label_keys
-from kubesim.checks import placement_problems
 from kubesim.scheduler.config.file import parse_configuration
 from kubesim.scheduler.framework.interface import Preemption
 from kubesim.scheduler.framework.status import Code
 from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
+from kubesim.testing.checks import placement_problems
 
 ZONE, HOSTNAME = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"

@@ -1,7 +1,8 @@
 """The OpenAPI definitions of the built-in kinds, as `/openapi/v3` and `kubectl explain` show them.
 
-Made from `kubesim.types`. Their texts are those of Kubernetes' authors: they are no part of this repository, but come
-into the wheel when it is built (`tools/build_descriptions.py`). Without that file, everything has an empty description.
+Made from `kubesim.api.types`. Their texts are those of Kubernetes' authors: they are no part of this repository, but
+come into the wheel when it is built (`tools/build_descriptions.py`). Without that file, everything has an empty
+description.
 Left out: the marks of unions. Upstream: k8s.io/kube-openapi/pkg/generators.
 """
 
@@ -13,7 +14,7 @@ from typing import Any
 
 import orjson
 
-from kubesim.types import (
+from kubesim.api.types import (
     FOLDER,
     OF_KUBERNETES,
     PACKAGES,

@@ -39,7 +39,7 @@ from kubesim.api.schema.node import (
 from kubesim.api.schema.quick import is_fine, quick_object, quick_of
 from kubesim.api.schema.walk import DecodeError, Walk
 from kubesim.api.stored import Object
-from kubesim.types import Field, is_atomic, is_struct, shown, struct_of, underlying
+from kubesim.api.types import Field, is_atomic, is_struct, shown, struct_of, underlying
 
 # Kinds that only other servers have, or that are no objects.
 OF_OTHER_SERVERS = (

@@ -16,6 +16,8 @@ import yaml
 from kubesim.api import go_yaml, yaml_nodes
 from kubesim.api.errors import BadRequestError, RequestEntityTooLargeError, UnsupportedMediaTypeError
 from kubesim.api.go_json import NESTING_MAX, may_nest_too_deep, nests_too_deep, syntax_error
+from kubesim.api.protobuf import MEDIA_TYPE as PROTOBUF
+from kubesim.api.protobuf import encode as to_protobuf
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import (
@@ -51,8 +53,6 @@ from kubesim.apiserver.kinds.columns import Printer
 from kubesim.apiserver.registry.get import continue_from, expired_page
 from kubesim.apiserver.reviews import answer_review, is_review
 from kubesim.apiserver.server import ApiServer
-from kubesim.protobuf import MEDIA_TYPE as PROTOBUF
-from kubesim.protobuf import encode as to_protobuf
 from kubesim.sim import Cause
 from kubesim.sim.wall_timers import wall_time
 

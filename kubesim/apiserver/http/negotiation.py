@@ -15,8 +15,8 @@ import msgspec
 
 from kubesim import KUBERNETES_MINOR, KUBERNETES_VERSION
 from kubesim.api.errors import NotAcceptableError
+from kubesim.api.protobuf import MEDIA_TYPE
 from kubesim.api.stored import Object
-from kubesim.protobuf import MEDIA_TYPE
 
 META, DISCOVERY = "meta.k8s.io", "apidiscovery.k8s.io"
 TABLE, PARTIAL, PARTIAL_LIST = "Table", "PartialObjectMetadata", "PartialObjectMetadataList"

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from hashlib import sha512
 from typing import TYPE_CHECKING
 
-from kubesim import protobuf
+from kubesim.api import protobuf
 from kubesim.api.errors import MethodNotSupportedError, NotFoundError
 from kubesim.api.stored import Object
 from kubesim.api.tokens import KEYS, issuer_page

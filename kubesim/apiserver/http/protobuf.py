@@ -1,4 +1,4 @@
-"""Bodies and answers in protobuf, which Go programs speak by default: `kubesim.protobuf` between HTTP and the server.
+"""Request and response bodies in protobuf, the default of Go clients, encoded by `kubesim.api.protobuf`.
 
 The message of a revision is made once and kept beside it, as its JSON is. Upstream: k8s.io/apiserver/pkg/endpoints.
 """
@@ -8,11 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubesim.api.errors import ApiError, BadRequestError
-from kubesim.api.resources import Resource
-from kubesim.api.stored import Object, Stored
-from kubesim.api.wire import Response, WatchEvent
-from kubesim.apiserver.http import answers
-from kubesim.protobuf import (
+from kubesim.api.protobuf import (
     END,
     MEDIA_TYPE,
     DecodeError,
@@ -28,7 +24,11 @@ from kubesim.protobuf import (
     opened,
     watch_frame,
 )
-from kubesim.protobuf import has_message as is_known
+from kubesim.api.protobuf import has_message as is_known
+from kubesim.api.resources import Resource
+from kubesim.api.stored import Object, Stored
+from kubesim.api.wire import Response, WatchEvent
+from kubesim.apiserver.http import answers
 
 STREAM_TYPE = f"{MEDIA_TYPE};stream=watch"
 SHOWN_BYTES_MAX = 30

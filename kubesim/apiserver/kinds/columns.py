@@ -18,9 +18,9 @@ from kubesim.api.meta import field as value_at
 from kubesim.api.schema.definitions import descriptions
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
+from kubesim.api.types import is_struct, shown
 from kubesim.apiserver.decoding import Decoder, Default
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.types import is_struct, shown
 
 NONE, UNKNOWN, UNSET = "<none>", "<unknown>", "<unset>"
 Moment = int  # Nanoseconds since 1970.

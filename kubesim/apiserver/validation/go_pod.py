@@ -1,7 +1,7 @@
 """A Pod's spec as Go's internal type shows it: all fields in the order of the struct, the unset ones null or zero.
 
 Refusals of a change show the difference of two such texts, with line numbers, so every field counts. Internal types
-have the fields of the published ones (`kubesim.types`) without names for JSON, and nearly always in the same order;
+have the fields of the published ones (`kubesim.api.types`) without names for JSON, and nearly always in the same order;
 where it is another, it stands here.
 Upstream: pkg/apis/core/types.go, Diff in k8s.io/apimachinery/pkg/util/diff.
 """
@@ -16,7 +16,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.types import is_struct, struct, underlying
+from kubesim.api.types import is_struct, struct, underlying
 
 # Fields in the internal order; what is not named is not there.
 ORDERS = {

@@ -33,8 +33,8 @@ def top(profile_name: str, home: Path) -> None:
     from functools import partial
 
     from kubesim.cli.top.app import Top
-    from kubesim.service.control.client import ask
-    from kubesim.service.profile import existing
+    from kubesim.serve.service.control.client import ask
+    from kubesim.serve.service.profile import existing
 
     service = partial(ask, existing(home, profile_name), "POST")
     Top(service, service("dashboard/news")).run()

@@ -10,9 +10,8 @@ import re
 import sys
 from collections.abc import Sequence
 
-from kubesim.containers.foresight import ENDS, MOMENT_SECONDS, SERVES
 from kubesim.containers.known_images import KnownImage
-from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
+from kubesim.containers.program import ENDS, ERR, MOMENT_SECONDS, OUT, SERVES, Program, Sleep, Write
 from kubesim.containers.python.source import missing_module
 from kubesim.containers.shell.files import Files
 from kubesim.containers.shell.shell import Shell

@@ -14,11 +14,11 @@ from inspect import GEN_RUNNING, getgeneratorstate
 from typing import NamedTuple
 
 from kubesim.api.regexp.searcher import TooComplexError
-from kubesim.containers.foresight import FOR_EVER
 from kubesim.containers.program import (
     ERR,
     FILL_BYTES,
     FILL_SECONDS,
+    FOR_EVER,
     KEPT_BYTES,
     PREEMPT,
     Await,

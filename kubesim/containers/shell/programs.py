@@ -14,11 +14,10 @@ from functools import lru_cache, partial
 from kubesim.containers.commands import ASKED_ONLY
 from kubesim.containers.entrypoint import is_long_running, servers_of
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.foresight import MOMENT_SECONDS, SERVES, SUCCEEDS
 from kubesim.containers.image_programs import has_program, missing
 from kubesim.containers.image_programs import words as words_of
 from kubesim.containers.known_images import KnownImage
-from kubesim.containers.program import ERR, Program, Sleep, Write
+from kubesim.containers.program import ERR, MOMENT_SECONDS, SERVES, SUCCEEDS, Program, Sleep, Write
 from kubesim.containers.shell.apps import APPS, VERSION_OPTIONS, plays_script, version
 from kubesim.containers.shell.awk import awk
 from kubesim.containers.shell.builtins import BUILTINS

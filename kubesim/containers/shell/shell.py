@@ -14,11 +14,13 @@ from typing import NamedTuple
 
 from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.foresight import ENDS, SERVES, SUCCEEDS
 from kubesim.containers.program import (
+    ENDS,
     ERR,
     KEPT_BYTES,
     OUT,
+    SERVES,
+    SUCCEEDS,
     Editing,
     Effect,
     Interrupted,

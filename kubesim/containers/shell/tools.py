@@ -15,8 +15,7 @@ from io import BytesIO
 from typing import NamedTuple, NoReturn
 
 from kubesim.containers.environment import LargeFile, size_of
-from kubesim.containers.foresight import FOR_EVER
-from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Effect, Program, Read, Sleep, Use, Write
+from kubesim.containers.program import ERR, FOR_EVER, KEPT_BYTES, OUT, Effect, Program, Read, Sleep, Use, Write
 from kubesim.containers.shell.errors import ToolError
 from kubesim.containers.shell.files import NO_SUCH, NOT_KEPT, is_cut
 from kubesim.containers.shell.processes import Target

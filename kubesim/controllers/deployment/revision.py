@@ -19,8 +19,8 @@ import orjson
 from kubesim.api.quantity import canonical
 from kubesim.api.services import DEPLOYMENT_REVISION, LAST_APPLIED
 from kubesim.api.stored import Object, Stored
+from kubesim.api.types import Field, is_struct, struct, underlying
 from kubesim.sim.chance import NAME_ALPHABET
-from kubesim.types import Field, is_struct, struct, underlying
 
 POD_TEMPLATE_HASH = "pod-template-hash"
 REVISION_HISTORY = "deployment.kubernetes.io/revision-history"
@@ -152,7 +152,7 @@ class UnknownFieldError(LookupError):
 
 
 def dump(value: Any, type_: str) -> str:
-    """A value with its type in front; `type_` is one of `kubesim.types`: `core.v1.PodTemplateSpec`."""
+    """A value with its type in front; `type_` is one of `kubesim.api.types`: `core.v1.PodTemplateSpec`."""
     return f"({_printed(type_)}){_bare(value, type_.removeprefix('*') if value is not None else type_)}"
 
 

@@ -21,12 +21,12 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.apiserver.storage import etcd_prefix
 from kubesim.client.informer import MISSED
-from kubesim.cluster import SimCluster
 from kubesim.etcd.messages import KeyValue
 from kubesim.history.narration.causes import MONITOR, Interpreter, Meant, is_command, is_of_system, is_turned
 from kubesim.history.narration.events import Fact
 from kubesim.history.narration.meaning import Killed, Kills, killed, meaning, subject_of
 from kubesim.history.narration.narrator import looked_ns
+from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording import ATTEMPT
 from kubesim.history.recording.moments import FAULT, Heartbeat, Row, Written, beginning, recorded
 from kubesim.history.recording.observer import kind_name
@@ -250,7 +250,7 @@ def _stance(written: Written | None) -> tuple[Any, ...]:
 class PastOfCluster(Past):
     """The past of a simulated cluster up to `until_ns` (None: now). Made on the loop, it may be asked in a thread."""
 
-    def __init__(self, cluster: SimCluster, until_ns: int | None = None) -> None:
+    def __init__(self, cluster: ObservedCluster, until_ns: int | None = None) -> None:
         super().__init__()
         self._stored = stored = StoredPast(cluster, until_ns)
         self.now_ns, self.began_unix_ns, self.begins_ns = stored.now_ns, stored.began_unix_ns, stored.begins_ns

@@ -8,13 +8,13 @@ from typing import NamedTuple, Protocol
 from kubesim.api.resources import LEASES
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object, Stored
-from kubesim.cluster import SimCluster
 from kubesim.history.narration.events import What, name_of
 from kubesim.history.narration.meaning import BACK_OFF
 from kubesim.history.narration.narrator import SILENT_AFTER_SECONDS, looked_ns, lost_ns
 from kubesim.history.narration.words import (
     said,
 )
+from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording import condition
 from kubesim.sim.clock import parse_timestamp_ns
 
@@ -151,7 +151,7 @@ KINDS = ("Node", "Pod", "Deployment", "Job")
 class Present:
     """A running cluster as `upcoming` asks about it."""
 
-    def __init__(self, cluster: SimCluster) -> None:
+    def __init__(self, cluster: ObservedCluster) -> None:
         self._cluster = cluster
         self.looked_ns = looked_ns(cluster.sim.trace)
 
@@ -176,14 +176,14 @@ class Present:
         return self.seconds_of(date) if date else None
 
 
-def deadlines(cluster: SimCluster) -> list[Awaited]:
+def deadlines(cluster: ObservedCluster) -> list[Awaited]:
     """Everything that is due, the first first."""
     present, latest = Present(cluster), cluster.observer.latest
     there = [stored.object for kind in KINDS for stored in latest.get(kind, {}).values()]
     return sorted({each for obj in there for each in awaited(present, obj)})
 
 
-def heartbeats(cluster: SimCluster) -> dict[str, float]:
+def heartbeats(cluster: ObservedCluster) -> dict[str, float]:
     """Node -> the virtual second of its last heartbeat."""
     present = Present(cluster)
     renewed = {name: present.renewed_seconds(name) for name in sorted(cluster.observer.latest.get("Node", {}))}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubesim.addons.metrics_server import bytes_quantity, nanocores_quantity
+from kubesim.cluster.metrics_server import bytes_quantity, nanocores_quantity
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import orjson
 import pytest
 import yaml
 
-from kubesim import protobuf
+from kubesim.api import protobuf
 from kubesim.apiserver.http import answers
 from kubesim.apiserver.http.bulk import PIECES_PER_TURN, Bulk
 from kubesim.sim import Simulation, Tasks, next_turn

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.protobuf import MAGIC, decode, encode, envelope
+from kubesim.api.protobuf.message import fields, message
 from kubesim.apiserver.http.negotiation import PARTIAL, PROTOBUF_TYPE, TABLE, negotiate, wants_protobuf
-from kubesim.protobuf import MAGIC, decode, encode, envelope
-from kubesim.protobuf.message import fields, message
 
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 PODS = "/api/v1/namespaces/default/pods"

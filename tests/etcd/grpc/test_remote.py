@@ -19,10 +19,10 @@ from kubesim.etcd.grpc.process import Tls
 from kubesim.etcd.grpc.remote import RemoteMember
 from kubesim.etcd.grpc.server import LOOPBACK
 from kubesim.history.recording import condition
-from kubesim.service.certificates import Files, ensure
-from kubesim.service.errors import ServiceError
-from kubesim.service.profile import Settings
-from kubesim.service.remote_state import RemoteState
+from kubesim.serve.service.certificates import Files, ensure
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.profile import Settings
+from kubesim.serve.service.remote_state import RemoteState
 from kubesim.sim import Simulation
 
 PODS, NAMESPACE = b"/registry/pods/", b"/registry/namespaces/default"

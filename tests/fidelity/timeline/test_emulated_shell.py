@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, NODES, PODS
-from kubesim.client.kubectl.command import KubectlError
 from kubesim.cluster import SimCluster
+from kubesim.kubectl.command import KubectlError
 from kubesim_fidelity.timeline.emulated_shell import Shell, ShellError, commands, flag, without_namespace
 
 HOLLOW = pytest.mark.cluster(nodes=1, behavior="hollow")

@@ -1,0 +1,88 @@
+"""Keeps the import paths of earlier releases working.
+
+An old path gives the same module object as the new one, so `isinstance`, pickles and `python -m` work with both.
+Type checkers do not run this finder: a documented old path also has a `.pyi` file that re-exports its names.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from importlib import import_module
+from importlib.machinery import ModuleSpec
+from types import CodeType, ModuleType
+from typing import Any
+
+# Old path -> new path, both below `kubesim.`. The submodules of a package move with it; the longest match applies.
+MOVED = {
+    "bridge": "serve.bridge",
+    "browser": "serve.browser",
+    "checks": "testing.checks",
+    "client.kubectl": "kubectl",
+    "client.shell": "kubectl.shell",
+    "compare": "history.compare",
+    "compose": "interop.compose",
+    "exercise": "lessons.exercise",
+    "fidelity": "cli.coverage",
+    "importing": "interop.importing",
+    "kubelet.runtime": "runtime",
+    "kubelet.runtime.pages": "runtime",
+    "protobuf": "api.protobuf",
+    "realcluster": "interop.realcluster",
+    "recording": "history.recording",
+    "scenario": "lessons.scenario",
+    "service": "serve.service",
+    "testing.exploration": "testing.simulated",
+    "testing.kopf_process": "testing.programs",
+    "testing.leadership": "testing.operator_process",
+    "testing.operator_transport": "testing.operator_process",
+    "testing.sweep_plan": "testing.sweep_runs",
+    "testing.sweep_plot": "testing.sweep_results",
+    "testing.sweep_settings": "testing.sweep_runs",
+    "testing.sweep_workers": "testing.sweep_runs",
+    "testing.usual_life": "testing.play",
+    "types": "api.types",
+    "waiting": "cluster.waiting",
+    "web": "history.web",
+    "what_if": "interop.what_if",
+}
+
+
+def current_name(name: str) -> str:
+    """The path that a module has today."""
+    parts = name.split(".")
+    if parts[0] == "kubesim":
+        for length in range(len(parts), 1, -1):
+            if new := MOVED.get(".".join(parts[1:length])):
+                return current_name(".".join(["kubesim", new, *parts[length:]]))
+    return name
+
+
+def _current_spec(name: str) -> ModuleSpec | None:
+    from importlib.util import find_spec  # Most runs use no old path.
+
+    return find_spec(current_name(name))
+
+
+class MovedModules:
+    """An import finder and loader for the paths in `MOVED`."""
+
+    def find_spec(self, name: str, _path: Sequence[str] | None, _target: ModuleType | None = None) -> ModuleSpec | None:
+        """A spec for an old path; None for any other."""
+        if current_name(name) == name or (current := _current_spec(name)) is None:
+            return None
+        loader: Any = self  # Inheriting from importlib.abc.Loader would slow down every command's start.
+        return ModuleSpec(name, loader, origin=current.origin)
+
+    def create_module(self, _spec: ModuleSpec) -> None:
+        """Lets Python create a placeholder."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Replaces the placeholder with the module at the new path."""
+        sys.modules[module.__name__] = import_module(current_name(module.__name__))
+
+    def get_code(self, name: str) -> CodeType:
+        """The code that `python -m` runs."""
+        current: Any = _current_spec(name)
+        code: CodeType = current.loader.get_code(current.name)
+        return code

@@ -1,0 +1,1 @@
+"""What the simulator has, as a page: see `kubesim.cli.coverage.reference`."""

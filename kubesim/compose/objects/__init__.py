@@ -1,5 +1,0 @@
-"""A Compose project as Kubernetes objects, each kind in a module of its own."""
-
-from kubesim.compose.objects.conversion import Conversion, convert
-
-__all__ = ["Conversion", "convert"]

@@ -1,9 +1,0 @@
-"""Exercises: a student gets a broken cluster, and checks say which goals of the repair are reached."""
-
-from kubesim.exercise.formats import read_task
-from kubesim.exercise.library import exercises, find_exercise
-from kubesim.exercise.load import Exercise, load_exercise
-from kubesim.exercise.progress import Progress, Result
-from kubesim.exercise.task import Task
-
-__all__ = ["Exercise", "Progress", "Result", "Task", "exercises", "find_exercise", "load_exercise", "read_task"]

@@ -1,1 +1,0 @@
-"""What the simulator has, as a page: see `kubesim.fidelity.reference`."""

@@ -1,0 +1,107 @@
+"""The page of page/, as one file with a run in it, or for the dashboard, whose server has its parts.
+
+The data of a run are compressed and encoded, so no text of a user's stands in the markup; the page puts it in as text.
+A content security policy allows the page's own script and style, for a file by their hashes, and nothing else.
+"""
+
+from __future__ import annotations
+
+import gzip
+import re
+from base64 import b64encode
+from collections.abc import Iterable
+from hashlib import sha256
+from html import escape
+from importlib.resources import files
+
+import orjson
+
+from kubesim.api.stored import Object
+from kubesim.history.web.run_data import data_of
+
+IMPORT = re.compile(r'^import \{[^}]*\} from "\./(.+)";\n', re.MULTILINE)
+EXPORT = re.compile(r"^export ", re.MULTILINE)
+PART = re.compile(r"\w+\.\w+")
+TYPES = {"js": "text/javascript", "css": "text/css"}
+ALWAYS = "img-src data:; base-uri 'none'; form-action 'none'"
+
+
+class ReportError(ValueError):
+    """Of this recording no report can be made; the message says why."""
+
+
+def report_of(rows: Iterable[Object]) -> str:
+    """The page for the rows of a recording."""
+    data = data_of(rows)
+    if not data["lines"]:
+        raise ReportError("nothing happened in this recording, so there is nothing to show")
+    return file_of("index.html", "main.js", data, title=data["title"] or data["name"])
+
+
+def file_of(page: str, module: str, data: object, *, title: str, **parts: str) -> str:
+    """A page as one file: with its script, its style and its data."""
+    script, style = joined(module), text_of("style.css")
+    return filled(
+        page,
+        policy=f"default-src 'none'; script-src '{digest(script)}'; style-src '{digest(style)}'; {ALWAYS}",
+        title=escape(f"{title} · kubesim"),
+        style=f"<style>{style}</style>",
+        data=packed(data),
+        script=f'<script type="module">{script}</script>',
+        **parts,
+    )
+
+
+def live_page(title: str, page: str = "index.html", module: str = "live.js", data: object = None) -> str:
+    """A page that asks its server for scripts, style (`part_of`) and news; by default that of a running cluster."""
+    return filled(
+        page,
+        policy=f"default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; {ALWAYS}",
+        title=escape(f"{title} · kubesim"),
+        style='<link rel="stylesheet" href="style.css">',
+        data="" if data is None else packed(data),
+        script=f'<script type="module" src="{module}"></script>',
+    )
+
+
+def packed(data: object) -> str:
+    """Data as they stand in a page."""
+    return b64encode(gzip.compress(orjson.dumps(data), mtime=0)).decode()
+
+
+def part_of(name: str) -> tuple[str, str] | None:
+    """A script or style that a served page asks for, and its type; None if there is none of that name."""
+    kind = TYPES.get(name.rpartition(".")[2])
+    if kind is None or not PART.fullmatch(name) or not files("kubesim.history.web").joinpath("page", name).is_file():
+        return None
+    return text_of(name), kind
+
+
+def filled(page: str, **parts: str) -> str:
+    """A page with its parts in their places."""
+    return re.sub(r"\{\{(\w+)\}\}", lambda found: parts[found[1]], text_of(page))
+
+
+def joined(name: str) -> str:
+    """A module and those that it imports as one script, each after what it needs."""
+    order: list[str] = []
+
+    def visit(name: str) -> None:
+        source = text_of(name)
+        for needed in IMPORT.findall(source):
+            if needed not in order:
+                visit(needed)
+        order.append(name)
+
+    visit(name)
+    return "\n".join(EXPORT.sub("", IMPORT.sub("", text_of(each))) for each in order)
+
+
+def digest(text: str) -> str:
+    """What a content security policy calls a script or a style."""
+    return f"sha256-{b64encode(sha256(text.encode()).digest()).decode()}"
+
+
+def text_of(name: str) -> str:
+    """A file of the page."""
+    return files("kubesim.history.web").joinpath("page", name).read_text(encoding="utf-8")

@@ -1,0 +1,136 @@
+"""What all parts of the conversion know: the project, its services' names in Kubernetes, and what is to be said."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Container, Iterable, Mapping
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+from kubesim.api.files import read_file
+from kubesim.api.stored import Object
+from kubesim.containers.known_images import known_image
+from kubesim.interop.compose.errors import ComposeError
+from kubesim.interop.compose.objects.build import exposed_ports
+from kubesim.interop.compose.project import ComposeProject
+from kubesim.interop.compose.schema import Service
+from kubesim.interop.compose.schema.service import Port
+from kubesim.interop.compose.short_forms import ports
+
+NAME_LENGTH_MAX = 63
+EXPOSED = re.compile(r"\d{1,5}(/(tcp|udp|sctp))?")
+REFERENCE = re.compile(r"\$\$|\$\((\w+)\)")
+
+
+class Context:
+    """One conversion."""
+
+    def __init__(self, found: ComposeProject) -> None:
+        self.found = found
+        self.services: Mapping[str, Service] = found.services
+        self.names = _names(found.services)
+        self._files: dict[str, Path] = {}  # By the name of the object that holds it.
+        self.aliases: dict[str, str] = {}  # The name of an additional Service, and the service that it selects.
+        self.notes: dict[str, list[str]] = {}  # By service; "" for the whole project.
+
+    def say(self, service: str, words: str) -> None:
+        """Something that the user has to know, once."""
+        notes = self.notes.setdefault(service, [])
+        if words not in notes:
+            notes.append(words)
+
+    def shown(self, path: str) -> str:
+        """A path as seen from the project's folder, if it is in there."""
+        folder = self.found.folder
+        if not Path(path).is_relative_to(folder):
+            return path
+        return "." if Path(path) == folder else f"./{Path(path).relative_to(folder)}"
+
+    def file_name(self, path: Path, name: str) -> str:
+        """The name of the object that holds a file: another one if a file of another folder has that name already."""
+        if self._files.setdefault(name, path) == path:
+            return name
+        return self.file_name(path, f"{dns_name(path.parent.name) or 'other'}-{name}")
+
+    @cached_property
+    def run_first(self) -> frozenset[str]:
+        """Services that others wait for until they have completed: they become init containers."""
+        return frozenset(
+            other
+            for service in self.services.values()
+            for other, dependency in service.depends_on.items()
+            if dependency.condition == "service_completed_successfully" and other in self.services
+        )
+
+    def image(self, name: str) -> str:
+        """The image of a service; one that Compose would build is called as Compose calls it."""
+        return self.services[name].image or f"{dns_name(self.found.name) or 'project'}-{self.names[name]}"
+
+    def ports(self, name: str) -> dict[tuple[int, str], str]:
+        """Port and protocol → name, of all ports at which a service is reached."""
+        service = self.services[name]
+        found = {(port.target, port.protocol.upper()): dns_name(port.name) for port in service.ports}
+        for port in service.expose or ([] if found else self._ports_of_image(name)):
+            found.setdefault((port.target, port.protocol.upper()), "")
+        return found
+
+    def _ports_of_image(self, name: str) -> list[Port]:
+        """What the image's own EXPOSE says."""
+        build = self.services[name].build
+        if build is None:
+            known = known_image(self.image(name))
+            return [Port(target=port) for port in known.ports[:1]] if known is not None else []
+        try:
+            text = build.dockerfile_inline or read_file(Path(build.context) / build.dockerfile).decode()
+        except (OSError, UnicodeDecodeError):
+            return []
+        words = exposed_ports(text, build.target)
+        return [Port.model_validate(port) for port in ports([word for word in words if EXPOSED.fullmatch(word)])]
+
+
+def _names(services: Iterable[str]) -> dict[str, str]:
+    names: dict[str, str] = {}
+    for service in services:
+        name = dns_name(service)
+        if not name[:1].isalpha():  # A Service's name begins with a letter.
+            name = f"service-{name}".strip("-")
+        if name in names.values():
+            other = next(each for each, known in names.items() if known == name)
+            raise ComposeError(f'the services "{other}" and "{service}" would both be called "{name}"; rename one')
+        names[service] = name
+    return names
+
+
+def dns_name(text: str) -> str:
+    """A text as a name that Kubernetes takes."""
+    return re.sub("[^a-z0-9]+", "-", text.lower()).strip("-")[:NAME_LENGTH_MAX].strip("-")
+
+
+def literal(text: str, variables: Container[str]) -> str:
+    """A text as a kubelet reads it: it takes `$$` for a dollar sign, and `$(NAME)` for one of the `variables`."""
+
+    def escaped(found: re.Match[str]) -> str:
+        if found[0] == "$$":
+            return "$$$$"
+        return f"${found[0]}" if found[1] in variables else found[0]
+
+    return REFERENCE.sub(escaped, text)
+
+
+def manifest(api_version: str, kind: str, name: str, **fields: Any) -> Object:
+    """An object without what is empty."""
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, **filled(fields)}
+
+
+def filled(fields: Mapping[str, Any]) -> Object:
+    """The fields that say something."""
+    return {
+        name: value for name, value in fields.items() if not (value is None or value is False or value in ("", [], {}))
+    }
+
+
+def add_once(objects: list[Object], new: Object) -> None:
+    """Adds an object, unless another service has needed it already."""
+    if new not in objects:
+        objects.append(new)

@@ -1,0 +1,278 @@
+"""The whole project: what each service needs before it, then the service itself, in the order of the file."""
+
+from __future__ import annotations
+
+import re
+from itertools import combinations
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import yaml
+
+from kubesim.api.go_yaml import Dumper
+from kubesim.api.stored import Object
+from kubesim.interop.compose.interpolation import read_env_file
+from kubesim.interop.compose.objects.build import build_command
+from kubesim.interop.compose.objects.context import Context, dns_name, filled, manifest
+from kubesim.interop.compose.objects.losses import INIT_CONTAINER, report_project_losses, report_service_losses
+from kubesim.interop.compose.objects.placement import strategy_of
+from kubesim.interop.compose.objects.pod import pod_spec
+from kubesim.interop.compose.objects.port_forwards import LOOPBACK, port_forwards
+from kubesim.interop.compose.project import ComposeProject
+from kubesim.interop.compose.schema import Service
+
+FLOW_LENGTH_MAX = 90  # A list of words that is not longer stands on one line.
+
+
+class Conversion(msgspec.Struct, frozen=True):
+    """The objects, and what a user has to know: by service, "" for the whole project."""
+
+    objects: list[Object]
+    notes: dict[str, list[str]]
+    port_forwards: tuple[tuple[str, str], ...] = ()  # A Service, and the command that opens a published port of it.
+
+    def text(self) -> str:
+        """The objects as a manifest for `kubectl apply -f`."""
+        return str(
+            yaml.dump_all(self.objects, Dumper=ManifestDumper, sort_keys=False, allow_unicode=True, width=1 << 30)
+        )
+
+
+class ManifestDumper(Dumper):
+    """Writes text of several lines as a block, and everything in full instead of with anchors."""
+
+    def ignore_aliases(self, data: object) -> bool:  # noqa: ARG002
+        """No anchors."""
+        return True
+
+
+ManifestDumper.add_representer(
+    str,
+    lambda dumper, text: dumper.represent_scalar("tag:yaml.org,2002:str", text, style="|" if "\n" in text else None),
+)
+
+
+def _sequence(dumper: yaml.SafeDumper, items: list[object]) -> yaml.Node:
+    is_short = (
+        all(isinstance(item, str) for item in items) and sum(len(str(item)) + 2 for item in items) < FLOW_LENGTH_MAX
+    )
+    return dumper.represent_sequence("tag:yaml.org,2002:seq", items, flow_style=is_short)
+
+
+ManifestDumper.add_representer(list, _sequence)
+
+
+READS_AN_ANSWER = re.compile(r"\b(curl|wget)\b[^|]*\|\s*(e?grep|jq)\b")
+MADE_UP_ANSWER = (
+    "its healthcheck reads the text of an answer. kubesim runs no real program and makes that text up, "
+    "so there it may never be ready; `curl -f URL` alone works in both"
+)
+
+
+def convert(project: ComposeProject) -> Conversion:
+    """Turns a project into objects."""
+    context = Context(project)
+    objects: list[Object] = []
+    for variable in project.unset:
+        context.say("", f"the variable {variable} is not set; it counts as empty")
+    for name, network in project.project.networks.items():
+        if network is not None and network.internal:
+            context.say("", f"the network {name} is not internal any more; that takes a NetworkPolicy for egress")
+    report_project_losses(context)
+    for name, service in project.services.items():
+        kind = _kind(context, name)
+        report_service_losses(context, name, kind)
+        _report_build(context, name)
+        if kind == INIT_CONTAINER:
+            context.say(name, "it runs as an init container of each Pod that waits for it")
+            continue
+        if service.healthcheck is not None and READS_AN_ANSWER.search(" ".join(service.healthcheck.test)):
+            context.say(name, MADE_UP_ANSWER)
+        objects += [workload(context, name, objects), *services_of(context, name)]
+    commands = tuple(port_forwards(context))
+    return Conversion([*objects, *policies(context)], context.notes, commands)
+
+
+def _report_build(context: Context, name: str) -> None:
+    service = context.services[name]
+    if service.build is None:
+        return
+    directory = context.shown(service.build.context)
+    command = build_command(service.build, context.image(name), directory, service.platform)
+    stdin = ", with the text of dockerfile_inline on standard input" if service.build.dockerfile_inline else ""
+    context.say(name, f"its image is not built here: `{command}`{stdin}")
+
+
+# What runs a service: a Deployment, a DaemonSet for one on every node, a Job for a task that ends.
+
+ANNOTATION = re.compile(r"([a-z0-9.-]{1,253}/)?[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?", re.ASCII)
+NEVER = ("no", "none", "false")
+
+
+def workload(context: Context, name: str, objects: list[Object]) -> Object:
+    """The workload of a service; what its Pods refer to is added to `objects`."""
+    service, own = context.services[name], context.names[name]
+    pod = pod_spec(context, name, objects)
+    # Compose sets no REDIS_PORT=tcp://… for a service called redis, and programs take such variables for their own.
+    pod["enableServiceLinks"] = False
+    labels = {"app": own, **network_labels(context, name)}
+    template = {"metadata": {"labels": labels, **filled({"annotations": _annotations(context, name)})}, "spec": pod}
+    replicas = service.scale if service.deploy.replicas is None else service.deploy.replicas
+    kind = _kind(context, name)
+    if kind == "Job":
+        context.say(name, "it is not started again when it ends, so it becomes a Job")
+        count = {} if replicas in (None, 1) else {"completions": replicas, "parallelism": replicas}
+        return manifest("batch/v1", "Job", own, spec={**count, **_attempts(service, pod), "template": template})
+    selector = {"matchLabels": {"app": own}}
+    if kind == "DaemonSet":
+        return manifest("apps/v1", "DaemonSet", own, spec={"selector": selector, "template": template})
+    has_claim = any("persistentVolumeClaim" in volume for volume in pod.get("volumes", ()))
+    if has_claim and (replicas or 1) > 1:
+        context.say(name, f"its {replicas} Pods share a volume that only one node can mount (ReadWriteOnce)")
+    spec = {
+        **({} if replicas in (None, 1) else {"replicas": replicas}),
+        "selector": selector,
+        **filled({"strategy": strategy_of(service, has_claim=has_claim)}),
+        "template": template,
+    }
+    return manifest("apps/v1", "Deployment", own, spec=spec)
+
+
+def _kind(context: Context, name: str) -> str:
+    """What a service becomes."""
+    service = context.services[name]
+    if name in context.run_first:
+        return INIT_CONTAINER
+    if _runs_once(service):
+        return "Job"
+    return "DaemonSet" if service.deploy.mode == "global" else "Deployment"
+
+
+def _runs_once(service: Service) -> bool:
+    """Whether a service is a task that ends, not a server."""
+    if service.deploy.mode in ("replicated-job", "global-job"):
+        return True
+    return _restart(service)[0] in (*NEVER, "on-failure") and not service.ports and not service.expose
+
+
+def _restart(service: Service) -> tuple[str, int | None]:
+    """When a service is started again, and how often at most."""
+    policy = service.deploy.restart_policy
+    if policy is not None:
+        return policy.condition, policy.max_attempts
+    condition, _, times = service.restart.partition(":")
+    return condition, int(times) if times.isdigit() else None
+
+
+def _attempts(service: Service, pod: Object) -> Object:
+    """The fields of a Job for that; the Pod gets its restart policy."""
+    condition, times = _restart(service)
+    pod["restartPolicy"] = "Never" if condition in NEVER else "OnFailure"
+    limit = 0 if condition in NEVER else times
+    return {} if limit is None else {"backoffLimit": limit}
+
+
+def _annotations(context: Context, name: str) -> dict[str, str]:
+    """Compose's labels: their values are too free for labels of Kubernetes."""
+    service = context.services[name]
+    files = [read_env_file(Path(path), context.found.variables) for path in service.label_file]
+    given: dict[str, str | None] = {key: value for file in files for key, value in file.items()}
+    given |= {**service.labels, **service.deploy.labels, **service.annotations}
+    for key in given:
+        if not ANNOTATION.fullmatch(key):
+            context.say(name, f'the label "{key}" is lost: Kubernetes does not take its name')
+    return {key: value or "" for key, value in given.items() if ANNOTATION.fullmatch(key)}
+
+
+# How services reach each other: a Service for each, and NetworkPolicies where Compose's networks keep them apart.
+
+NETWORK_LABEL = "network/"
+
+
+def services_of(context: Context, name: str) -> list[Object]:
+    """The Service of a service, and one for each other name that it is reached by."""
+    own, service = context.names[name], context.services[name]
+    spec: dict[str, Any] = {"selector": {"app": own}}
+    ports = context.ports(name)
+    if ports:
+        spec["ports"] = _ports(ports)
+        if any(port.published and port.host_ip not in LOOPBACK for port in service.ports):
+            spec["type"] = "NodePort"
+    else:
+        spec["clusterIP"] = "None"
+        context.say(name, "no port is known, so the name leads to the Pod itself; `expose` would name the port")
+    if service.deploy.endpoint_mode == "dnsrr":
+        spec = {"selector": spec["selector"], "clusterIP": "None", "ports": _ports(ports)} if ports else spec
+    inner = {key: value for key, value in spec.items() if key != "type"}
+    return [
+        manifest("v1", "Service", own, spec=spec),
+        *[manifest("v1", "Service", alias, spec=inner) for alias in _aliases(context, name)],
+    ]
+
+
+def _ports(ports: dict[tuple[int, str], str]) -> list[Object]:
+    """A single port needs no name."""
+    several = len(ports) > 1
+    return [
+        {
+            **({"name": name or f"{protocol.lower()}-{port}"} if name or several else {}),
+            "port": port,
+            **({"protocol": protocol} if protocol != "TCP" else {}),
+        }
+        for (port, protocol), name in ports.items()
+    ]
+
+
+def _aliases(context: Context, name: str) -> list[str]:
+    """The other names that Docker resolves to a service: network aliases, links, `container_name` and `hostname`."""
+    service = context.services[name]
+    found = [alias for network in service.networks.values() if network is not None for alias in network.aliases]
+    for other in context.services.values():
+        found += [link.partition(":")[2] for link in other.links if link.startswith(f"{name}:")]
+    owners = {own: other for other, own in context.names.items()}
+    for original in filter(None, (*found, service.container_name, service.hostname)):
+        alias = dns_name(original)
+        if not alias[:1].isalpha():
+            context.say(name, f'the DNS name "{original}" is lost: the name of a Service begins with a letter')
+            continue
+        owner = owners.get(alias) or context.aliases.setdefault(alias, name)
+        if owner != name:
+            context.say(name, f'the DNS name "{original}" is lost: the Service "{alias}" belongs to {owner}')
+        elif alias != original:
+            context.say(name, f'the name "{original}" is now "{alias}": Kubernetes needs a DNS label')
+    return [alias for alias, owner in context.aliases.items() if owner == name]
+
+
+def network_labels(context: Context, name: str) -> dict[str, str]:
+    """The labels that put a Pod into its networks; none where all services reach each other anyway."""
+    return {NETWORK_LABEL + network: "true" for network in _networks(context, name)} if _keeps_apart(context) else {}
+
+
+def _networks(context: Context, name: str) -> list[str]:
+    return [dns_name(network) for network in context.services[name].networks] or ["default"]
+
+
+def _keeps_apart(context: Context) -> bool:
+    """Whether two services have no network in common."""
+    networks = [set(_networks(context, name)) for name in context.services]
+    return any(not one & other for one, other in combinations(networks, 2))
+
+
+def policies(context: Context) -> list[Object]:
+    """NetworkPolicies: Pods reach those of a common network, and every client reaches a published port."""
+    if not _keeps_apart(context):
+        return []
+    names = dict.fromkeys(network for name in context.services for network in _networks(context, name))
+    found = []
+    for network in names:
+        members = {"matchLabels": {NETWORK_LABEL + network: "true"}}
+        spec = {"podSelector": members, "ingress": [{"from": [{"podSelector": members}]}]}
+        found.append(manifest("networking.k8s.io/v1", "NetworkPolicy", f"network-{network}", spec=spec))
+    for name, service in context.services.items():
+        ports = [{"port": port.target, "protocol": port.protocol.upper()} for port in service.ports if port.published]
+        if ports:
+            own = context.names[name]
+            spec = {"podSelector": {"matchLabels": {"app": own}}, "ingress": [{"ports": ports}]}
+            found.append(manifest("networking.k8s.io/v1", "NetworkPolicy", f"{own}-published", spec=spec))
+    return found

@@ -1,0 +1,494 @@
+"""The Pod of a service: its container, and the init containers that wait for what it depends on."""
+
+from __future__ import annotations
+
+import base64
+import posixpath
+import re
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+import msgspec
+
+from kubesim.api.files import read_file
+from kubesim.api.quantity import BINARY_SI, format_quantity
+from kubesim.api.stored import Object
+from kubesim.interop.compose.interpolation import read_env_file, read_raw_env_file
+from kubesim.interop.compose.objects.context import Context, add_once, dns_name, filled, literal, manifest
+from kubesim.interop.compose.objects.losses import NO_NEW_PRIVILEGES, PULL_POLICIES
+from kubesim.interop.compose.objects.placement import placement_of, resources_of
+from kubesim.interop.compose.schema.service import FileMount, Healthcheck, Hook, Mount, Service
+
+WAITING_IMAGE = "busybox:1.37"
+WAIT_FOR_PORT = "until nc -z {name} {port}; do sleep 1; done"
+WAIT_FOR_NAME = "until nslookup {name}.$(cat {folder}/namespace).svc.cluster.local; do sleep 1; done"
+ACCOUNT_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount"
+SYSTEM_USERS = {"root": 0, "nobody": 65534}
+
+
+def pod_spec(context: Context, name: str, objects: list[Object]) -> Object:
+    """The Pod's spec; the configuration and the claims that it refers to are added to `objects`."""
+    service = context.services[name]
+    first, mounts = _init_containers(context, name, objects), mounts_of(context, name, objects)
+    volumes = {volume["name"]: volume for _, others in first for volume in others.volumes.values()}
+    return filled(
+        {
+            "initContainers": list({each["name"]: each for each, _ in first}.values()),
+            "containers": [_container(context, name, mounts, objects)],
+            "volumes": list((volumes | mounts.volumes).values()),
+            **placement_of(context, name),
+            "hostname": dns_name(service.hostname),
+            # The pause container becomes process 1 and reaps zombies, as the init process of Docker does.
+            "shareProcessNamespace": service.init and service.pid != "host",
+            "hostNetwork": service.network_mode == "host",
+            "hostPID": service.pid == "host",
+            "hostIPC": service.ipc == "host",
+            "hostAliases": _host_aliases(context, name),
+            "dnsConfig": filled(
+                {
+                    "nameservers": service.dns,
+                    "searches": service.dns_search,
+                    "options": [
+                        filled(dict(zip(("name", "value"), option.split(":", 1), strict=False)))
+                        for option in service.dns_opt
+                    ],
+                }
+            ),
+            "securityContext": filled(
+                {
+                    "supplementalGroups": [int(group) for group in service.group_add if group.isdigit()],
+                    "sysctls": [{"name": key, "value": value or ""} for key, value in service.sysctls.items()],
+                }
+            ),
+            "terminationGracePeriodSeconds": None
+            if service.stop_grace_period is None
+            else round(service.stop_grace_period),
+        }
+    )
+
+
+def _container(context: Context, name: str, mounts: Mounts, objects: list[Object], *, is_init: bool = False) -> Object:
+    service = context.services[name]
+    known = service.environment
+    ports = {} if is_init else context.ports(name)
+    return filled(
+        {
+            "name": context.names[name],
+            "image": context.image(name),
+            "imagePullPolicy": PULL_POLICIES.get(service.pull_policy, "IfNotPresent" if service.build else ""),
+            "command": [literal(word, known) for word in service.entrypoint or ()],
+            "args": [literal(word, known) for word in service.command or ()],
+            "workingDir": service.working_dir,
+            "ports": [
+                {"containerPort": port, **({"protocol": protocol} if protocol != "TCP" else {})}
+                for port, protocol in ports
+            ],
+            **environment_of(context, name, objects),
+            "resources": resources_of(service),
+            "readinessProbe": None if is_init else readiness_probe(service),
+            "lifecycle": {} if is_init else _hooks(context, name),
+            "volumeMounts": mounts.mounts,
+            "securityContext": _security(context, name),
+            "stdin": service.stdin_open,
+            "tty": service.tty,
+        }
+    )
+
+
+def _init_containers(context: Context, name: str, objects: list[Object]) -> list[tuple[Object, Mounts]]:
+    """What runs before a service's container, in order, and the volumes that it needs."""
+    service, found = context.services[name], []
+    for other, dependency in service.depends_on.items():
+        if other not in context.services:
+            continue
+        if dependency.condition == "service_healthy":
+            found.append((_waiting(context, other), Mounts({}, [])))
+        elif dependency.condition == "service_completed_successfully":
+            found += _init_containers(context, other, objects)
+            mounts = mounts_of(context, other, objects)
+            found.append((_container(context, other, mounts, objects, is_init=True), mounts))
+    own = mounts_of(context, name, objects) if service.pre_start else Mounts({}, [])
+    return found + [(_hook_container(context, name, each, own), own) for each in range(len(service.pre_start))]
+
+
+def _waiting(context: Context, name: str) -> Object:
+    """Ends when a service is ready: only then does its name lead to a Pod."""
+    own, ports = context.names[name], [port for port, protocol in context.ports(name) if protocol == "TCP"]
+    line = WAIT_FOR_PORT.format(name=own, port=ports[0]) if ports else ""
+    line = line or WAIT_FOR_NAME.format(name=own, folder=ACCOUNT_FOLDER)
+    return {"name": f"wait-for-{own}", "image": WAITING_IMAGE, "command": ["sh", "-c", line]}
+
+
+def _hook_container(context: Context, name: str, number: int, mounts: Mounts) -> Object:
+    """A command of `pre_start`, which finds the volumes of its service."""
+    hook = context.services[name].pre_start[number]
+    environment = [{"name": key, "value": value or ""} for key, value in hook.environment.items()]
+    return filled(
+        {
+            "name": f"pre-start-{number + 1}",
+            "image": hook.image or context.image(name),
+            "command": [literal(word, hook.environment) for word in hook.command],
+            "workingDir": hook.working_dir,
+            "env": environment,
+            "volumeMounts": mounts.mounts,
+        }
+    )
+
+
+def _hooks(context: Context, name: str) -> Object:
+    """`post_start` and `pre_stop`; Kubernetes has one command of each."""
+    service, found = context.services[name], {}
+    for field, key in (("post_start", "postStart"), ("pre_stop", "preStop")):
+        hooks: list[Hook] = getattr(service, field)
+        if hooks:
+            found[key] = {"exec": {"command": hooks[0].command}}
+        if len(hooks) > 1:
+            context.say(name, f"{field}: only the first of {len(hooks)} commands is kept")
+    return found
+
+
+def _security(context: Context, name: str) -> Object:
+    service = context.services[name]
+    user, _, group = service.user.partition(":")
+    numbers = {text: int(text) if text.isdigit() else SYSTEM_USERS.get(text) for text in (user, group) if text}
+    for text, number in numbers.items():
+        if number is None:
+            context.say(name, f'the user "{text}" is lost: Kubernetes knows users by number')
+    identity = {"runAsUser": numbers.get(user), "runAsGroup": numbers.get(group)}
+    capabilities = {
+        "add": [each.removeprefix("CAP_") for each in service.cap_add],
+        "drop": [each.removeprefix("CAP_") for each in service.cap_drop],
+    }
+    confined = any(option in NO_NEW_PRIVILEGES for option in service.security_opt)
+    return {
+        **{key: value for key, value in identity.items() if value is not None},
+        **filled(
+            {
+                "privileged": service.privileged,
+                "readOnlyRootFilesystem": service.read_only,
+                "capabilities": filled(capabilities),
+            }
+        ),
+        **({"allowPrivilegeEscalation": False} if confined else {}),
+    }
+
+
+def _host_aliases(context: Context, name: str) -> list[Object]:
+    """`extra_hosts`, by address."""
+    found: dict[str, list[str]] = {}
+    for host, addresses in context.services[name].extra_hosts.items():
+        for address in addresses:
+            if address == "host-gateway":
+                context.say(name, f'the host "{host}" is lost: a Pod does not know your machine')
+            else:
+                found.setdefault(address.strip("[]"), []).append(host)
+    return [{"ip": address, "hostnames": hosts} for address, hosts in found.items()]
+
+
+# Environment variables: plain values in the Pod, passwords in a Secret, files in a ConfigMap.
+
+SECRET_NAME = re.compile(r"PASSW|PASSPHRASE|SECRET|TOKEN|CREDENTIAL|(API|PRIVATE|ACCESS|ENCRYPTION)_?KEY|_PASS$", re.I)
+LOGIN = re.compile(r"://[^/@:\s]*:[^/@\s]+@")
+ENV_SUFFIX = re.compile(r"\.?env\b")
+ADDRESS_NAME = re.compile(r"HOST|URL|URI|ADDR|SERVER|ENDPOINT|BROKER|NODES?$", re.I)
+
+
+def environment_of(context: Context, name: str, objects: list[Object]) -> dict[str, Any]:
+    """The fields `envFrom` and `env` of a container; what they refer to is added to `objects`."""
+    return {"envFrom": _files(context, name, objects), "env": _variables(context, name, objects)}
+
+
+def _variables(context: Context, name: str, objects: list[Object]) -> list[Object]:
+    given = {
+        key: context.found.variables.get(key) if value is None else value
+        for key, value in context.services[name].environment.items()
+    }
+    values = {key: _with_new_names(context, name, key, value) for key, value in given.items() if value is not None}
+    secrets = {key: value for key, value in values.items() if _is_secret(key, value)}
+    secret = context.names[name]
+    if secrets:
+        objects.append(manifest("v1", "Secret", secret, stringData=secrets))
+    return [
+        {"name": key, "valueFrom": {"secretKeyRef": {"name": secret, "key": key}}}
+        if key in secrets
+        else {"name": key, "value": literal(value, values)}
+        for key, value in values.items()
+    ]
+
+
+def _is_secret(key: str, value: str) -> bool:
+    """Whether a value belongs in a Secret, which fewer users may read than Pods."""
+    return bool(value) and (
+        (
+            bool(SECRET_NAME.search(key))
+            and not key.endswith("_FILE")
+            and value.lower() not in ("true", "false", "yes", "no")
+        )
+        or bool(LOGIN.search(value))
+    )
+
+
+def _files(context: Context, name: str, objects: list[Object]) -> list[Object]:
+    """A ConfigMap for each file, and a Secret for the passwords in it. Services that share the file share them."""
+    found = []
+    for file in context.services[name].env_file:
+        path = Path(file.path)
+        if not file.required and not path.is_file():
+            continue
+        read = read_raw_env_file if file.format == "raw" else read_env_file
+        values = read(path, context.found.variables)
+        secrets = {key: value for key, value in values.items() if _is_secret(key, value)}
+        plain = {key: value for key, value in values.items() if key not in secrets}
+        config = context.file_name(path, f"{dns_name(ENV_SUFFIX.sub('', path.name)) or dns_name(path.parent.name)}-env")
+        for kind, field, data, reference in (
+            ("ConfigMap", "data", plain, "configMapRef"),
+            ("Secret", "stringData", secrets, "secretRef"),
+        ):
+            if data:
+                found.append({reference: {"name": config}})
+                add_once(objects, manifest("v1", kind, config, **{field: data}))
+    return found
+
+
+def _with_new_names(context: Context, service: str, key: str, value: str) -> str:
+    """The value with the new names of services whose old ones Kubernetes does not take, where they are addresses."""
+    for old, new in context.names.items():
+        if old == new or old not in value:
+            continue
+        address = rf"(?<=[/@,]){re.escape(old)}(?=[:/,?]|$)"
+        if ADDRESS_NAME.search(key):
+            address += rf"|^{re.escape(old)}(?=[:/,]|$)"
+        value, count = re.subn(address, new, value)
+        if count:
+            context.say(service, f'{key}: the host "{old}" is now called "{new}"')
+    return value
+
+
+# A health check as a readiness probe.
+#
+# Docker does not restart an unhealthy container: others only wait for it (`service_healthy`). That is what readiness
+# does: a Service has an endpoint as soon as its Pod is ready.
+
+REQUEST = re.compile(
+    r"""(?:curl|wget)(?:\s+-\S+)*\s+["']?(?P<url>(?:http://)?(?:localhost|127\.0\.0\.1)[^\s"']*)["']?"""
+    r"""(?:\s+-\S+)*(?:\s*\|\|\s*exit\s+1)?\s*"""
+)
+HTTP_PORT = 80
+
+
+def readiness_probe(service: Service) -> Object | None:
+    """The probe of a service that has a health check."""
+    check = service.healthcheck
+    if check is None or check.disable or not check.test or check.test[0] == "NONE":
+        return None
+    given = check.model_fields_set
+    action = _action(check, service)
+    return {
+        **action,
+        **({"periodSeconds": max(1, round(check.interval))} if "interval" in given else {}),
+        # Kubernetes gives a probe one second, which is little for a command.
+        **({"timeoutSeconds": max(1, round(check.timeout))} if "timeout" in given or "exec" in action else {}),
+        **({"failureThreshold": max(1, check.retries)} if "retries" in given else {}),
+    }
+
+
+def _action(check: Healthcheck, service: Service) -> Object:
+    """A request to the container itself is one of the kubelet's; anything else runs in the container."""
+    how, *words = check.test
+    line = words[0] if how == "CMD-SHELL" and words else " ".join(words)
+    if found := REQUEST.fullmatch(line):
+        url = urlsplit(found["url"] if "://" in found["url"] else f"http://{found['url']}")
+        path = f"{url.path or '/'}{'?' if url.query else ''}{url.query}"
+        return {"httpGet": {"path": path, "port": url.port or HTTP_PORT}}
+    command = ["sh", "-c", line] if how == "CMD-SHELL" else words if how == "CMD" else check.test
+    return {"exec": {"command": [literal(word, service.environment) for word in command]}}
+
+
+# What is mounted into a container: claims, files of the project, configs, secrets and memory.
+#
+# A named volume becomes a PersistentVolumeClaim. A folder of the user's machine is not on any node: its text files
+# become a ConfigMap, an empty or missing one a claim, and the code that an image is built from stays in the image.
+
+CLAIM_SIZE = "1Gi"
+CONFIG_MAP_BYTES_MAX = 1 << 20
+MACHINE_FOLDERS = ("/dev", "/etc", "/lib", "/proc", "/run", "/sys", "/usr", "/var/lib/docker", "/var/log", "/var/run")
+KEY = re.compile(r"[-\w.]+", re.ASCII)
+
+
+class Mounts(msgspec.Struct, frozen=True):
+    """The volumes of a Pod, and where its container mounts them."""
+
+    volumes: dict[str, Object]  # By name.
+    mounts: list[Object]
+
+    def add(self, name: str, volume: Object, target: str, **options: Any) -> None:
+        """Mounts a volume; one of another kind that is called so gets its place as a suffix."""
+        if self.volumes.get(name, {"name": name, **volume}) != {"name": name, **volume}:
+            name = f"{name}-{len(self.volumes) + 1}"
+        self.volumes[name] = {"name": name, **volume}
+        self.mounts.append({"name": name, "mountPath": target, **filled(options)})
+
+
+def mounts_of(context: Context, name: str, objects: list[Object]) -> Mounts:
+    """The volumes of a service; the claims and files that they refer to are added to `objects`."""
+    service, found, skipped = context.services[name], Mounts({}, []), set[str]()
+    for mount in service.volumes:
+        if any(mount.target.startswith(f"{folder}/") for folder in skipped) and not mount.source:
+            continue  # It kept a folder of the image free from a folder of the user's machine.
+        if not _mount(context, name, mount, found, objects):
+            skipped.add(mount.target)
+    for text in service.tmpfs:
+        target = text.partition(":")[0]
+        found.add(_volume_name(target), {"emptyDir": {"medium": "Memory"}}, target)
+    if service.shm_size is not None:
+        found.add("shm", _memory(service.shm_size), "/dev/shm")
+    for kind, files in (("configs", service.configs), ("secrets", service.secrets)):
+        for file in files:
+            _mount_file(context, kind, file, found, objects)
+    return found
+
+
+def _mount(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
+    """Mounts one volume; False if there is nothing to mount."""
+    options = {"readOnly": mount.read_only, "subPath": mount.volume.subpath}
+    if mount.type == "volume" and mount.source:
+        claim = _claim_of_volume(context, service, mount.source, objects)
+        found.add(claim, {"persistentVolumeClaim": {"claimName": claim}}, mount.target, **options)
+    elif mount.type == "volume":
+        found.add(_volume_name(mount.target), {"emptyDir": {}}, mount.target, readOnly=mount.read_only)
+    elif mount.type == "tmpfs":
+        found.add(_volume_name(mount.target), _memory(mount.tmpfs.size), mount.target, readOnly=mount.read_only)
+    elif mount.type == "image":
+        found.add(dns_name(mount.source), {"image": {"reference": mount.source}}, mount.target)
+    elif mount.type == "bind":
+        return _bind(context, service, mount, found, objects)
+    else:
+        context.say(service, f"{mount.target}: a volume of the type {mount.type} has no counterpart")
+        return False
+    return True
+
+
+def _memory(size: int | None) -> Object:
+    return {"emptyDir": {"medium": "Memory", **({"sizeLimit": _bytes(size)} if size else {})}}
+
+
+def _bytes(size: int) -> str:
+    return format_quantity(size * 1000, BINARY_SI)
+
+
+def _claim_of_volume(context: Context, service: str, name: str, objects: list[Object]) -> str:
+    volume = context.found.project.volumes.get(name)
+    claim = dns_name(volume.name if volume is not None and volume.name else name)
+    if volume is not None and volume.external:
+        context.say(service, f'the PersistentVolumeClaim "{claim}" has to be there: the volume is external')
+        return claim
+    if volume is not None and volume.driver_opts:
+        context.say(service, f"{name}: driver_opts are lost; the cluster's StorageClass provides the volume")
+    _claim(context, claim, objects)
+    return claim
+
+
+def _claim(context: Context, name: str, objects: list[Object]) -> None:
+    resources = {"requests": {"storage": CLAIM_SIZE}}
+    add_once(
+        objects,
+        manifest("v1", "PersistentVolumeClaim", name, spec={"accessModes": ["ReadWriteOnce"], "resources": resources}),
+    )
+    context.say("", f"volumes have {CLAIM_SIZE} each: Compose files name no size")
+
+
+def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
+    """Mounts what Compose takes from the user's machine."""
+    path, build = Path(mount.source), context.services[service].build
+    if build is not None and (path == Path(build.context) or path.is_relative_to(build.context)) and path.is_dir():
+        context.say(service, f"{mount.target}: {path.name}/ is not mounted; the image has the code")
+        return False
+    is_own = path.resolve().is_relative_to(context.found.folder.resolve())
+    if not is_own and (path.suffix or mount.source.startswith(MACHINE_FOLDERS)):
+        kept = {"readOnly": mount.read_only}
+        found.add(_volume_name(mount.target), {"hostPath": {"path": mount.source}}, mount.target, **kept)
+        context.say(service, f"{mount.target}: {mount.source} is that of the node, not of your machine")
+        return True
+    files = _text_files(path) if is_own else {}
+    if files is None or not files:
+        claim, first = _claim_of_folder(context, service, mount)
+        _claim(context, claim, objects)
+        found.add(claim, {"persistentVolumeClaim": {"claimName": claim}}, mount.target, readOnly=mount.read_only)
+        if files is None and service == first:
+            context.say(
+                service, f"{mount.target}: copy {path.name} there with `kubectl cp`; it is too much for a ConfigMap"
+            )
+        return True
+    name = context.file_name(path, f"{context.names[service]}-{dns_name(path.name) or 'files'}")
+    add_once(objects, manifest("v1", "ConfigMap", name, data=files))
+    found.add(name, {"configMap": {"name": name}}, mount.target, subPath="" if path.is_dir() else path.name)
+    return True
+
+
+def _claim_of_folder(context: Context, service: str, mount: Mount) -> tuple[str, str]:
+    """The name of the claim that stands for a folder, one for all services that mount it; and the first of them."""
+    path = Path(mount.source)
+    users = [name for name, each in context.services.items() if any(Path(one.source) == path for one in each.volumes)]
+    if len(users) == 1:
+        return f"{context.names[service]}-{_volume_name(mount.target)}", service
+    claim = context.file_name(path, f"shared-{dns_name(path.name) or 'files'}")
+    shared = f'{", ".join(users)} share {context.shown(mount.source)} as the claim "{claim}"'
+    context.say("", f"{shared}; to run on different nodes they need ReadWriteMany instead of ReadWriteOnce")
+    return claim, users[0]
+
+
+def _text_files(path: Path) -> dict[str, str] | None:
+    """The files of a folder, or the file, by name; None if a ConfigMap cannot hold them."""
+    try:
+        files = sorted(path.iterdir()) if path.is_dir() else [path] if path.exists() else []
+    except OSError:
+        return None
+    if not all(file.is_file() and KEY.fullmatch(file.name) for file in files):
+        return None
+    if sum(file.stat().st_size for file in files) > CONFIG_MAP_BYTES_MAX:
+        return None
+    try:
+        return {file.name: file.read_text(encoding="utf-8") for file in files}
+    except (OSError, UnicodeDecodeError):
+        return None
+
+
+def _volume_name(target: str) -> str:
+    return dns_name(posixpath.basename(target)) or "root"
+
+
+def _mount_file(context: Context, kind: str, file: FileMount, found: Mounts, objects: list[Object]) -> None:
+    """Mounts a config or a secret as the one file that it is."""
+    shared = getattr(context.found.project, kind)[file.source]
+    name = dns_name(shared.name or file.source)
+    target = file.target or file.source
+    if not target.startswith("/"):
+        target = f"/run/secrets/{target}" if kind == "secrets" else f"/{target}"
+    if not shared.external:
+        content = _content(context, shared.file, shared.environment, shared.content)
+        add_once(objects, _file_object(kind, name, file.source, content))
+    elif kind == "secrets":
+        context.say("", f'the Secret "{name}" has to be there, with the key "{file.source}": it is external')
+    else:
+        context.say("", f'the ConfigMap "{name}" has to be there, with the key "{file.source}": it is external')
+    source = {"secretName": name} if kind == "secrets" else {"name": name}
+    mode = {"defaultMode": file.mode} if file.mode is not None else {}
+    volume = {"secret" if kind == "secrets" else "configMap": {**source, **mode}}
+    found.add(name, volume, target, subPath=file.source, readOnly=True)
+
+
+def _content(context: Context, file: str, variable: str, text: str | None) -> bytes:
+    if text is not None:
+        return text.encode()
+    return context.found.variables.get(variable, "").encode() if variable else read_file(Path(file))
+
+
+def _file_object(kind: str, name: str, key: str, content: bytes) -> Object:
+    """A Secret or a ConfigMap with one file."""
+    what = "Secret" if kind == "secrets" else "ConfigMap"
+    try:
+        return manifest("v1", what, name, **{"stringData" if kind == "secrets" else "data": {key: content.decode()}})
+    except UnicodeDecodeError:
+        field = "data" if kind == "secrets" else "binaryData"
+        return manifest("v1", what, name, **{field: {key: base64.b64encode(content).decode()}})

@@ -1,0 +1,410 @@
+"""A whole Compose project: its files merged, `extends` and `include` followed, the services of the chosen profiles."""
+
+from __future__ import annotations
+
+import os
+import posixpath
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import yaml
+from pydantic import ValidationError
+
+from kubesim.api.go_yaml import SCALARS, StrictLoader, resolvers
+from kubesim.interop.compose.errors import ComposeError
+from kubesim.interop.compose.interpolation import InterpolationError, Variables, interpolate, read_env_file
+from kubesim.interop.compose.schema import Project, Service
+from kubesim.interop.compose.short_forms import WINDOWS_PATH
+from kubesim.kubectl.manifests import Manifest, ManifestError, compose, read_text
+from kubesim.lessons.scenario.problems import problems_of
+
+# One Compose file: its variables replaced, its fields checked and in their long form, its paths absolute.
+
+FieldPath = tuple[str | int, ...]
+RESET, OVERRIDE = "!reset", "!override"
+
+
+class Loader(StrictLoader):
+    """YAML as Compose reads it: `yes` and `on` are text."""
+
+    yaml_implicit_resolvers = resolvers(SCALARS | {"bool": "true|True|TRUE|false|False|FALSE"})
+
+
+class ComposeFile(msgspec.Struct, frozen=True):
+    """What a file says, in the long form and without what it leaves out."""
+
+    path: Path
+    document: Manifest
+    data: dict[str, Any]
+    tags: dict[FieldPath, str]  # `!reset` and `!override`, which say how a field is merged.
+
+
+def read_compose_file(
+    document: Manifest, folder: Path, variables: Variables, unset: Callable[[str], object]
+) -> ComposeFile:
+    """Reads a document whose relative paths begin at `folder`; ComposeError has a line for all that is wrong."""
+    tags = dict(_tags(document.node, ()))
+    try:
+        raw = _interpolated(_without(document.object, tags), document, variables, unset)
+        project = Project.model_validate(raw)
+    except ValidationError as error:
+        raise ComposeError("\n".join(problems_of(error, document, Project))) from None
+    data = project.model_dump(exclude_unset=True)
+    resolve_paths(data, folder)
+    return ComposeFile(Path(document.source), document, data, tags)
+
+
+def _documents(path: Path) -> list[Manifest]:
+    """The documents of a file; they are merged as several files are."""
+    try:
+        nodes, contents = compose(read_text(path), str(path), Loader)
+    except ManifestError as error:
+        raise ComposeError(str(error)) from None
+    documents = [
+        Manifest(content, str(path), node)
+        for node, content in zip(nodes, contents, strict=True)
+        if isinstance(content, dict) and isinstance(node, yaml.MappingNode)
+    ]
+    if not documents or len(documents) < len(nodes):
+        raise ComposeError(f"{path}: a Compose file holds a mapping with services")
+    return documents
+
+
+def _tags(node: yaml.Node, path: FieldPath) -> list[tuple[FieldPath, str]]:
+    """Where a field is marked with one of Compose's own tags."""
+    if node.tag in (RESET, OVERRIDE):
+        return [(path, node.tag)]
+    if isinstance(node, yaml.MappingNode):
+        return [found for key, value in node.value for found in _tags(value, (*path, key.value))]
+    return []
+
+
+def _without(value: Any, tags: dict[FieldPath, str], path: FieldPath = ()) -> Any:
+    """The data without the fields that are reset."""
+    if not isinstance(value, dict):
+        return value
+    return {
+        name: _without(each, tags, (*path, name))
+        for name, each in value.items()
+        if tags.get((*path, name)) != RESET
+    }  # fmt: skip
+
+
+def _interpolated(data: Any, document: Manifest, variables: Variables, unset: Callable[[str], object]) -> Any:
+    """The data with its variables replaced, all mistakes at once."""
+    problems: list[str] = []
+
+    def walk(value: Any, path: FieldPath) -> Any:
+        if isinstance(value, dict):
+            return {name: walk(each, (*path, name)) for name, each in value.items()}
+        if isinstance(value, list):
+            return [walk(each, (*path, place)) for place, each in enumerate(value)]
+        if not isinstance(value, str) or "$" not in value:
+            return value
+        try:
+            return interpolate(value, variables, unset)
+        except InterpolationError as error:
+            problems.append(f"{document.locate('.'.join(map(str, path)))}: {'.'.join(map(str, path))}: {error}")
+            return value
+
+    found = walk(data, ())
+    if problems:
+        raise ComposeError("\n".join(problems))
+    return found
+
+
+def resolve_paths(data: dict[str, Any], folder: Path) -> None:
+    """Makes the paths of a file absolute, since files of several folders can be merged."""
+
+    def absolute(path: str) -> str:
+        return path if WINDOWS_PATH.match(path) else os.path.normpath(folder / os.path.expanduser(path))
+
+    for service in data.get("services", {}).values():
+        for file in service.get("env_file", ()):
+            file["path"] = absolute(file["path"])
+        if "label_file" in service:
+            service["label_file"] = [absolute(path) for path in service["label_file"]]
+        for mount in service.get("volumes", ()):
+            mount["target"] = posixpath.normpath(mount["target"])
+            if mount["type"] == "bind":
+                mount["source"] = absolute(mount["source"])
+        build = service.get("build")
+        if build and "://" not in build.get("context", ""):
+            build["context"] = absolute(build.get("context", "."))
+    for kind in ("configs", "secrets"):
+        for shared in data.get(kind, {}).values():
+            if shared.get("file"):
+                shared["file"] = absolute(shared["file"])
+
+
+DEFAULT_FILES = ("compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml")
+OVERRIDES = tuple(f"{stem}.override.{end}" for stem in ("compose", "docker-compose") for end in ("yml", "yaml"))
+
+
+class ComposeProject(msgspec.Struct, frozen=True):
+    """What the files say together."""
+
+    name: str
+    folder: Path
+    project: Project
+    services: dict[str, Service]  # Those of the chosen profiles.
+    variables: Mapping[str, str]  # `.env` and the environment.
+    unset: list[str]  # Variables that the files use and that nothing sets.
+
+
+def default_files(folder: Path, environment: Variables | None = None, env_files: Sequence[Path] = ()) -> list[Path]:
+    """The files of COMPOSE_FILE; else the Compose file of a folder or the nearest above, and one that overrides it."""
+    variables = _variables(env_files or _dot_env(folder), environment or {})
+    if named := variables.get("COMPOSE_FILE"):
+        return [folder / name for name in named.split(variables.get("COMPOSE_PATH_SEPARATOR") or os.pathsep)]
+    for each in (folder, *folder.resolve().parents):
+        main, overrides = (
+            [each / name for name in names if (each / name).is_file()] for names in (DEFAULT_FILES, OVERRIDES)
+        )
+        if main:
+            return [main[0], *overrides[:1]]
+    raise ComposeError(f"{folder}: there is no {DEFAULT_FILES[0]} and no {DEFAULT_FILES[2]} here")
+
+
+def load_project(
+    files: Sequence[Path], environment: Mapping[str, str], env_files: Sequence[Path] = (), profiles: Sequence[str] = ()
+) -> ComposeProject:
+    """Reads and checks a project; later files change what earlier ones say. ComposeError says all that is wrong."""
+    folder = files[0].resolve().parent
+    variables = _variables(env_files or _dot_env(folder), environment)
+    name = variables.get("COMPOSE_PROJECT_NAME") or _name_in(files, variables) or folder.name
+    variables["COMPOSE_PROJECT_NAME"] = re.sub("[^a-z0-9_-]", "", name.lower()).lstrip("_-")
+    reader = Reader(variables)
+    data = reader.read(files, folder)
+    project = Project.model_validate(data)
+    chosen = {*profiles, *variables.get("COMPOSE_PROFILES", "").split(",")} - {""}
+    services = {
+        name: service
+        for name, service in project.services.items()
+        if not service.profiles or "*" in chosen or chosen.intersection(service.profiles)
+    }
+    check_references(project, services, reader.files)
+    name = name if name != folder.name else project.name or name  # A pipe can be read only once.
+    return ComposeProject(name, folder, project, services, variables, sorted(reader.unset))
+
+
+def _name_in(files: Sequence[Path], variables: Variables) -> str:
+    """The last `name` of the files. It is read before all else, since all else may use it."""
+    named = [
+        document for path in files if path.is_file() for document in _documents(path) if document.object.get("name")
+    ]
+    if not named:
+        return ""
+    return str(_interpolated({"name": named[-1].object["name"]}, named[-1], variables, lambda _: None)["name"])
+
+
+def _dot_env(folder: Path) -> list[Path]:
+    return [path for path in [folder / ".env"] if path.is_file()]
+
+
+def _variables(files: Sequence[Path], environment: Mapping[str, str]) -> dict[str, str]:
+    """What the files may use: the environment wins over a `.env`."""
+    found: dict[str, str] = {}
+    for path in files:
+        found |= read_env_file(path, {**found, **environment})
+    return {**found, **environment}
+
+
+class Reader:
+    """Reads files and those that they refer to."""
+
+    def __init__(self, variables: Mapping[str, str]) -> None:
+        self.variables = variables
+        self.files: list[ComposeFile] = []
+        self.unset: set[str] = set()
+
+    def read(self, paths: Sequence[Path], folder: Path, reading: tuple[Path, ...] = ()) -> dict[str, Any]:
+        """The files merged, in the long form; `reading` are those that include these."""
+        data: dict[str, Any] = {}
+        for path, document in ((each, found) for each in paths for found in _documents(each)):
+            if path.resolve() in reading:
+                raise ComposeError(f"{path}: this file includes itself")
+            file = self._file(document, folder)
+            data = merged(data, self._extended(file, folder), file.tags)
+            for each in file.data.get("include", ()):
+                data = merged(self._included(each, folder, (*reading, path.resolve())), data, {})
+        return data
+
+    def _file(self, document: Manifest, folder: Path) -> ComposeFile:
+        file = read_compose_file(document, folder, self.variables, self.unset.add)
+        self.files.append(file)
+        return file
+
+    def _included(self, include: dict[str, Any], folder: Path, reading: tuple[Path, ...]) -> dict[str, Any]:
+        paths = [folder / path for path in include["path"]]
+        own = folder / include["project_directory"] if include.get("project_directory") else paths[0].parent
+        files = [folder / path for path in include.get("env_file", ())]
+        files = files or _dot_env(own)
+        reader = Reader(_variables(files, self.variables))
+        reader.files, reader.unset = self.files, self.unset
+        return reader.read(paths, own, reading)
+
+    def _extended(self, file: ComposeFile, folder: Path) -> dict[str, Any]:
+        services = {name: self._service(file, folder, name, ()) for name in file.data.get("services", {})}
+        return {**file.data, "services": services}
+
+    def _service(self, file: ComposeFile, folder: Path, name: str, following: tuple[object, ...]) -> dict[str, Any]:
+        """A service with all that it extends."""
+        service: dict[str, Any] = file.data["services"][name]
+        base = service.get("extends")
+        if base is None:
+            return service
+        where = f"{file.document.locate(f'services.{name}.extends')}: services.{name}.extends"
+        here = (file.path.resolve(), name)
+        if here in following:
+            raise ComposeError(f'{where}: "{name}" extends itself')
+        source, own = file, folder
+        if base.get("file"):
+            path = folder / base["file"]
+            if not path.is_file():
+                raise ComposeError(f"{where}: there is no file {path}")
+            source, own = self._file(_documents(path)[0], path.parent), path.parent
+        if base["service"] not in source.data.get("services", {}):
+            raise ComposeError(f'{where}: there is no service "{base["service"]}" in {source.path}')
+        found = self._service(source, own, base["service"], (*following, here))
+        tags = {path[2:]: tag for path, tag in file.tags.items() if path[:2] == ("services", name)}
+        result: dict[str, Any] = merged(found, service, tags)
+        return {field: value for field, value in result.items() if field != "extends"}
+
+
+# What no single field shows: whether everything that a service names is there, and whether services wait in a ring.
+
+Problem = tuple[FieldPath, str]
+
+
+def check_references(project: Project, services: Mapping[str, Service], files: Sequence[ComposeFile]) -> None:
+    """ComposeError with a line for everything that is wrong."""
+    problems = [problem for name in services for problem in _of_service(project, services, name)]
+    problems += _of_files(project, services)
+    if not services:
+        problems.append((("services",), "there is no service to run" + _other_profiles(project)))
+    if not problems:
+        problems = list(_rings(services))
+    if problems:
+        raise ComposeError(
+            "\n".join(f"{_locate(path, files)}: {'.'.join(map(str, path))}: {words}" for path, words in problems)
+        )
+
+
+def _other_profiles(project: Project) -> str:
+    names = sorted({profile for service in project.services.values() for profile in service.profiles})
+    return f"; choose a profile: {', '.join(f'--compose-profile {name}' for name in names)}" if names else ""
+
+
+def _of_service(project: Project, services: Mapping[str, Service], name: str) -> Iterator[Problem]:
+    service, path = services[name], ("services", name)
+    if not service.image and service.build is None and service.provider is None:
+        yield path, "a service needs an image, or a build that makes one"
+    for other, dependency in service.depends_on.items():
+        if other in services or not dependency.required:
+            continue
+        profiles = project.services[other].profiles if other in project.services else []
+        hint = f"; --compose-profile {profiles[0]} starts it" if profiles else ""
+        yield (*path, "depends_on"), f'there is no service "{other}"{hint}'
+    volumes = {mount.source for mount in service.volumes if mount.type == "volume" and mount.source}
+    for field, used, known in (
+        ("volumes", volumes, project.volumes),
+        ("networks", set(service.networks) - {"default"}, project.networks),
+        ("configs", {mount.source for mount in service.configs}, project.configs),
+        ("secrets", {mount.source for mount in service.secrets}, project.secrets),
+    ):
+        for missing in sorted(used - set(known)):
+            yield (*path, field), f'"{missing}" is not among the {field} at the end of the file'
+
+
+def _of_files(project: Project, services: Mapping[str, Service]) -> Iterator[Problem]:
+    """The configs and secrets that services use have a content."""
+    for kind in ("configs", "secrets"):
+        used = {mount.source for service in services.values() for mount in getattr(service, kind)}
+        for name, file in getattr(project, kind).items():
+            if name not in used or file.external or file.environment or file.content is not None:
+                continue
+            if not file.file:
+                yield (kind, name), "it needs a file, an environment variable, or `external: true`"
+            elif not Path(file.file).is_file():
+                yield (kind, name, "file"), f"there is no file {file.file}"
+
+
+def _rings(services: Mapping[str, Service]) -> Iterator[Problem]:
+    """The first ring of services that wait for each other."""
+    done: set[str] = set()
+
+    def walk(name: str, waiting: tuple[str, ...]) -> tuple[str, ...]:
+        if name in waiting:
+            return (*waiting[waiting.index(name) :], name)
+        if name in done or name not in services:
+            return ()
+        for other in services[name].depends_on:
+            if ring := walk(other, (*waiting, name)):
+                return ring
+        done.add(name)
+        return ()
+
+    for name in services:
+        if ring := walk(name, ()):
+            yield ("services", ring[0], "depends_on"), f"the services wait for each other: {' → '.join(ring)}"
+            return
+
+
+def _locate(path: FieldPath, files: Sequence[ComposeFile]) -> str:
+    """Where a field stands: in the last file that has it, or the nearest part of it."""
+
+    def depth(file: ComposeFile) -> int:
+        value: Any = file.document.object
+        found = 0
+        for part in path:
+            if not isinstance(value, dict) or part not in value:
+                break
+            value, found = value[part], found + 1
+        return found
+
+    best: ComposeFile = max(reversed(files), key=depth)
+    return best.document.locate(".".join(map(str, path)))
+
+
+# Several Compose files as one, and a service that extends another.
+#
+# Mappings are merged field by field; lists are joined; a later port, volume, config or secret replaces an earlier one
+# of the same place; a later command replaces the earlier one as a whole, and so does any other value. The tag
+# `!override` replaces a field, `!reset` removes it. Upstream: compose-spec/compose-go, override/merge.go and uncity.go.
+
+REPLACED = ("command", "entrypoint", "test")
+PORT_FIELDS = ("host_ip", "target", "published", "protocol")
+
+
+def merged(base: Any, later: Any, tags: Mapping[FieldPath, str], path: FieldPath = ()) -> Any:
+    """What two files say together; `tags` are those of the later one."""
+    if tags.get(path) == OVERRIDE or base is None or later is None or type(base) is not type(later):
+        return base if later is None else later
+    if isinstance(later, dict):
+        kept = {name: value for name, value in base.items() if tags.get((*path, name)) != RESET}
+        new = {
+            name: merged(kept[name], value, tags, (*path, name)) if name in kept else value
+            for name, value in later.items()
+        }
+        return {**kept, **new}
+    if not isinstance(later, list) or path[-1] in REPLACED:
+        return later
+    found: dict[object, Any] = {}
+    for place, item in enumerate([*base, *later]):
+        found[_place(path[-1], item, place)] = item
+    return list(found.values())
+
+
+def _place(field: str | int, item: Any, place: int) -> object:
+    """Two items with the same are one."""
+    if not isinstance(item, dict):
+        return item
+    if field in ("ports", "expose"):
+        return tuple(str(item.get(name, "")) for name in PORT_FIELDS)
+    if field in ("volumes", "configs", "secrets"):
+        return item.get("target") or item.get("source")
+    return item["path"] if field == "env_file" else place

@@ -1,0 +1,96 @@
+"""The objects to import: from a live cluster, or from files as `kubectl get … -o yaml` or `-o json` prints them.
+
+A live cluster is only read: every kind that is taken over is listed once. Secrets are not asked for. Which ones there
+must be is seen from who refers to them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+from kubesim.api.errors import ApiError, ForbiddenError, NotFoundError, TransportError
+from kubesim.api.resources import RESOURCES, Resource
+from kubesim.api.stored import Object
+from kubesim.api.wire import Options
+from kubesim.client.client import Client
+from kubesim.interop.importing.errors import ImportingError
+from kubesim.kubectl import ManifestError, read_manifests
+
+PAGE = 500
+
+
+async def fetch(client: Client, namespace: str, tell: Callable[[str], None]) -> list[Object]:
+    """Everything that can be taken over; of namespaced kinds that of one namespace, or all ("")."""
+    found: list[Object] = []
+    for row in listed():
+        try:
+            continue_ = ""
+            while True:
+                page = await client.list(
+                    row, namespace if row.namespaced else "", Options(limit=PAGE, continue_=continue_)
+                )
+                found += [{**item.object, "apiVersion": row.api_version, "kind": row.kind} for item in page.items]
+                continue_ = page.continue_
+                if not continue_:
+                    break
+        except NotFoundError:
+            tell(f"the cluster has no {row.plural}")
+        except ForbiddenError as error:
+            if row.kind in ("Node", "Pod"):
+                raise ImportingError(f"{row.plural} cannot be read: {error.message}") from None
+            tell(f"left out: {row.plural} ({error.message})")
+        except (ApiError, TransportError) as error:
+            raise ImportingError(f"{row.plural} cannot be read: {error}") from None
+    return found
+
+
+def read_objects(paths: Sequence[Path]) -> list[Object]:
+    """All objects of these files (`-` is standard input), in their order; ImportingError names file and line."""
+    try:
+        manifests = [manifest for path in paths for manifest in read_manifests(path)]
+    except ManifestError as error:
+        raise ImportingError(str(error)) from None
+    for manifest in manifests:
+        if not isinstance(manifest.object["metadata"].get("name"), str):
+            where, kind = manifest.locate("metadata.name"), manifest.object["kind"]
+            raise ImportingError(f"{where}: the metadata.name of this {kind} is missing, or no text")
+    return [manifest.object for manifest in manifests]
+
+
+# -- kinds ---------------------------------------------------------------------------------------------
+# Which kinds are taken over, in which order they are created, and why the others are not.
+#
+# Who owns what is told by labels, not by uids: uids are new in the simulated cluster. So Pods come first, as if nobody
+# owned them; then the ReplicaSets and revisions, which adopt what their selectors match; then what owns those.
+
+# File name -> kinds, in the order of creation.
+STAGES: dict[str, tuple[str, ...]] = {
+    "10-cluster.yaml": ("Namespace", "PriorityClass", "RuntimeClass", "StorageClass", "CSIDriver", "IngressClass"),
+    "20-config.yaml": (
+        "ServiceAccount", "ConfigMap", "Secret", "PersistentVolume", "PersistentVolumeClaim", "Service",
+    ),
+    "30-pods.yaml": ("Pod",),
+    "40-replica-sets.yaml": ("ControllerRevision", "ReplicaSet", "ReplicationController"),
+    "50-workloads.yaml": ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob"),
+    "60-policies.yaml": (
+        "PodDisruptionBudget", "LimitRange", "ResourceQuota", "HorizontalPodAutoscaler", "NetworkPolicy", "Ingress",
+    ),
+}  # fmt: skip
+KINDS = {kind for kinds in STAGES.values() for kind in kinds}
+# What the control plane of the simulated cluster makes itself, or what nothing there would read.
+MADE_ANEW = {"Event", "Endpoints", "EndpointSlice", "Lease", "CSINode", "VolumeAttachment", "ComponentStatus"}
+SYSTEM_NAMESPACES = {"default", "kube-system", "kube-public", "kube-node-lease"}
+
+
+def resource_of(kind: str, api_version: str = "") -> Resource | None:
+    """The row of a kind; of the newest version if that is not said."""
+    return next(
+        (row for row in RESOURCES if row.kind == kind and (not api_version or row.api_version == api_version)), None
+    )
+
+
+def listed() -> list[Resource]:
+    """What is asked of a live cluster: never Secrets, not even their names."""
+    names = sorted((KINDS | {"Node"}) - {"Secret"})
+    return [row for row in map(resource_of, names) if row is not None]

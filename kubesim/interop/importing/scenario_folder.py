@@ -1,0 +1,78 @@
+"""A world as a scenario: a folder with scenario.yaml and manifests, the same to the byte for the same cluster."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Any
+
+from kubesim.api.stored import Object
+from kubesim.history.scenario_writer import (
+    files_of,
+    scenario_named,
+    write_files,
+)
+from kubesim.interop.importing.errors import ImportingError
+from kubesim.interop.importing.world import World
+
+MANIFESTS = "manifests"
+STATIC = "static-pods"
+FIRST_SECONDS, STAGE_SECONDS, REST_SECONDS = 0, 5, 60  # Accounts and claims first; then a stage after another.
+FIRST_STAGES = ("10-cluster.yaml", "20-config.yaml")
+NOT_A_NAME = re.compile(r"[^a-z0-9]+")
+
+
+def write_scenario(world: World, folder: Path) -> Path:
+    """Writes the folder; its scenario file. ImportingError if something is there already."""
+    path = folder / "scenario.yaml"
+    if path.exists() or (folder / MANIFESTS).exists():
+        raise ImportingError(f"{folder} holds a scenario already; name another folder")
+    manifests = {f"{MANIFESTS}/{file}": objects for file, objects in world.stages.items()}
+    manifests |= {file: [pod] for file, pod in static_files(world).items()}
+    try:
+        return write_files(files_of(scenario_of(world, folder.name), manifests, sort_keys=True), folder)
+    except OSError as error:
+        raise ImportingError(f"{folder} cannot be written ({error.strerror})") from None
+
+
+def scenario_of(world: World, name: str) -> dict[str, Any]:
+    """The scenario file: the machines, then the objects stage by stage, then the cordons."""
+    steps: list[dict[str, Any]] = []
+    first = [f"create -f {MANIFESTS}/{file}" for file in world.stages if file in FIRST_STAGES]
+    if first:
+        steps.append({"at": f"{FIRST_SECONDS}s", "kubectl": first})
+    seconds = STAGE_SECONDS
+    for file in [file for file in world.stages if file not in FIRST_STAGES]:
+        steps.append({"at": f"{seconds}s", "kubectl": [f"create -f {MANIFESTS}/{file}"]})
+        seconds += 1
+    if world.cordoned:
+        steps.append({"at": f"{seconds}s", "kubectl": [f"cordon {node}" for node in world.cordoned]})
+    if not steps:
+        steps.append({"at": "0s", "say": "Nothing runs on these nodes."})
+    counts = f"{len(world.nodes)} nodes, {sum(map(len, world.stages.values()))} objects"
+    clean = NOT_A_NAME.sub("-", name.lower()).strip("-") or "imported"
+    spec = {
+        "title": f"An imported cluster: {counts}",
+        "about": "\n\n".join(["Imported by `kubesim import`; Secrets are empty.", *world.notes]),
+        "cluster": {"nodes": [with_static_pods(node, world) for node in world.nodes]},
+        "until": f"{seconds + REST_SECONDS}s",
+        "steps": steps,
+    }
+    return scenario_named(re.sub(r"^\d+-", "", clean) or "imported", spec)
+
+
+def static_files(world: World) -> dict[str, Object]:
+    """File → the static Pod whose manifest it holds."""
+    return {
+        f"{STATIC}/{node}-{pod['metadata']['name']}.yaml": pod
+        for node, pods in world.static_pods.items()
+        for pod in pods
+    }
+
+
+def with_static_pods(node: dict[str, Any], world: World) -> dict[str, Any]:
+    """A node of the scenario file with the files of its static Pods."""
+    files = [
+        f"{STATIC}/{node['name']}-{pod['metadata']['name']}.yaml" for pod in world.static_pods.get(node["name"], ())
+    ]
+    return {**node, "kubelet": {"staticPods": files}} if files else node

@@ -1,0 +1,362 @@
+"""From the objects of a cluster to what must be created, in which order, so that the same cluster comes out.
+
+Of Secrets there are only the keys that Pods refer to, and nothing in them.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+import msgspec
+
+from kubesim.api.manifest import manifest_of
+from kubesim.api.meta import controller_of
+from kubesim.api.quantity import milli
+from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
+from kubesim.api.stored import Object
+from kubesim.interop.importing.errors import ImportingError
+from kubesim.interop.importing.objects import KINDS, MADE_ANEW, STAGES, SYSTEM_NAMESPACES, resource_of
+
+MADE_BY_CONTROLLERS = {("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default"), ("Service", "kubernetes")}
+Key = tuple[str, str, str]
+
+
+SecretKeys = dict[tuple[str, str], set[str]]  # Namespace and name -> keys.
+
+
+class World(msgspec.Struct, frozen=True):
+    """A cluster to be simulated: machines as scenario files have them, objects by stage, and what was left out."""
+
+    nodes: tuple[dict[str, Any], ...]
+    cordoned: tuple[str, ...]
+    stages: dict[str, list[Object]]
+    notes: tuple[str, ...]
+    static_pods: dict[str, list[Object]] = {}  # By node.
+
+
+def assemble(objects: Sequence[Object]) -> World:
+    """The world of these objects; ImportingError if there is no node among them."""
+    for obj in objects:
+        check_form(obj)
+    by_key: dict[Key, Object] = {key_of(obj): obj for obj in objects}
+    nodes = [by_key[key] for key in sorted(by_key) if key[0] == "Node"]
+    if not nodes:
+        raise ImportingError("there is no Node among these objects; add `kubectl get nodes -o yaml`")
+    left_out: Counter[str] = Counter()
+    static_pods = static_pods_of(by_key[key] for key in sorted(by_key))
+    taken = [obj for key, obj in sorted(by_key.items()) if key[0] != "Node" and is_taken(obj, by_key, left_out)]
+    made = [manifest_of(obj) for obj in taken if obj["kind"] != "Secret"]
+    made += missing_sets(taken)
+    made += missing_accounts(made)
+    made += missing_priorities(taken, made)
+    made += secret_placeholders(made)
+    made += missing_namespaces(made)
+    stages: dict[str, list[Object]] = {}
+    for file, kinds in STAGES.items():
+        found = [obj for kind in kinds for obj in sorted(made, key=key_of) if obj["kind"] == kind]
+        if found:
+            stages[file] = found
+    notes = [f"left out: {number} {what}" for what, number in sorted(left_out.items())]
+    notes += [
+        f"{node['metadata']['name']} was not ready; it is imported as a machine that runs"
+        for node in nodes
+        if not is_ready(node)
+    ]
+    cordoned = [node["metadata"]["name"] for node in nodes if (node.get("spec") or {}).get("unschedulable")]
+    return World(tuple(map(machine, nodes)), tuple(cordoned), stages, tuple(notes), static_pods)
+
+
+def check_form(obj: Object) -> None:
+    """ImportingError if an object is not built as Kubernetes has it, so that nothing could be made of it."""
+    try:
+        controller_of(obj)
+        secrets_of([manifest_of(obj)])
+        for part in ("spec", "status"):
+            (obj.get(part) or {}).get("conditions")
+        if obj["kind"] == "Node":
+            machine(obj)
+    except (KeyError, TypeError, AttributeError, ValueError) as error:
+        about = "/".join(filter(None, key_of(obj)))
+        raise ImportingError(f"{about} is not as Kubernetes has it ({type(error).__name__}: {error})") from None
+
+
+def key_of(obj: Object) -> Key:
+    """Kind, namespace, name."""
+    metadata = obj["metadata"]
+    namespace = metadata.get("namespace", "")
+    row = resource_of(obj["kind"])
+    if row is not None and row.namespaced:
+        namespace = namespace or "default"
+    return obj["kind"], namespace, metadata["name"]
+
+
+def is_taken(obj: Object, by_key: dict[Key, Object], left_out: Counter[str]) -> bool:
+    """Whether it is created; what is not is counted, unless the control plane makes it itself."""
+    kind, namespace, name = key_of(obj)
+    metadata = obj["metadata"]
+    if kind in MADE_ANEW or (kind, name) in MADE_BY_CONTROLLERS or name.startswith("system-") or is_mirror(obj):
+        return False
+    if kind == "Namespace":
+        return name not in SYSTEM_NAMESPACES
+    if kind not in KINDS:
+        left_out[f"{kind} (a kind that is not taken over)"] += 1
+        return False
+    if kind == "ConfigMap" and namespace in SYSTEM_NAMESPACES - {"default"}:
+        return any(mentions(other, name) for other in by_key.values() if key_of(other)[1] == namespace)
+    if metadata.get("deletionTimestamp"):
+        left_out[f"{kind} (it was being deleted)"] += 1
+        return False
+    owner = controller_of(obj)
+    if kind == "PersistentVolumeClaim" and owner is not None and owner["kind"] == "Pod":
+        return False  # Of an ephemeral volume: it is made for its Pod.
+    why = {"Pod": pod_stays_away, "Job": job_stays_away, "ReplicaSet": set_stays_away}.get(kind)
+    reason = why(obj) if why is not None else ""
+    if reason:
+        left_out[reason] += 1
+    return not reason
+
+
+def mentions(obj: Object, config_map: str) -> bool:
+    """Whether Pods of an object use that ConfigMap."""
+    return obj["kind"] in ("Pod", "DaemonSet", "Deployment") and f"'{config_map}'" in str(obj.get("spec"))
+
+
+def pod_stays_away(pod: Object) -> str:
+    """Why a Pod is not created; "" if it is."""
+    if (pod.get("status") or {}).get("phase") in TERMINAL_PHASES:
+        return "Pod (it had ended)"
+    owner = controller_of(pod)
+    if owner is not None and owner["kind"] == "Job":
+        return "Pod of a Job (the Job makes a new one)"
+    return ""
+
+
+def job_stays_away(job: Object) -> str:
+    """Why a Job is not created."""
+    conditions = (job.get("status") or {}).get("conditions") or ()
+    if any(each.get("type") in ("Complete", "Failed") and each.get("status") == "True" for each in conditions):
+        return "Job (it had ended)"
+    owner = controller_of(job)
+    return "Job of a CronJob (it makes a new one at its time)" if owner and owner["kind"] == "CronJob" else ""
+
+
+def set_stays_away(replica_set: Object) -> str:
+    """Old sets of a Deployment hold its history and nothing that runs."""
+    replicas = (replica_set.get("spec") or {}).get("replicas", 1)
+    return "ReplicaSet (an old one, of no Pods)" if not replicas and controller_of(replica_set) else ""
+
+
+def missing_sets(taken: Sequence[Object]) -> list[Object]:
+    """ReplicaSets that Pods name as their owners and the input does not hold, made from their Deployments."""
+    known = {key_of(obj) for obj in taken}
+    made: dict[Key, Object] = {}
+    for pod in taken:
+        owner = controller_of(pod) if pod["kind"] == "Pod" else None
+        if owner is None or owner["kind"] != "ReplicaSet":
+            continue
+        namespace = key_of(pod)[1]
+        name, hash_ = owner["name"].rpartition("-")[::2]
+        key = ("ReplicaSet", namespace, owner["name"])
+        deployment = next((obj for obj in taken if key_of(obj) == ("Deployment", namespace, name)), None)
+        if key not in known and key not in made and deployment is not None:
+            made[key] = set_of(deployment, hash_, namespace)
+    return list(made.values())
+
+
+def set_of(deployment: Object, hash_: str, namespace: str) -> Object:
+    """The ReplicaSet of a Deployment's present template."""
+    spec, labels = deployment["spec"], {"pod-template-hash": hash_}
+    template = spec["template"]
+    metadata = template.get("metadata") or {}
+    own = {**(metadata.get("labels") or {}), **labels}
+    selector = spec["selector"]
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "ReplicaSet",
+        "metadata": {"name": f"{deployment['metadata']['name']}-{hash_}", "namespace": namespace, "labels": own},
+        "spec": {
+            "replicas": spec.get("replicas", 1),
+            "selector": {**selector, "matchLabels": {**(selector.get("matchLabels") or {}), **labels}},
+            "template": {**template, "metadata": {**metadata, "labels": own}},
+        },
+    }
+
+
+def missing_accounts(made: Sequence[Object]) -> list[Object]:
+    """ServiceAccounts that Pods run as and the input does not hold: without its own no Pod is admitted."""
+    named = {(key_of(obj)[1], spec.get("serviceAccountName")) for obj in made for spec in pod_specs(obj)}
+    there = {key_of(obj)[1:] for obj in made if obj["kind"] == "ServiceAccount"}
+    return [
+        {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name, "namespace": namespace}}
+        for namespace, name in sorted(key for key in named - there if key[1] not in (None, "", "default"))
+    ]
+
+
+def missing_priorities(taken: Sequence[Object], made: Sequence[Object]) -> list[Object]:
+    """PriorityClasses that Pods name and the input does not hold; each Pod knows the number."""
+    specs = [spec for obj in taken if obj["kind"] == "Pod" for spec in pod_specs(obj)]
+    values = {spec["priorityClassName"]: spec.get("priority", 0) for spec in specs if spec.get("priorityClassName")}
+    there = {obj["metadata"]["name"] for obj in made if obj["kind"] == "PriorityClass"}
+    return [
+        {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": name}, "value": value}
+        for name, value in sorted(values.items())
+        if name not in there and not name.startswith("system-")
+    ]
+
+
+def secret_placeholders(made: Sequence[Object]) -> list[Object]:
+    """A Secret for each that is referred to, with the keys that are, and nothing in them."""
+    return [
+        {
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {"name": name, "namespace": namespace},
+            "type": "Opaque",
+            "stringData": dict.fromkeys(sorted(keys), ""),
+        }
+        for (namespace, name), keys in sorted(secrets_of(list(made)).items())
+        if name
+    ]
+
+
+def missing_namespaces(made: Sequence[Object]) -> list[Object]:
+    """Namespaces that objects are in and the input does not hold."""
+    there = {obj["metadata"]["name"] for obj in made if obj["kind"] == "Namespace"} | SYSTEM_NAMESPACES
+    wanted = {key_of(obj)[1] for obj in made} - there - {""}
+    return [{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}} for name in sorted(wanted)]
+
+
+def secrets_of(objects: list[Object]) -> SecretKeys:
+    """All Secrets that Pods and templates of Pods refer to."""
+    found: SecretKeys = {}
+    for obj in objects:
+        namespace = obj["metadata"].get("namespace", "default")
+        for spec in pod_specs(obj):
+            for name, key in references(spec):
+                keys = found.setdefault((namespace, name), set())
+                if key:
+                    keys.add(key)
+    return found
+
+
+def pod_specs(obj: Object) -> Iterator[dict[str, Any]]:
+    """The specs of Pods in an object: its own, its template's, its job's template's."""
+    spec = obj.get("spec") or {}
+    if obj["kind"] == "Pod":
+        yield spec
+    template = spec.get("template") or ((spec.get("jobTemplate") or {}).get("spec") or {}).get("template")
+    if isinstance(template, dict) and isinstance(template.get("spec"), dict):
+        yield template["spec"]
+
+
+def references(spec: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    """Name of a Secret and key; "" where no single key is meant."""
+    for pull in spec.get("imagePullSecrets") or ():
+        if pull.get("name"):
+            yield pull["name"], ""
+    for volume in spec.get("volumes") or ():
+        sources = [volume, *((volume.get("projected") or {}).get("sources") or ())]
+        for source in sources:
+            if secret := source.get("secret"):
+                name = secret.get("secretName") or secret.get("name", "")
+                yield name, ""
+                yield from ((name, item["key"]) for item in secret.get("items") or ())
+    for container in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ())):
+        for each in container.get("envFrom") or ():
+            if each.get("secretRef"):
+                yield each["secretRef"].get("name", ""), ""
+        for variable in container.get("env") or ():
+            if found := (variable.get("valueFrom") or {}).get("secretKeyRef"):
+                yield found.get("name", ""), found.get("key", "")
+
+
+# -- nodes ---------------------------------------------------------------------------------------------
+# Nodes: what the machine is (capacity, labels, taints, images), not how it is at the moment.
+
+PLAIN = {"cpu": "cpu", "memory": "memory", "pods": "pods", "ephemeral-storage": "disk"}
+OF_EVERY_KUBELET = {
+    "kubernetes.io/os": "linux", "beta.kubernetes.io/os": "linux",
+    "kubernetes.io/arch": "amd64", "beta.kubernetes.io/arch": "amd64",
+}  # fmt: skip
+RUNTIMES = ("containerd", "docker", "cri-o")
+SET_BY_CONTROLLERS = "node.kubernetes.io/"  # Taints that say how a node is at the moment.
+IMAGES_MAX = 50  # A kubelet lists no more by default.
+
+
+def machine(node: Object) -> dict[str, Any]:
+    """A node as scenario files have it."""
+    status, name = node.get("status") or {}, node["metadata"]["name"]
+    capacity = {key: str(value) for key, value in (status.get("capacity") or {}).items()}
+    found: dict[str, Any] = {"name": name}
+    found |= {ours: capacity[key] for key, ours in PLAIN.items() if key in capacity}
+    if "pods" in found:
+        found["pods"] = int(found["pods"])
+    if other := {key: value for key, value in sorted(capacity.items()) if key not in PLAIN}:
+        found["resources"] = other
+    allocatable = {key: str(value) for key, value in sorted((status.get("allocatable") or {}).items())}
+    if less := {key: value for key, value in allocatable.items() if milli(value) != milli(capacity.get(key, "0"))}:
+        found["allocatable"] = less
+    elif "memory" in allocatable:  # As on minikube: it keeps nothing back, where a kubelet does by default.
+        found["allocatable"] = {"memory": allocatable["memory"]}
+    own = OF_EVERY_KUBELET | {"kubernetes.io/hostname": name}
+    labels = node["metadata"].get("labels") or {}
+    if kept := {key: value for key, value in sorted(labels.items()) if own.get(key) != value}:
+        found["labels"] = kept
+    if taints := [taint_of(each) for each in (node.get("spec") or {}).get("taints") or () if is_chosen(each)]:
+        found["taints"] = taints
+    version = str((status.get("nodeInfo") or {}).get("containerRuntimeVersion", ""))
+    if (runtime := version.partition("://")[0]) in RUNTIMES[1:]:
+        found["runtime"] = runtime
+    if images := sorted(filter(None, map(image_name, status.get("images") or ())))[:IMAGES_MAX]:
+        found["images"] = images
+    return found
+
+
+def taint_of(taint: dict[str, Any]) -> dict[str, str]:
+    """Without when it was set."""
+    return {key: taint[key] for key in ("key", "value", "effect") if taint.get(key)}
+
+
+def is_chosen(taint: dict[str, Any]) -> bool:
+    """Whether a user set it, not a controller."""
+    return not str(taint.get("key", "")).startswith(SET_BY_CONTROLLERS)
+
+
+def image_name(image: dict[str, Any]) -> str:
+    """Its name with a tag; "" if it has only digests."""
+    return next((name for name in image.get("names") or () if "@" not in name and "<none>" not in name), "")
+
+
+def is_ready(node: Object) -> bool:
+    """Whether its kubelet was there."""
+    conditions = (node.get("status") or {}).get("conditions") or ()
+    return all(each.get("status") == "True" for each in conditions if each.get("type") == "Ready")
+
+
+# -- static pods ---------------------------------------------------------------------------------------
+# Static Pods: what the API shows of them is a mirror, so the copy gets their manifests in the folders of its nodes.
+#
+# A drain leaves them where they are, and they end with their node. On a cluster made by kubeadm or minikube the control
+# plane consists of them.
+
+TOLERATES_ALL = {"operator": "Exists", "effect": "NoExecute"}  # Every kubelet adds it.
+
+
+def is_mirror(obj: Object) -> bool:
+    """Whether an object is the mirror of a static Pod."""
+    return obj["kind"] == "Pod" and MIRROR_POD in (obj["metadata"].get("annotations") or {})
+
+
+def static_pods_of(objects: Iterable[Object]) -> dict[str, list[Object]]:
+    """Node → the manifests of its static Pods."""
+    found: dict[str, list[Object]] = {}
+    for mirror in filter(is_mirror, objects):
+        made = manifest_of(mirror)
+        spec = {name: value for name, value in made["spec"].items() if name not in ("nodeName", "serviceAccountName")}
+        spec["tolerations"] = [each for each in spec.get("tolerations") or () if each != TOLERATES_ALL]
+        node = mirror["spec"].get("nodeName", "")
+        metadata = {**made["metadata"], "name": made["metadata"]["name"].removesuffix(f"-{node}")}
+        found.setdefault(node, []).append({**made, "metadata": metadata, "spec": spec})
+    return found

@@ -1,0 +1,102 @@
+"""The cluster's own time: a real cluster lives in wall time, one of `kubesim start` at the speed that its owner chose.
+
+A run's seconds are the cluster's seconds, so against a served cluster at speed 20 the adapter's loop runs twenty times
+as fast as the wall clock, and its date is the cluster's date. Then a scenario's times mean the same as in simulation.
+"""
+
+from __future__ import annotations
+
+import re
+from datetime import datetime
+
+import msgspec
+import orjson
+
+from kubesim.api.errors import ApiError, TransportError
+from kubesim.client.http import HttpTransport
+from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.sim import Simulation
+from kubesim.sim.clock import UNIX_EPOCH
+
+CLOCK = "/kubesim/v1/clock"
+
+
+async def adopt(sim: Simulation, transport: HttpTransport) -> float:
+    """Lets `sim` run on the cluster's time; its speed. The connection's own patience stays in real seconds."""
+    if not transport.access.profile:
+        return 1.0
+    try:
+        clock = orjson.loads(await transport.read(CLOCK))
+        speed, date = float(clock["speed"]), datetime.fromisoformat(clock["date"])
+    except (ApiError, TransportError, ValueError, KeyError):
+        return 1.0  # Whatever serves this context now, it is none of ours.
+    if clock.get("mode") == "paused":
+        raise RealClusterError("the cluster's clock is paused; `kubesim resume` lets time pass")
+    sim.loop.pace(speed)
+    sim.clock.set_skew(0)
+    theirs = (date - UNIX_EPOCH).total_seconds() + clock["seconds"] % 1
+    sim.clock.set_skew(theirs - sim.clock.unix_ns() / 1e9)
+    transport.patience = speed
+    return speed
+
+
+# Checks a cluster first: whether it answers, accepts our credentials and has a supported version.
+#
+# kubesim emulates one minor release. A component or a scenario mostly works one release away as well, as Kubernetes'
+# own do, so a neighbour is warned of and everything else is refused. Upstream: the version skew policy of Kubernetes.
+
+OURS = (1, 36)
+SKEW_MAX = 1  # A neighbour is warned of.
+
+
+class ServerVersion(msgspec.Struct, frozen=True):
+    """The version that the apiserver reports."""
+
+    text: str  # v1.36.2
+    major: int
+    minor: int
+
+    def skew(self) -> int:
+        """How many minor releases it is ahead of us; negative: behind."""
+        return (self.major - OURS[0]) * 1000 + self.minor - OURS[1]
+
+
+async def greet(transport: HttpTransport) -> ServerVersion:
+    """The server's version; RealClusterError if it cannot be reached, or refuses our credentials."""
+    access = transport.access
+    where = f'the cluster of context "{access.context}" ({access.server})'
+    try:
+        answer = orjson.loads(await transport.read("/version"))
+        await transport.read("/api")  # A page that needs authorization.
+    except TransportError as error:
+        raise RealClusterError(f"{where} cannot be reached: {error}") from None
+    except ApiError as error:
+        if error.code == 401:
+            raise RealClusterError(
+                f'{where} does not know the user "{access.user}" (401 Unauthorized); renew its credentials'
+            ) from None
+        raise RealClusterError(f"{where} refuses: {error.message}") from None
+    except orjson.JSONDecodeError:
+        raise RealClusterError(f"{where} is no apiserver: its /version is not JSON") from None
+    return version_of(answer, where)
+
+
+def version_of(answer: object, where: str) -> ServerVersion:
+    """From what /version says."""
+    text = str(answer.get("gitVersion", "")) if isinstance(answer, dict) else ""
+    found = re.match(r"v?(\d+)\.(\d+)", text)
+    if found is None:
+        raise RealClusterError(f"{where} does not say which version it is")
+    return ServerVersion(text, int(found[1]), int(found[2]))
+
+
+def skew_warning(version: ServerVersion, *, any_version: bool = False) -> str:
+    """The warning about a server's version; "" for none. RealClusterError if it is too far from ours."""
+    skew, ours = version.skew(), "v{}.{}".format(*OURS)
+    if skew == 0:
+        return ""
+    age = "newer" if skew > 0 else "older"
+    words = f"the cluster is {version.text}, {age} than what kubesim emulates ({ours})"
+    if abs(skew) > SKEW_MAX and not any_version:
+        raise RealClusterError(f"{words} by more than one minor release; --any-version goes on all the same")
+    return f"{words}: some words and rules may differ"

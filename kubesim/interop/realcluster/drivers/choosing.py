@@ -1,0 +1,129 @@
+"""Which driver acts upon the nodes of a context."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import sys
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from kubesim.api import go_yaml
+from kubesim.api.files import read_file
+from kubesim.client.kubeconfig import Access
+from kubesim.interop.realcluster import safety
+from kubesim.interop.realcluster.drivers.driver import KUBELET, LINK, NODE, Driver, Templates
+from kubesim.interop.realcluster.drivers.minikube import LIMITS, machines_of, templates_for
+from kubesim.interop.realcluster.errors import RealClusterError
+
+DRIVERS = ("auto", safety.MINIKUBE, safety.KIND, safety.K3D, safety.KUBESIM, "exec:FILE", "none")
+
+
+def choose(wanted: str, access: Access) -> Driver:
+    """The driver of that name; `auto` goes by the context."""
+    if wanted.startswith("exec:"):
+        return Driver("exec", read_templates(Path(wanted.removeprefix("exec:"))), {"context": access.context})
+    name = safety.kind_of(access) if wanted == "auto" else wanted
+    if name == safety.MINIKUBE:
+        machines = machines_of(access.context, os.environ)
+        return Driver(name, templates_for(machines), {"profile": access.context}, LIMITS.get(machines, ""))
+    if name == safety.KIND:
+        return Driver(name, CONTAINERS, {"network": "kind"})
+    if name == safety.K3D:
+        return Driver(name, CONTAINERS, {"network": access.context})
+    if name == safety.KUBESIM:
+        if not access.profile:
+            raise RealClusterError(
+                f'context "{access.context}" was not made by `kubesim start`; choose another --driver'
+            )
+        folder = Path(access.profile)
+        return Driver(name, KUBESIM, {"python": sys.executable, "profile": folder.name, "home": str(folder.parent)})
+    if name in ("none", safety.DOCKER_DESKTOP) or wanted == "auto":
+        return Driver("none", {}, {})
+    raise RealClusterError(f'there is no driver "{wanted}"; there is {", ".join(DRIVERS)}')
+
+
+# The drivers for clusters that kind, k3d and `kubesim start` made, in their documented commands.
+#
+# A crash and a stop look the same from outside once the machine is silent; where a program has but one way to switch a
+# node off, both are that. Containers of kind and k3d bear the names of their nodes. One that was cut off from its
+# network may come back with another address. Upstream: `docker pause`, `docker stop`, `docker network`.
+
+CONTAINERS: Templates = {
+    (NODE, "crash"): ("docker stop -t 0 {node}",),
+    (NODE, "stop"): ("docker stop {node}",),
+    (NODE, "restart"): ("docker start {node}",),
+    (NODE, "pause"): ("docker pause {node}",),
+    (NODE, "resume"): ("docker unpause {node}",),
+    (LINK, "partition"): ("docker network disconnect {network} {node}",),
+    (LINK, "repair"): ("docker network connect {network} {node}",),
+}
+
+KUBESIM: Templates = {
+    (NODE, "crash"): ("{python} -P -m kubesim.cli.main node stop {node} -p {profile} --data-dir {home}",),
+    (NODE, "stop"): ("{python} -P -m kubesim.cli.main node stop {node} -p {profile} --data-dir {home}",),
+    (NODE, "restart"): ("{python} -P -m kubesim.cli.main node start {node} -p {profile} --data-dir {home}",),
+}
+
+
+# The driver `exec`: commands from a file, so that any cluster can be driven.
+#
+#     node:
+#       crash: ssh root@{node} 'echo o > /proc/sysrq-trigger'
+#       restart:
+#       - ipmitool -H bmc-{node} power on
+#     kubelet:
+#       stop: ssh root@{node} systemctl stop kubelet
+#     link:                      # between a node and the control plane
+#       partition: ssh root@{node} iptables -I OUTPUT -p tcp --dport 6443 -j DROP
+#
+# A value is one command or a list of them, run one after the other without a shell. {node} is the cluster's name of the
+# node, {context} that of the kubeconfig's context.
+
+VERBS = {
+    NODE: ("crash", "stop", "restart", "pause", "resume"),
+    KUBELET: ("crash", "stop", "restart"),
+    LINK: ("partition", "repair"),
+}
+FIELDS = ("node", "context")
+
+
+def read_templates(path: Path) -> Templates:
+    """The file's commands; RealClusterError in one sentence."""
+    try:
+        content = go_yaml.load(read_file(path).decode(), go_yaml.StrictLoader)
+    except (OSError, UnicodeDecodeError) as error:
+        raise RealClusterError(f"the driver file {path} cannot be read ({getattr(error, 'strerror', error)})") from None
+    except yaml.YAMLError as error:
+        mark = getattr(error, "problem_mark", None)
+        place = f", line {mark.line + 1}" if mark is not None else ""
+        raise RealClusterError(f"the driver file {path}{place} is not valid YAML") from None
+    if not isinstance(content, dict) or not content:
+        raise RealClusterError(f"{path} is no driver file: it has {', '.join(VERBS)} with commands by verb")
+    found: dict[tuple[str, str], tuple[str, ...]] = {}
+    for what, commands in content.items():
+        if what not in VERBS or not isinstance(commands, dict):
+            raise RealClusterError(f'{path}: "{what}" is unknown; a driver file has {", ".join(VERBS)}')
+        for verb, command in commands.items():
+            if verb not in VERBS[what]:
+                raise RealClusterError(f'{path}: {what} has no verb "{verb}"; there is {", ".join(VERBS[what])}')
+            lines = tuple(command) if isinstance(command, list) else (command,)
+            for line in lines:
+                check(line, f"{path}: {what}.{verb}")
+            found[what, verb] = lines
+    return found
+
+
+def check(line: Any, where: str) -> None:
+    """Whether a template can be used."""
+    if not isinstance(line, str) or not line.strip():
+        raise RealClusterError(f"{where}: a command is a text")
+    try:
+        words = shlex.split(line)
+        for word in words:
+            word.format(**dict.fromkeys(FIELDS, "x"))
+    except (KeyError, IndexError, ValueError) as error:
+        fields = ", ".join(f"{{{field}}}" for field in FIELDS)
+        raise RealClusterError(f"{where}: {line!r} cannot be used ({error!r}); it may name {fields}") from None

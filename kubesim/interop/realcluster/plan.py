@@ -1,0 +1,196 @@
+"""Plans what a scenario would do to a real cluster, before it does anything.
+
+Every step is taken apart: its kubectl commands by what they touch, its faults by the commands with which the driver
+makes them. What cannot be done is named with its step; what touches the whole cluster is marked.
+"""
+
+from __future__ import annotations
+
+import shlex
+
+import msgspec
+
+from kubesim.api.resources import BY_KIND, NAMESPACES, Resource, find_resource
+from kubesim.history.picture import requested
+from kubesim.interop.realcluster.drivers import Driver, Operation, operations
+from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
+from kubesim.interop.realcluster.drivers.minikube import MINIKUBE
+from kubesim.interop.realcluster.renaming import DEFAULT
+from kubesim.kubectl import parse_command
+from kubesim.kubectl.command import Command
+from kubesim.kubectl.manifests import read_manifests
+from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.load import node_names
+from kubesim.lessons.scenario.schema import Step
+
+LARGE_MILLI_CPU = 1000
+NODE_VERBS = ("cordon", "uncordon", "drain", "taint")
+LOOKING_VERBS = ("get", "describe", "wait", "diff")
+UNPLANNED = ("certificate", "debug", "--kustomize", "--overrides", "--prune", "--raw", "--recursive")
+TYPED_VERBS = ("set", "delete", "label", "annotate", "patch", "scale", "create")
+
+
+class Act(msgspec.Struct, frozen=True):
+    """One fault, as the commands that make it."""
+
+    operation: Operation
+    commands: list[list[str]]
+
+
+class PlannedStep(msgspec.Struct, frozen=True):
+    """One step: what is typed, what is done to machines, and what stands in the way."""
+
+    number: int
+    when: str
+    kubectl: list[str]
+    acts: list[Act]
+    impossible: list[str]
+    disrupts: list[str]  # Why it concerns the whole cluster.
+
+
+class Plan(msgspec.Struct, frozen=True):
+    """A whole run. `nodes` are the cluster's names by the scenario's."""
+
+    steps: list[PlannedStep]
+    nodes: dict[str, str]
+    warnings: list[str]
+
+    @property
+    def impossible(self) -> list[str]:
+        """What cannot be done, with its step."""
+        return [f"step {step.number} ({step.when}): {why}" for step in self.steps for why in step.impossible]
+
+    @property
+    def disrupts(self) -> list[str]:
+        """What concerns the whole cluster, with its step."""
+        return [f"step {step.number} ({step.when}): {why}" for step in self.steps for why in step.disrupts]
+
+
+def make_plan(loaded: Loaded, driver: Driver, nodes: dict[str, str], present: int) -> Plan:
+    """Takes the scenario apart. `nodes` says which node plays which, `present` how many the cluster has."""
+    steps = [plan_step(loaded, driver, nodes, number, step) for number, step in enumerate(loaded.scenario.spec.steps)]
+    return Plan(steps, nodes, warnings_of(loaded, present))
+
+
+def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], number: int, step: Step) -> PlannedStep:
+    """Plans one step."""
+    planned = PlannedStep(number, when_of(step), list(step.kubectl), [], [], [])
+    for line in step.kubectl:
+        look_at(loaded, parse_command(line), line, planned)
+    if step.registry:
+        planned.impossible.append("image registries are not ours, so nothing can be done to them")
+    if step.fault is None:
+        return planned
+    verb = step.fault.verbs[0]
+    found = operations(step.fault)
+    if found is None:
+        planned.impossible.append(f"the fault {verb} of {getattr(step.fault, verb)} cannot be made on a real cluster")
+    for operation in found or ():
+        node = nodes.get(operation.node)
+        commands = driver.commands(operation, node) if node is not None else None
+        if commands is None and driver.limit:
+            planned.impossible.append(f"{operation.text}: {driver.name} cannot do that, since {driver.limit}")
+        elif node is None:
+            planned.impossible.append(f"{operation.text}: the cluster has no node to play {operation.node}")
+        elif commands is None:
+            planned.impossible.append(f"{operation.text}: the driver {driver.name} cannot do that")
+        else:
+            planned.acts.append(Act(operation, commands))
+            planned.disrupts.append(f"{operation.text} ({shlex.join(commands[0])})")
+    return planned
+
+
+def look_at(loaded: Loaded, command: Command, line: str, planned: PlannedStep) -> None:
+    """What a kubectl command touches."""
+    verb, namespace = command.words[0], command.flag("namespace")
+    if namespace not in ("", DEFAULT):
+        planned.impossible.append(f"kubectl {line}: a run keeps to a namespace of its own, so not to {namespace}")
+    if command.switch("all-namespaces"):
+        planned.impossible.append(f"kubectl {line}: a run keeps to a namespace of its own, so not to all of them")
+    if unplanned := [word for word in (verb, *(f"--{name}" for name in command.flags)) if word in UNPLANNED]:
+        planned.impossible.append(f"kubectl {line}: what {unplanned[0]} touches cannot be known before the run")
+        return
+    if verb in NODE_VERBS:
+        planned.disrupts.append(f"kubectl {line}")
+    for resource, where in touched(loaded, command):
+        if resource == NAMESPACES:
+            planned.impossible.append(f"kubectl {line}: a run has one namespace, and makes no other")
+        elif not resource.namespaced and verb not in NODE_VERBS:
+            planned.disrupts.append(f"kubectl {line}: {resource.plural} belong to the whole cluster")
+        elif where not in ("", DEFAULT):
+            planned.impossible.append(f"kubectl {line}: an object of namespace {where}, which is not the run's own")
+
+
+def touched(loaded: Loaded, command: Command) -> list[tuple[Resource, str]]:
+    """The kinds that a command writes, with the namespace if a manifest names one."""
+    if command.words[0] in LOOKING_VERBS:
+        return []
+    if command.flag("filename"):
+        manifests = [m for name in command.values("filename") for m in read_manifests(loaded.folder / name)]
+        found = [(BY_KIND.get((m.object["apiVersion"], m.object["kind"])), m.object) for m in manifests]
+        return [(row, obj["metadata"].get("namespace") or "") for row, obj in found if row is not None]
+    if command.words[0] not in TYPED_VERBS:
+        return []
+    words = command.verb.path[1:2] if command.words[0] == "create" else command.arguments
+    kinds = (
+        [word.partition("/")[0] for word in words if "/" in word and "=" not in word]
+        if "/" in "".join(words[:1])
+        else "".join(words[:1]).split(",")
+    )
+    # What is not built in may belong to the whole cluster.
+    return [
+        (find_resource(kind) or Resource("", "", kind, kind, kind in ("all", "token")), "") for kind in kinds if kind
+    ]
+
+
+def why_not_replayable(loaded: Loaded) -> str:
+    """What keeps a scenario from an ordinary real cluster, such as a minikube; "" if it is marked replayable."""
+    spec, nodes = loaded.scenario.spec, node_names(loaded.scenario)
+    if spec.replayable:
+        return ""
+    cluster, able = spec.cluster, Driver("minikube", {**CONTAINERS, **MINIKUBE}, {"profile": "", "network": ""})
+    impossible = make_plan(loaded, able, {node: node for node in nodes}, len(nodes)).impossible
+    files = (name for step in spec.steps for line in step.kubectl for name in parse_command(line).values("filename"))
+    specs = (each.object.get("spec") or {} for name in files for each in read_manifests(loaded.folder / name))
+    largest = max((requested((each.get("template") or {}).get("spec") or each, "cpu") for each in specs), default=0)
+    reasons = {
+        "it needs a control plane of several machines": cluster.etcd_members > 1 or cluster.apiservers > 1,
+        "it needs image registries of its own": cluster.registries,
+        f"its image {next(iter(cluster.images), '')} behaves as the scenario says": cluster.images,
+        "".join(impossible[:1]): impossible,
+        "it needs nodes that are set up for it": isinstance(cluster.nodes, list) or cluster.kubelet,
+        "it needs a scheduler that is set up for it": cluster.scheduler_config,
+        f"it needs kubesim's addon {', '.join(cluster.addons)}": cluster.addons,
+        "what it shows is traffic, which only simulations send": spec.traffic
+        or any(step.packet for step in spec.steps),
+        "its Pods are sized to fill the simulated nodes": largest >= LARGE_MILLI_CPU,
+    }
+    return next((reason for reason, holds in reasons.items() if holds), "its author has not marked it replayable")
+
+
+def warnings_of(loaded: Loaded, present: int) -> list[str]:
+    """What is not as the scenario has it, though it can be played."""
+    spec, wanted = loaded.scenario.spec.cluster, len(node_names(loaded.scenario))
+    found = []
+    if present != wanted:
+        found.append(f"the scenario is for {wanted} nodes, the cluster has {present}: placements may differ")
+    if loaded.scenario.spec.traffic or any(step.packet is not None for step in loaded.scenario.spec.steps):
+        found.append("connections and traffic are made in simulations only: these steps are left out")
+    if spec.images:
+        found.append(f"what containers of {', '.join(spec.images)} do is up to these images, not to the scenario")
+    if spec.scheduler_config:
+        found.append("the cluster's scheduler is configured as it is, not as the scenario has it")
+    if spec.registries:
+        found.append("the image registries are as they are, not as the scenario has them")
+    if spec.addons:
+        found.append(f"the cluster is taken as it is; the scenario has the addons {', '.join(spec.addons)}")
+    return found
+
+
+def when_of(step: Step) -> str:
+    """`at 60s`, `5s later`, `when deployment/web …`."""
+    if step.when is not None:
+        return f"when {step.when.get} is so"
+    if step.at is not None:
+        return f"at {step.at:g}s"
+    return f"{step.after or 0:g}s later"

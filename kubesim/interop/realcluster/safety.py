@@ -1,0 +1,149 @@
+"""Which clusters may be used, and what may be done there.
+
+Scenarios break things, so only clusters for playing are taken: those that minikube, kind, k3d, Docker Desktop or
+`kubesim start` made, on this machine or in its private network. Any other must be allowed by its context's name.
+Whatever is made lies in a namespace of the run's own with the label `kubesim.dev/run`; what touches the whole cluster
+(its nodes, its cluster-scoped objects) needs --allow-disruption.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+from collections.abc import Collection
+from urllib.parse import urlsplit
+
+import msgspec
+
+from kubesim.api.errors import ApiError
+from kubesim.api.resources import (
+    DEPLOYMENTS,
+    EVENTS,
+    LEASES,
+    NAMESPACES,
+    NODES,
+    PODS,
+    SELF_ACCESS_REVIEWS,
+    SERVICES,
+    Resource,
+)
+from kubesim.api.wire import Request
+from kubesim.client.client import Client
+from kubesim.client.kubeconfig import Access
+from kubesim.interop.realcluster.errors import RealClusterError
+
+RUN_LABEL = "kubesim.dev/run"
+UNDO_ANNOTATION = "kubesim.dev/undo"
+OWNER_ANNOTATION = "kubesim.dev/owner"  # HOST/PID of the process that plays the run.
+MINIKUBE, KIND, K3D, DOCKER_DESKTOP, KUBESIM = "minikube", "kind", "k3d", "docker-desktop", "kubesim"
+LOCAL_NAMES = ("localhost", "kubernetes.docker.internal", "host.docker.internal")
+
+
+def kind_of(access: Access) -> str:
+    """The program that made the cluster, judged by its context; "" if unknown."""
+    name = access.context
+    if access.profile:
+        return KUBESIM
+    if name == MINIKUBE or access.provider == "minikube.sigs.k8s.io":
+        return MINIKUBE
+    for kind in (KIND, K3D):
+        if name.startswith(f"{kind}-"):
+            return kind
+    return DOCKER_DESKTOP if name == DOCKER_DESKTOP else ""
+
+
+def check_context(access: Access, allowed: Collection[str]) -> None:
+    """RealClusterError if the cluster may not be used."""
+    if access.context in allowed:
+        return
+    hint = f"if it is for playing, allow it by name: --allow-context {access.context}"
+    if not kind_of(access):
+        raise RealClusterError(
+            f'context "{access.context}" ({access.server}) is not one of minikube, kind, k3d, docker-desktop or '
+            f"kubesim; {hint}"
+        )
+    if not is_near(access.server):
+        raise RealClusterError(
+            f'context "{access.context}" has a name for playing, but its server {access.server} is not on this '
+            f"machine nor in a private network; {hint}"
+        )
+
+
+def is_near(server: str) -> bool:
+    """Whether a server's address is of this machine or of a private network."""
+    host = urlsplit(server).hostname or ""
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return host in LOCAL_NAMES
+    return address.is_private or address.is_loopback
+
+
+def run_namespace(scenario: str, suffix: str) -> str:
+    """The name of a run's namespace: a DNS label, and one that nothing else contains."""
+    short = re.sub(r"[^a-z0-9-]", "-", scenario.lower())[:40].strip("-")
+    return f"kubesim-{short}-{suffix}"
+
+
+# What the user of a context must be allowed to do, asked before anything is done.
+#
+# Every user may create SelfSubjectAccessReviews, so a missing permission is an error at the beginning and not a failure
+# in the middle. Upstream: `kubectl auth can-i`.
+
+
+class Need(msgspec.Struct, frozen=True):
+    """One thing that must be allowed."""
+
+    verb: str
+    resource: Resource
+    namespace: str = ""
+
+    @property
+    def text(self) -> str:
+        """`create namespaces`."""
+        where = f" in {self.namespace}" if self.namespace else ""
+        return f"{self.verb} {self.resource.qualified}{where}"
+
+
+ALWAYS = (
+    Need("create", NAMESPACES), Need("delete", NAMESPACES), Need("patch", NAMESPACES), Need("list", NAMESPACES),
+    Need("list", NODES), Need("watch", NODES), Need("list", LEASES, "kube-node-lease"), Need("list", EVENTS, "default"),
+    Need("list", SERVICES, "default"),
+    Need("create", PODS), Need("watch", PODS), Need("create", DEPLOYMENTS),
+)  # fmt: skip
+CLUSTER_WIDE = (Need("patch", NODES),)
+LOOKING = (Need("list", NODES), Need("watch", NODES), Need("list", PODS), Need("watch", PODS), Need("list", EVENTS))
+
+
+async def check_permissions(client: Client, access: Access, *, cluster_wide: bool) -> None:
+    """RealClusterError that names everything that is missing for a run."""
+    await check(client, access, (*ALWAYS, *(CLUSTER_WIDE if cluster_wide else ())))
+
+
+async def check(client: Client, access: Access, needs: tuple[Need, ...]) -> None:
+    """Asks for each."""
+    missing = [need.text for need in needs if not await is_allowed(client, need)]
+    if missing:
+        raise RealClusterError(
+            f'user "{access.user}" of context "{access.context}" may not {", ".join(missing)}; '
+            "ask for a role that allows it, or use another user"
+        )
+
+
+async def is_allowed(client: Client, need: Need) -> bool:
+    """Whether the user may."""
+    attributes = {"verb": need.verb, "group": need.resource.group, "resource": need.resource.plural}
+    if need.namespace:
+        attributes["namespace"] = need.namespace
+    body = {
+        "apiVersion": SELF_ACCESS_REVIEWS.api_version,
+        "kind": SELF_ACCESS_REVIEWS.kind,
+        "metadata": {},
+        "spec": {"resourceAttributes": attributes},
+    }
+    try:
+        answer = await client.transport.request(Request("create", SELF_ACCESS_REVIEWS, body=body))
+    except ApiError:
+        return False
+    review = answer.status or (answer.stored.object if answer.stored is not None else {})
+    return bool((review.get("status") or {}).get("allowed"))

@@ -1,0 +1,20 @@
+"""Answers what-if questions on a copy of a cluster in virtual time: drain, crash, scale, and what still fits."""
+
+from kubesim.interop.what_if.answer import Answer, Blocked, Capacity, Move, NotRunning
+from kubesim.interop.what_if.capacity import fit
+from kubesim.interop.what_if.questions import Question, WhatIfError, ask, crash, drain, scale
+
+__all__ = [
+    "Answer",
+    "Blocked",
+    "Capacity",
+    "Move",
+    "NotRunning",
+    "Question",
+    "WhatIfError",
+    "ask",
+    "crash",
+    "drain",
+    "fit",
+    "scale",
+]

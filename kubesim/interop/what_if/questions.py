@@ -1,0 +1,169 @@
+"""The questions about what is there: a node is drained or dies, a workload gets another size."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import TypeVar
+
+from kubesim.api.errors import ApiError, NotFoundError, TooManyRequestsError
+from kubesim.api.meta import controller_of
+from kubesim.api.resources import DEPLOYMENTS, EVENTS, NODES, REPLICA_SETS, STATEFUL_SETS
+from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.interop.what_if.answer import Answer, Blocked, Move
+from kubesim.interop.what_if.baseline import has_application, has_starting_pods, pods_not_running
+from kubesim.interop.what_if.tracker import Seen, Tracker, pods_of
+from kubesim.kubectl import KubectlError
+from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.nodes import cluster_of
+from kubesim.lessons.scenario.runner import ScenarioRun
+
+RETRY_SECONDS = 5.0  # As kubectl drain.
+SCALABLE = {"deployment": DEPLOYMENTS, "statefulset": STATEFUL_SETS, "replicaset": REPLICA_SETS}
+SHORT = {"deploy": "deployment", "deployments": "deployment", "sts": "statefulset", "statefulsets": "statefulset",
+         "rs": "replicaset", "replicasets": "replicaset"}  # fmt: skip
+
+
+async def drain(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> Answer:
+    """As `kubectl drain --ignore-daemonsets --force`: cordons, then evicts, again and again where a budget refuses."""
+    check_nodes(cluster, nodes)
+    not_running = pods_not_running(cluster)
+    is_empty = not has_application(cluster)
+    tracker = Tracker(cluster)
+    for name in nodes:
+        await cluster.kubectl.run(f"cordon {name}")
+    waiting = [pod for pod in pods_of(cluster) if pod.node in nodes and must_leave(pod)]
+    refused: dict[str, str] = {}
+    left: dict[str, float] = {}
+    while waiting and tracker.seconds < seconds:
+        for pod in list(waiting):
+            message = await evicted(cluster, pod)
+            if message:
+                refused.setdefault(pod.key, message)
+            else:
+                left[pod.key] = round(tracker.seconds, 3)
+                waiting.remove(pod)
+        await asyncio.sleep(RETRY_SECONDS if waiting else 0)
+    await calm(cluster, max(seconds - tracker.seconds, RETRY_SECONDS))
+    blocked = tuple(Blocked(key, message, left.get(key)) for key, message in refused.items())
+    staying = sum(pod.node in nodes and not must_leave(pod) for pod in pods_of(cluster))
+    notes = (f"{staying} Pods of DaemonSets (or static ones) stay",) if staying else ()
+    return Answer(f"drain {' '.join(nodes)}", tracker.moves(), blocked, notes, not_running, is_empty)
+
+
+def must_leave(pod: Seen) -> bool:
+    """Pods of DaemonSets would come back at once, and mirrors only show what the kubelet runs."""
+    owner = controller_of(pod.object)
+    return not pod.is_mirror and (owner is None or owner["kind"] != "DaemonSet")
+
+
+async def evicted(cluster: SimCluster, pod: Seen) -> str:
+    """Asks a Pod to leave; why it may not, or "" if it may."""
+    namespace, _, name = pod.key.partition("/")
+    try:
+        await cluster.client.evict(namespace, name)
+    except TooManyRequestsError as error:
+        causes = (error.details or {}).get("causes") or ()
+        return " ".join([error.message, *(str(each.get("message", "")) for each in causes)])
+    except NotFoundError:
+        return ""
+    except ApiError as error:
+        return error.message
+    return ""
+
+
+async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> Answer:
+    """The machines lose their power, without notice to the control plane."""
+    check_nodes(cluster, nodes)
+    not_running = pods_not_running(cluster)
+    is_empty = not has_application(cluster)
+    tracker = Tracker(cluster)
+    for name in nodes:
+        cluster.faults.crash(name)
+    await cluster.run_for(seconds)
+    await calm(cluster, RETRY_SECONDS)
+    moves = tracker.moves()
+    moved = {move.pod for move in moves}
+    staying = [pod for pod in tracker.before.values() if pod.node in nodes and pod.key not in moved]
+    why = f"still bound to the failed node after {seconds:g} s and not replaced; see its tolerations, or increase --for"
+    stranded = tuple(
+        Move(pod.owner, pod.key, pod.node, state="Unknown", why=why)
+        for pod in staying
+        if must_leave(pod) and not pod.is_leaving
+    )
+    tolerating = sum(not must_leave(pod) for pod in staying)
+    notes = (f"{tolerating} DaemonSet or static Pods stay on the failed nodes",) if tolerating else ()
+    return Answer(f"crash {' '.join(nodes)}", moves + stranded, (), notes, not_running, is_empty)
+
+
+async def scale(cluster: SimCluster, target: str, replicas: int, namespace: str, seconds: float) -> Answer:
+    """Another number of replicas."""
+    kind, _, name = target.partition("/")
+    row = SCALABLE.get(SHORT.get(kind.lower(), kind.lower()))
+    if row is None or not name:
+        raise WhatIfError(f'"{target}" cannot be scaled; write deployment/NAME, statefulset/NAME or replicaset/NAME')
+    if cluster.get(row, f"{namespace}/{name}") is None:
+        raise WhatIfError(f'{row.plural}.{row.group} "{name}" not found in the namespace "{namespace}"')
+    not_running = pods_not_running(cluster)
+    tracker = Tracker(cluster)
+    try:
+        await cluster.kubectl.run(f"scale {row.singular}/{name} --replicas={replicas} -n {namespace}")
+    except (ApiError, KubectlError) as error:
+        raise WhatIfError(str(error)) from None
+    await calm(cluster, seconds)
+    refusals = dict.fromkeys(
+        event.object["message"]
+        for event in cluster.all(EVENTS)
+        if event.object.get("reason") == "FailedCreate" and event.object["metadata"].get("namespace") == namespace
+    )
+    blocked = tuple(Blocked(f"{namespace}/{name}", message, None) for message in list(refusals)[:1])
+    moves = tracker.moves()
+    is_empty = not moves and not blocked and not cluster.pods(name)
+    return Answer(f"scale {target} to {replicas}", moves, blocked, (), not_running, is_empty)
+
+
+def check_nodes(cluster: SimCluster, nodes: tuple[str, ...]) -> None:
+    """WhatIfError if there is no such node."""
+    for name in nodes:
+        if cluster.get(NODES, name) is None:
+            there = ", ".join(node.name for node in cluster.all(NODES))
+            raise WhatIfError(f'nodes "{name}" not found; there are {there}')
+
+
+# What makes a question senseless, in one sentence.
+
+
+class WhatIfError(Exception):
+    """There is no such node or workload, or the file holds nothing that could be placed."""
+
+
+# -- cluster copy --------------------------------------------------------------------------------------
+# A copy of a cluster, made from its scenario and played to the end, and a question put to it.
+#
+# The copy lives in virtual time and in this process: ten minutes pass in a second, and the cluster itself is not
+# touched.
+
+T = TypeVar("T")
+Question = Callable[[SimCluster], Awaitable[T]]
+QUIET_SECONDS = 30.0
+CALM_SECONDS_MAX = 600.0
+
+
+async def ask(loaded: Loaded, question: Question[T], seed: int | None = None) -> T:
+    """The answer of a copy, on the running SimLoop."""
+    seed = loaded.scenario.spec.seed if seed is None else seed
+    async with cluster_of(loaded.scenario, seed, loaded.folder) as cluster:
+        await ScenarioRun(loaded, lambda _: None, cluster=cluster).play()
+        await calm(cluster)
+        if has_starting_pods(cluster):  # A cluster is also quiet while a slow application waits for its first probe.
+            with suppress(NotReachedError):
+                await cluster.run_until(lambda: not has_starting_pods(cluster), timeout_seconds=CALM_SECONDS_MAX)
+            await calm(cluster)
+        return await question(cluster)
+
+
+async def calm(cluster: SimCluster, seconds: float = CALM_SECONDS_MAX) -> None:
+    """Waits until nothing happens any more, but not for ever: some clusters are never quiet."""
+    with suppress(NotReachedError):
+        await cluster.settle(min(QUIET_SECONDS, seconds), timeout_seconds=seconds)

@@ -1,0 +1,221 @@
+"""Verbs that send one small patch: `patch`, `label`, `annotate` and `scale`.
+
+Upstream: the packages of these names in k8s.io/kubectl/pkg/cmd.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import orjson
+
+from kubesim.api.errors import BadRequestError, UnsupportedMediaTypeError
+from kubesim.api.go_json import syntax_error
+from kubesim.api.meta import field, merged, with_fields
+from kubesim.api.stored import Object
+from kubesim.api.validation.metadata import label_value
+from kubesim.api.wire import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
+from kubesim.kubectl.builder import Info, continuing, has_files
+from kubesim.kubectl.documents import from_yaml
+from kubesim.kubectl.errors import KubectlError, aggregate, quoted
+from kubesim.kubectl.patches import PATCH_TYPES, patched
+from kubesim.kubectl.printing import Printer
+from kubesim.kubectl.session import Session
+from kubesim.kubectl.wait import deadline, in_time
+from kubesim.kubectl.writing import (
+    CHANGE_CAUSE,
+    NO_RESOURCE,
+    chosen,
+    names_and_changes,
+    new,
+    record,
+    stays_here,
+    with_cause,
+)
+
+Changes = dict[str, str | None]  # None removes a key.
+POLL_SECONDS = 1
+
+
+async def patch(session: Session) -> None:
+    """Sends the patch of the command line."""
+    command, printer = session.command, Printer(session, tells_dry_run=False)
+    patch_type = PATCH_TYPES.get(command.flag("type").lower())
+    if patch_type is None:
+        raise KubectlError(f"--type must be one of [json merge strategic], not {quoted(command.flag('type'))}")
+    content, part = _patch_of(session, patch_type), command.flag("subresource")
+    if session.is_step and not isinstance(content, list if patch_type == JSON_PATCH else dict):
+        raise KubectlError(f"patch needs -p with {'a list of operations' if patch_type == JSON_PATCH else 'an object'}")
+    if command.switch("local") and command.arguments:
+        raise KubectlError("cannot specify --local and server resources")
+    for info in await chosen(session, command.arguments, needs_objects=False):
+        with continuing(session, info):
+            try:
+                if stays_here(session):
+                    obj = patched(info.object, content, patch_type)
+                else:
+                    obj = await session.send("patch", *info[:3], content, subresource=part, patch_type=patch_type)
+                    await record(session, info)
+            except UnsupportedMediaTypeError as error:
+                kind = f"{info.resource.api_version}, Kind={info.resource.kind}"
+                raise KubectlError(f"{patch_type} is not supported by {kind}: {error}") from None
+            printer.print(obj, "patched (no change)" if obj == info.object else "patched")
+
+
+def _patch_of(session: Session, patch_type: str) -> Any:
+    text, path = session.command.flag("patch"), session.command.flag("patch-file")
+    if text and path:
+        raise KubectlError("cannot specify --patch and --patch-file together")
+    if not text and not path:
+        raise KubectlError("must specify --patch or --patch-file containing the contents of the patch")
+    text = text or session.read_file(path, "unable to read patch file: ").decode(errors="replace")
+    try:
+        return orjson.loads(text)
+    except ValueError as error:
+        if text.lstrip().startswith("{") and not session.is_step:  # The real one takes it for JSON and sends it.
+            words = syntax_error(text) or str(error)
+            raise BadRequestError(
+                words if patch_type == STRATEGIC_MERGE_PATCH else f"error decoding patch: {words}"
+            ) from None
+    try:
+        return from_yaml(text)
+    except ValueError as error:
+        raise KubectlError(f"unable to parse {quoted(session.command.flag('patch'))}: {error}") from None
+
+
+# -- labels and annotations ---------------------------------------------------------------------------
+
+
+async def label(session: Session) -> None:
+    """`key=value` sets a label, `key-` removes it."""
+    await _change_metadata(session, "label", _labeled)
+
+
+async def annotate(session: Session) -> None:
+    """The same for annotations."""
+    await _change_metadata(session, "annotation", _annotated)
+
+
+def _labeled(session: Session, info: Info, changes: Changes) -> str:
+    """What is said of a change of labels."""
+    present = field(info.object, "metadata.labels") or {}
+    if taken := _taken(session, present, changes):
+        raise KubectlError(aggregate(f"{words}, and --overwrite is false" for words in taken))
+    if session.is_step:
+        return "labeled" if any(value is not None for value in changes.values()) else "unlabeled"
+    for key in (key for key, value in changes.items() if value is None and key not in present):
+        session.out("" if stays_here(session) else f"label {quoted(key)} not found.\n")
+    removals = {value is None for key, value in changes.items() if present.get(key) != value}
+    return (
+        "modified"
+        if len(removals) > 1
+        else "unlabeled"
+        if True in removals
+        else "labeled"
+        if removals
+        else "not labeled"
+    )
+
+
+def _annotated(session: Session, info: Info, changes: Changes) -> str:
+    if taken := _taken(session, field(info.object, "metadata.annotations") or {}, {**changes, CHANGE_CAUSE: None}):
+        raise KubectlError(f"--overwrite is false but found the following declared annotation(s): {'; '.join(taken)}")
+    return "annotated"
+
+
+def _taken(session: Session, present: dict[str, str], changes: Changes) -> list[str]:
+    keys = [key for key, value in changes.items() if value is not None and present.get(key, value) != value]
+    return (
+        [] if session.command.switch("overwrite") else [f"'{key}' already has a value ({present[key]})" for key in keys]
+    )
+
+
+async def _change_metadata(session: Session, what: str, outcome: Callable[[Session, Info, Changes], str]) -> None:
+    command, printer = session.command, Printer(session)
+    names, words = names_and_changes(command.arguments, what)
+    changes, lists, version = _changes(words, what), command.switch("list"), command.flag("resource-version")
+    if lists and printer.format:
+        raise KubectlError("--list and --output may not be specified together")
+    if not names and not has_files(session):
+        raise KubectlError(NO_RESOURCE)
+    if not changes and not lists:
+        raise KubectlError(f"at least one {what} update is required")
+    infos = await chosen(session, names, needs_objects=lists or not command.switch("overwrite"))
+    is_single = len(infos) <= 1 and not command.switch("all") and not command.flag("selector")
+    if version and not is_single:
+        raise KubectlError("--resource-version may only be used with a single resource")
+    patch = with_fields({"metadata": {f"{what}s": changes}}, {"resourceVersion": version or None}, "metadata")
+    for info in infos:
+        with continuing(session, info):
+            done, obj = outcome(session, info, changes), merged(info.object, patch)
+            if lists:
+                head = f"Listing {what}s for {info.resource.kind}.{info.resource.group}/{info.name}:\n"
+                lines = [f"{key}={value}\n" for key, value in sorted(obj["metadata"][f"{what}s"].items())]
+                session.out("".join(lines) if is_single else " ".join([head, *lines]))
+                continue
+            if not stays_here(session):
+                obj = await session.send("patch", *info[:3], with_cause(session, patch), patch_type=MERGE_PATCH)
+            printer.print(obj, done)
+
+
+def _changes(words: Sequence[str], what: str) -> Changes:
+    removed = [word[:-1] for word in words if "=" not in word]
+    added = dict(word.split("=", 1) for word in words if "=" in word)
+    for key, value in added.items() if what == "label" else ():
+        if "=" in value:
+            raise KubectlError(f"invalid label spec: {key}={value}")
+        if problems := label_value(value):
+            raise KubectlError(f"invalid label value: {quoted(f'{key}={value}')}: {';'.join(problems)}")
+    if both := ", ".join(key for key in removed if key in added):
+        which = (
+            "a label in the same command"
+            if what == "label"
+            else f"the following annotation(s) in the same command: {both}"
+        )
+        raise KubectlError(f"can not both modify and remove {which}")
+    return {**dict.fromkeys(removed), **added}
+
+
+# -- scale --------------------------------------------------------------------------------------------
+
+
+async def scale(session: Session) -> None:
+    """Sets one number, through the subresource `scale`."""
+    command, printer = session.command, Printer(session)
+    replicas = int(command.flag("replicas"))
+    if replicas < 0 and not session.is_step:
+        raise KubectlError("The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0")
+    infos = await chosen(session, command.arguments, needs_objects=False)
+    if not infos and not session.failures and not session.is_step:
+        raise KubectlError("no objects passed to scale")
+    if command.flag("resource-version") and len(infos) > 1:
+        raise KubectlError("cannot use --resource-version with multiple resources")
+    for info in infos:
+        if not stays_here(session):
+            patch = {**await _precondition(session, info), "spec": {"replicas": replicas}}
+            await session.send("patch", *info[:3], patch, subresource="scale", patch_type=MERGE_PATCH)
+            await record(session, info)
+        if command.seconds("timeout") and not session.dry_run and not session.is_step:
+            async with in_time(
+                deadline(command.seconds("timeout")), f'timed out waiting for "{info.name}" to be synced'
+            ):
+                while field(await session.send("get", *info[:3], subresource="scale"), "status.replicas") != replicas:  # noqa: ASYNC110
+                    await asyncio.sleep(POLL_SECONDS)
+        obj = info.object or new(info.resource, info.name)
+        printer.print(obj if info.resource.custom else with_fields(obj, {"replicas": replicas}, "spec"), "scaled")
+
+
+async def _precondition(session: Session, info: Info) -> Object:
+    """Checks --current-replicas and --resource-version; returns what makes a patch fail if they no longer hold."""
+    count, version = int(session.command.flag("current-replicas")), session.command.flag("resource-version")
+    if count < 0 and not version:
+        return {}
+    present = await session.send("get", *info[:3], subresource="scale")
+    replicas, revision = field(present, "spec.replicas") or 0, present["metadata"]["resourceVersion"]
+    if count >= 0 and count != replicas:
+        raise KubectlError(f"Expected replicas to be {count}, was {replicas}")
+    if version and version != revision:
+        raise KubectlError(f"Expected resource version to be {version}, was {revision}")
+    return {"metadata": {"resourceVersion": revision}}

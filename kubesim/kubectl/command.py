@@ -1,0 +1,284 @@
+"""Reading a kubectl command line: its verb, its flags, and the words between them.
+
+Upstream: github.com/spf13/cobra and pflag, whose complaints these are.
+"""
+
+from __future__ import annotations
+
+import csv
+import re
+import shlex
+from collections.abc import Iterator, Sequence
+
+import msgspec
+
+from kubesim.api.resources import RESOURCES, Resource
+from kubesim.kubectl.errors import KubectlError as KubectlError
+from kubesim.kubectl.errors import RefusedError as RefusedError
+from kubesim.kubectl.errors import quoted
+from kubesim.kubectl.verbs import Flag, Verb, root
+
+BOOLEANS = {
+    **dict.fromkeys(("1", "t", "T", "true", "True", "TRUE"), True),
+    **dict.fromkeys(("0", "f", "F", "false", "False", "FALSE"), False),
+}
+MEANT = {"list": "get", "ps": "get", "rm": "delete"}  # The words of other tools.
+NOT_BUILT = ("alpha", "kuberc", "plugin", "proxy")
+SPACED_VALUES = ("background", "foreground", "orphan", "strict", "warn", "ignore")
+TYPOS_MAX = 2
+
+
+class Command(msgspec.Struct, frozen=True):
+    """`words` are the verb and its arguments, `rest` is what follows `--`; `flags` has only those that were given."""
+
+    words: tuple[str, ...]
+    flags: dict[str, tuple[str, ...]]
+    rest: tuple[str, ...] = ()
+    verb: Verb = msgspec.field(default_factory=root)
+    has_dashes: bool = False
+
+    @property
+    def arguments(self) -> tuple[str, ...]:
+        """The words behind the verb, up to `--`."""
+        return self.words[len(self.verb.path) :]
+
+    def flag(self, name: str, default: str = "") -> str:
+        """The last value given for a flag, else its default in the table, else `default`."""
+        if name in self.flags:
+            return self.flags[name][-1]
+        flag = self.verb.flags.get(name)
+        return flag.default or default if flag is not None else default
+
+    def values(self, name: str) -> tuple[str, ...]:
+        """All values of a flag that may be repeated."""
+        given = self.flags.get(name) or tuple(filter(None, [self.flag(name)]))
+        if given and name in self.verb.flags and self.verb.flags[name].type == "list":
+            return tuple(part for text in given for row in csv.reader(text.splitlines()) for part in row)
+        return given
+
+    def switch(self, name: str) -> bool:
+        """Whether a yes-or-no flag is on."""
+        return BOOLEANS.get(self.flag(name), False)
+
+    def number(self, name: str) -> int | None:
+        """A flag's value as a whole number; None if it has none."""
+        return int(text) if (text := self.flag(name)) else None
+
+    def seconds(self, name: str) -> float:
+        """A flag's duration; 0 if it has none."""
+        return seconds_of(self.flag(name) or "0")
+
+    def misused(self, words: str) -> KubectlError:
+        """An error that points to the verb's help."""
+        return KubectlError(f"{words}\nSee 'kubectl {self.verb.name} -h' for help and examples")
+
+
+def parse_command(line: str) -> Command:
+    """Reads the command line of a step, and says in one sentence what is wrong with it."""
+    words = split(line)
+    if not words:
+        raise KubectlError("the command is empty; for instance: kubectl scale deployment/web --replicas=3")
+    for at in reversed(range([*words, "--"].index("--") - 1)):  # Unlike at a terminal, `--cascade orphan` is one flag.
+        if words[at] in ("--cascade", "--validate", "--wait") and words[at + 1] in (*BOOLEANS, *SPACED_VALUES):
+            words[at : at + 2] = ["=".join(words[at : at + 2])]
+    verb, _, stranger = find_verb(words)
+    if stranger and not verb.function:
+        what = f'{verb.name} action "{stranger}"' if verb.path else f'kubectl verb "{stranger}"'
+        raise KubectlError(
+            f"{unknown(what, stranger, list(verb.children))} (there is {', '.join(sorted(verb.children))})"
+        )
+    try:
+        return parse_words(words, verb.groups["steps"].local_flags)
+    except KubectlError as error:
+        raise KubectlError(in_one_sentence(error, verb)) from None
+
+
+def in_one_sentence(error: KubectlError, verb: Verb) -> str:
+    """An error for the author of a step, who has no help to be pointed to: with the nearest flag, or an example."""
+    words, points, _ = str(error).removeprefix("error: ").partition("\nSee 'kubectl")
+    if (name := words.removeprefix("unknown flag: --")) != words:
+        return unknown(f"flag --{name}", name, sorted(verb.flags))
+    is_misuse = points or words.startswith(("required ", "must specify", "at least one", "You must", "you must"))
+    examples = verb.lines("$")
+    return f"{words.splitlines()[0].rstrip('.')}; for instance: {examples[0]}" if is_misuse and examples else words
+
+
+def split(line: str) -> list[str]:
+    """The words of a command line as a shell would split it, without a leading `kubectl`."""
+    try:
+        words = shlex.split(line)
+    except ValueError as error:
+        raise KubectlError(f"the command does not parse as shell words ({error}): {line}") from None
+    return words[1:] if words[:1] == ["kubectl"] else words
+
+
+def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) -> Command:
+    """Reads the words behind `kubectl`. `tolerated` are flags that are taken though the verb does not have them."""
+    # A byte that is not UTF-8 reaches Python as half a character. Only the value of a key can hold it.
+    parts = [
+        part if part.startswith("--from-literal=") else re.sub("[\ud800-\udfff]", "\ufffd", part) for part in parts
+    ]
+    verb, others, stranger = find_verb(parts)
+    if stranger in NOT_BUILT and not verb.path:
+        raise KubectlError(f"the built-in kubectl does not have {stranger}; the real one does")
+    if stranger and not verb.path:
+        raise KubectlError(f'unknown command {quoted(stranger)} for "kubectl"{suggestions(verb, stranger)}')
+    words, queue, has_dashes = list(verb.path), iter(others), False
+    flags: dict[str, tuple[str, ...]] = {}
+    known = (tolerated or {}) | verb.flags
+    for part in queue:
+        if has_dashes := part == "--":
+            break
+        if not part.startswith("-") or part == "-":
+            words.append(part)
+            continue
+        try:
+            for flag, value in _long(verb, known, part, queue) if part.startswith("--") else _short(known, part, queue):
+                flags[flag.name] = (*flags.get(flag.name, ()), _checked(flag, value))
+        except ValueError as error:
+            raise KubectlError(f"{error}\nSee '{' '.join(('kubectl', *verb.path))} --help' for usage.") from None
+    command = Command(tuple(words), flags, tuple(queue), verb, has_dashes)
+    if command.switch("help"):
+        return command
+    if stranger and not verb.function:
+        raise command.misused(f"unknown command {quoted(' '.join(command.arguments))}")
+    if missing := sorted(name for name, flag in verb.own_flags.items() if flag.is_required and name not in flags):
+        raise KubectlError(f"required flag(s) {', '.join(map(quoted, missing))} not set")
+    return command
+
+
+def find_verb(parts: Sequence[str]) -> tuple[Verb, list[str], str]:
+    """The verb, all other words, and the first word that is neither flag nor verb. Flags may stand before a verb."""
+    verb, others, at = root(), list(parts), 0
+    while at < len(others) and others[at] != "--" and verb.children:
+        part = others[at]
+        if part.startswith("-"):
+            flag = verb.flags.get(part[2:]) if part.startswith("--") else _by_letter(verb.flags, part[1:])
+            takes_next = "=" not in part and (part.startswith("--") or len(part) == 2) and not (flag and flag.bare)
+            at += 2 if takes_next else 1
+        elif (child := verb.child(part)) is not None:
+            verb = child
+            del others[at]
+        else:
+            return verb, others, part
+    return verb, others, ""
+
+
+def _long(verb: Verb, known: dict[str, Flag], part: str, queue: Iterator[str]) -> Iterator[tuple[Flag, str]]:
+    name, equals, given = part[2:].partition("=")
+    flag = known.get(name.replace("_", "-"))
+    if not name or name.startswith("-"):
+        raise ValueError(f"bad flag syntax: {part}")
+    if flag is None:
+        if name in (*verb.left_out, *verb.groups["global"].left_out):
+            raise KubectlError(f"the built-in kubectl does not have --{name}; the real one does")
+        raise ValueError(f"unknown flag: --{name}")
+    value = given if equals else flag.bare or next(queue, None)
+    if value is None:
+        raise ValueError(f"flag needs an argument: --{name}")
+    yield flag, value
+
+
+def _short(known: dict[str, Flag], part: str, queue: Iterator[str]) -> Iterator[tuple[Flag, str]]:
+    """`-it`, `-owide`, `-o=wide`, `-o wide`."""
+    letters = part[1:]
+    while letters:
+        flag, behind = _by_letter(known, letters[0]), letters[1:]
+        if flag is None:
+            raise ValueError(f"unknown shorthand flag: '{letters[0]}' in -{letters}")
+        if flag.bare and not behind.startswith("="):
+            yield flag, flag.bare
+            letters = behind
+            continue
+        value = behind.removeprefix("=") if behind else next(queue, None)
+        if value is None:
+            raise ValueError(f"flag needs an argument: '{letters}' in -{letters}")
+        yield flag, value
+        return
+
+
+def _by_letter(known: dict[str, Flag], letter: str) -> Flag | None:
+    return next((flag for flag in reversed(known.values()) if letter and flag.short == letter), None)
+
+
+def _checked(flag: Flag, value: str) -> str:
+    try:
+        if flag.type == "duration":
+            seconds_of(value)
+        elif (flag.type == "bool" and value not in BOOLEANS) or (flag.type == "int" and not is_number(value)):
+            raise ValueError(f"strconv.Parse{flag.type.title()}: parsing {quoted(value)}: invalid syntax")
+    except ValueError as error:
+        name = f"-{flag.short}, --{flag.name}" if flag.short else f"--{flag.name}"
+        raise ValueError(f'invalid argument {quoted(value)} for "{name}" flag: {error}') from None
+    return value
+
+
+def is_number(text: str) -> bool:
+    """Whether a text is a whole number that Go can hold."""
+    return re.fullmatch(r"[-+]?[0-9]{1,18}", text) is not None
+
+
+def seconds_of(text: str) -> float:
+    """`90s`, `1m30s`; ValueError in Go's words."""
+    if text == "0":
+        return 0
+    from kubesim.api.cron import duration_seconds  # With time zones, which few commands need.
+
+    return float(duration_seconds(text))
+
+
+def suggestions(verb: Verb, word: str) -> str:
+    """The lines of "Did you mean this?" for a word that is no verb below `verb`; "" if none is near."""
+    word = word.lower()
+    near = [
+        name
+        for name in verb.children
+        if name != "help" and (_typos(word, name) <= TYPOS_MAX or name.startswith(word) or MEANT.get(word) == name)
+    ]
+    return "\n\nDid you mean this?\n" + "".join(f"\t{name}\n" for name in near) if near else ""
+
+
+def _typos(word: str, name: str) -> int:
+    """Levenshtein's distance."""
+    row = list(range(len(name) + 1))
+    for letter in word:
+        above, row = row, [row[0] + 1]
+        for at, other in enumerate(name):
+            row.append(min(above[at] + (letter != other), above[at + 1] + 1, row[at] + 1))
+    return row[-1]
+
+
+# For those who check a command before there is a cluster: the built-in kinds.
+
+
+def resource_named(name: str) -> Resource:
+    """The kind behind `deploy`, `deployment`, `Deployments` or `deployments.apps`."""
+    wanted = name.lower()
+    for row in RESOURCES:
+        if wanted in (row.plural, row.singular, row.qualified, *row.short_names):
+            return row
+    known = [word for row in RESOURCES for word in (row.plural, row.singular)]
+    raise KubectlError(unknown(f'resource type "{name}"', wanted, known))
+
+
+def targets(words: tuple[str, ...]) -> list[tuple[Resource, str]]:
+    """What `deployment/web`, `pod a b` or `deploy,rs` name; a name of "" stands for the whole kind."""
+    found: list[tuple[Resource, str]] = []
+    if not words:
+        raise KubectlError("a resource is missing; for instance: deployment/web")
+    if "/" in words[0]:
+        for word in words:
+            kind, _, name = word.partition("/")
+            found.append((resource_named(kind), name))
+        return found
+    for kind in words[0].split(","):
+        found.extend((resource_named(kind), name) for name in words[1:] or ("",))
+    return found
+
+
+def unknown(what: str, word: str, known: Sequence[str]) -> str:
+    """A sentence for something unknown, with the nearest known word."""
+    import difflib
+
+    near = difflib.get_close_matches(word, known, n=1)
+    return f"unknown {what}" + (f'; did you mean "{near[0]}"?' if near else "")

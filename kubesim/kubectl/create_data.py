@@ -1,0 +1,173 @@
+"""`kubectl create configmap` and `create secret`; kustomize's generators make theirs the same way.
+
+Upstream: create_configmap.go and create_secret*.go in k8s.io/kubectl/pkg/cmd/create, k8s.io/kubectl/pkg/util/hash.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import posixpath
+from base64 import b64encode
+from collections.abc import Iterable, Iterator
+
+from kubesim.api.meta import with_fields
+from kubesim.api.resources import CONFIG_MAPS, SECRETS
+from kubesim.api.stored import Object
+from kubesim.api.validation.field import config_key
+from kubesim.kubectl.create import creates
+from kubesim.kubectl.encoding import to_json
+from kubesim.kubectl.errors import KubectlError, quoted
+from kubesim.kubectl.session import Session
+from kubesim.kubectl.writing import check_variable, filled, new, pairs
+
+Entries = Iterable[tuple[str, bytes]]
+DOCKER_KEY = ".dockerconfigjson"
+
+
+@creates("configmap:")
+def config_map(session: Session, name: str) -> Object:
+    """A ConfigMap of literals and files."""
+    return _named(session, config_map_of(name, _entries_of_flags(session)))
+
+
+@creates("secret")
+def generic_secret(session: Session, name: str) -> Object:
+    """A Secret of literals and files."""
+    return _named(session, secret_of(name, _entries_of_flags(session), session.command.flag("type")))
+
+
+@creates("secret")
+def registry_secret(session: Session, name: str) -> Object:
+    """A Secret with which a kubelet logs in to a registry."""
+    command = session.command
+    user, password, email, server = (
+        command.flag(f"docker-{word}") for word in ("username", "password", "email", "server")
+    )
+    files = [text if "=" in text else f"{DOCKER_KEY}={text}" for text in command.values("from-file")]
+    if not files and not (user and password and server):
+        raise KubectlError(
+            "either --from-file or the combination of --docker-username, --docker-password and "
+            "--docker-server is required"
+        )
+    login = filled(
+        username=user, password=password, email=email, auth=b64encode(f"{user}:{password}".encode()).decode()
+    )
+    data = list(entries(session, files, (), ())) or [
+        (DOCKER_KEY, to_json({"auths": {server: login}}, sort=False).encode())
+    ]
+    return _named(session, secret_of(name, data, "kubernetes.io/dockerconfigjson"))
+
+
+@creates("secret")
+def tls_secret(session: Session, name: str) -> Object:
+    """A Secret with a certificate and its key."""
+    paths = session.command.flag("cert"), session.command.flag("key")
+    if not all(paths):
+        raise KubectlError("key and cert must be specified")
+    certificate, key = (session.read_file(path, f"Cannot read file {path}, ") for path in paths)
+    _check_pair(certificate, key)
+    return _named(session, secret_of(name, [("tls.crt", certificate), ("tls.key", key)], "kubernetes.io/tls"))
+
+
+def _check_pair(certificate: bytes, key: bytes) -> None:
+    from cryptography import x509
+    from cryptography.hazmat.primitives.serialization import load_pem_private_key
+
+    what = "certificate"
+    try:
+        public = x509.load_pem_x509_certificate(certificate).public_key()
+        what = "key"
+        if load_pem_private_key(key, None).public_key() != public:
+            raise KubectlError("tls: private key does not match public key")
+    except (ValueError, TypeError):
+        raise KubectlError(f"tls: failed to find any PEM data in {what} input") from None
+
+
+def config_map_of(name: str, given: Entries) -> Object:
+    """A ConfigMap; what is not UTF-8 goes to binaryData."""
+    data: dict[str, str] = {}
+    binary: dict[str, str] = {}
+    for key, value in given:
+        if problems := config_key(key):
+            raise KubectlError(f"{quoted(key)} is not a valid key name for a ConfigMap: {','.join(problems)}")
+        if key in data or key in binary:
+            where = f'{"Data" if key in data else "BinaryData"} for ConfigMap "{name}"'
+            raise KubectlError(f'cannot add key "{key}", another key by that name already exists in {where}')
+        try:
+            data[key] = value.decode()
+        except UnicodeDecodeError:
+            binary[key] = b64encode(value).decode()
+    return new(CONFIG_MAPS, name, data=data, binaryData=binary)
+
+
+def secret_of(name: str, given: Entries, kind: str) -> Object:
+    """A Secret of a type."""
+    data: dict[str, str] = {}
+    for key, value in given:
+        if problems := config_key(key):
+            raise KubectlError(f"{quoted(key)} is not valid key name for a Secret {';'.join(problems)}")
+        if key in data:
+            raise KubectlError(f"cannot add key {key}, another key by that name already exists")
+        data[key] = b64encode(value).decode()
+    return new(SECRETS, name, data=data, type=kind)
+
+
+def _named(session: Session, obj: Object) -> Object:
+    if not session.command.switch("append-hash"):
+        return obj
+    name = obj["metadata"]["name"]
+    return with_fields(obj, {"name": f"{name}-{content_hash({'data': {}, **obj}, name)}"}, "metadata")
+
+
+def content_hash(obj: Object, name: str) -> str:
+    """Ten letters that change with the content of a ConfigMap or Secret, and spell no words."""
+    more = {"type": obj.get("type", "")} if obj["kind"] == "Secret" else filled(binaryData=obj.get("binaryData"))
+    text = to_json({"kind": obj["kind"], "name": name, "data": obj.get("data", ""), **more})
+    return hashlib.sha256(text.encode()).hexdigest()[:10].translate(str.maketrans("013ae", "ghkmt"))
+
+
+def _entries_of_flags(session: Session) -> Entries:
+    files, literals, env_files = map(session.command.values, ("from-file", "from-literal", "from-env-file"))
+    if env_files and (files or literals):
+        raise KubectlError("from-env-file cannot be combined with from-file or from-literal")
+    return entries(session, files, literals, env_files)
+
+
+def entries(
+    session: Session, files: Iterable[str], literals: Iterable[str], env_files: Iterable[str], folder: str = ""
+) -> Iterator[tuple[str, bytes]]:
+    """The keys and values of `[KEY=]PATH`s, of `KEY=VALUE`s, and of files with such lines; paths are below `folder`."""
+    for source in files:
+        yield from _of_file(session, source, folder)
+    for literal in literals:
+        for key, value in pairs([literal], "invalid literal source {}, expected key=value").items():
+            yield key, value.encode(errors="surrogateescape")
+    for path in env_files:
+        for line in _read(session, posixpath.join(folder, path)).decode("utf-8-sig", "replace").splitlines():
+            key, equals, value = line.lstrip().partition("=")
+            if line.strip() and not key.startswith("#"):
+                yield check_variable(key), (value if equals else session.terminal.environment.get(key, "")).encode()
+
+
+def _of_file(session: Session, source: str, folder: str) -> Iterator[tuple[str, bytes]]:
+    key, equals, name = source.rpartition("=")
+    if "=" in key:
+        raise KubectlError("key names or file paths cannot contain '='")
+    if equals and not (key and name):
+        raise KubectlError(f"file path for key name {key} missing" if key else f"key name for file path {name} missing")
+    path = posixpath.join(folder, name)
+    inside = session.terminal.list_folder(path)
+    if inside is None:
+        yield key or posixpath.basename(path), _read(session, path)
+    elif key:
+        raise KubectlError("cannot give a key name for a directory path")
+    for entry in inside or ():
+        if session.terminal.list_folder(f"{path}/{entry}") is None:
+            yield entry, _read(session, f"{path}/{entry}")
+
+
+def _read(session: Session, path: str) -> bytes:
+    try:
+        return session.read_file(path)
+    except KubectlError as error:
+        raise KubectlError(f"error reading {str(error).removeprefix('open ')}") from None

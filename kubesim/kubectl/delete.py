@@ -1,0 +1,154 @@
+"""`kubectl delete`, which returns when the objects are gone, and `replace`, which with --force deletes first.
+
+Upstream: k8s.io/kubectl/pkg/cmd/delete, and replace beside it.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from kubesim.api.errors import ApiError, ForbiddenError, MethodNotSupportedError, NotFoundError
+from kubesim.api.meta import field, with_fields
+from kubesim.api.stored import Object
+from kubesim.kubectl.builder import Info, continuing, from_files, read, select
+from kubesim.kubectl.command import BOOLEANS
+from kubesim.kubectl.errors import KubectlError
+from kubesim.kubectl.printing import DRY_RUN, Printer
+from kubesim.kubectl.session import Session
+from kubesim.kubectl.wait import TIMED_OUT, deadline, in_time, until
+from kubesim.kubectl.writing import check_all, check_files, post, with_saved_config
+
+REPLACE_SECONDS = 300
+IMMEDIATE = (
+    "Immediate deletion does not wait for confirmation that the running resource has been terminated. "
+    "The resource may continue to run on the cluster indefinitely."
+)
+
+
+async def delete(session: Session) -> None:
+    """Deletes what the command line names."""
+    command = session.command
+    if command.flag("output") not in ("", "name"):
+        raise KubectlError(f"unexpected -o output mode: {command.flag('output')}. We only support '-o name'")
+    options = delete_options(session, _grace(session))
+    check_all(session)
+    infos = await select(session, command.arguments, reads=False)
+    if not infos and not session.failures and not session.is_step:
+        session.say("No resources found")
+    if infos and command.switch("interactive") and not await _confirmed(session, infos):
+        session.say("deletion is cancelled")
+        return
+    if command.flag("namespace") and not command.switch("all-namespaces") and not all(each.namespace for each in infos):
+        session.warn("deleting cluster-scoped resources, not scoped to the provided namespace")
+    deleted = []
+    for info in infos:
+        was_listed = bool(info.object) and not info.source  # Then its owner's deletion may have taken it meanwhile.
+        with continuing(session, info, "deleting"), suppress(*[NotFoundError] * was_listed):
+            deleted.append(await delete_one(session, info, options))
+    if command.switch("wait") and not (session.is_step or session.dry_run or session.failures):
+        await until_gone(session, deleted, command.seconds("timeout"))
+
+
+def _grace(session: Session) -> int:
+    """The grace period; negative for the object's own."""
+    command = session.command
+    grace, is_forced = int(command.flag("grace-period")), command.switch("force")
+    if session.is_step:
+        return 0 if is_forced and grace < 0 else 1 if command.switch("now") else grace
+    if command.switch("now") and grace != -1:
+        raise KubectlError("--now and --grace-period cannot be specified together")
+    if command.switch("now") or (grace == 0 and not is_forced):
+        grace = 1
+    if is_forced and grace > 0:
+        raise KubectlError("--force and --grace-period greater than 0 cannot be specified together")
+    if is_forced:
+        session.warn(IMMEDIATE)
+    return 0 if is_forced else grace
+
+
+async def _confirmed(session: Session, infos: list[Info]) -> bool:
+    session.say(f"You are about to delete the following {len(infos)} resource(s):")
+    session.out("".join(f"{info.text}\n" for info in infos) + "Do you want to continue? (y/N): ")
+    return (await session.terminal.read()).lower().split()[:1] == [b"y"]
+
+
+def delete_options(session: Session, grace: int) -> Object:
+    """DeleteOptions with the policy of --cascade."""
+    word = session.command.flag("cascade", "background")
+    if word in BOOLEANS:
+        old, word = word, "background" if BOOLEANS[word] else "orphan"
+        if not session.is_step:
+            session.err(
+                f"warning: --cascade={old} is deprecated (boolean value) and can be replaced with --cascade={word}.\n"
+            )
+    if word not in ("background", "foreground", "orphan"):
+        raise KubectlError(f'invalid cascade value ({word}). Must be "background", "foreground", or "orphan"')
+    options = {"kind": "DeleteOptions", "apiVersion": "v1", "propagationPolicy": word.title()}
+    return with_fields(options, {"gracePeriodSeconds": grace if grace >= 0 else None})
+
+
+async def delete_one(session: Session, info: Info, options: Object, *, is_quiet: bool = False) -> Info:
+    """Deletes an object and says so; returns it with the server's answer."""
+    if not info.name:
+        raise KubectlError("resource name may not be empty")
+    answer = {} if session.dry_run == "client" else await session.send("delete", *info[:3], options)
+    done = "force deleted" if options.get("gracePeriodSeconds") == 0 else "deleted"
+    where = f" from {info.namespace} namespace" if info.namespace and not session.is_step else ""
+    line = f'{info.kind} "{info.name}" {done}{where}{DRY_RUN[session.dry_run]}'
+    if not is_quiet:
+        session.say(info.text if session.command.flag("output") == "name" else line)
+    return info._replace(object=answer)
+
+
+async def until_gone(session: Session, deleted: list[Info], seconds: float) -> None:
+    """Waits for the end of what `delete_one` returned. Who may delete but not watch does not wait."""
+    end = deadline(seconds)
+    for info in deleted:
+        with suppress(ForbiddenError, MethodNotSupportedError):
+            async with in_time(end, f"{TIMED_OUT} on {info.resource.plural}/{info.name}"):
+                await _gone(session, info)
+
+
+async def _gone(session: Session, info: Info) -> None:
+    """A StatefulSet's Pod comes back under its name, so it is the uid that must be gone."""
+    if uid := field(info.object, "metadata.uid"):
+        await until(session, info, lambda obj: bool(field(obj, "metadata.uid") != uid))
+
+
+async def replace(session: Session) -> None:
+    """Puts the objects of files in the place of the live ones."""
+    command, printer = session.command, Printer(session)
+    check_files(session)
+    if command.switch("force"):
+        await _replace_by_force(session, printer)
+        return
+    if int(command.flag("grace-period")) >= 0 or command.seconds("timeout"):
+        raise KubectlError(
+            f"--{'timeout' if command.seconds('timeout') else 'grace-period'} must have --force specified"
+        )
+    for info in await from_files(session):
+        with continuing(session, info, "replacing"):
+            obj = with_saved_config(session, info.object)
+            if session.dry_run != "client":
+                if not obj["metadata"].get("resourceVersion"):
+                    with suppress(ApiError):  # The update will say what is wrong.
+                        version = (await read(session, info)).object["metadata"]["resourceVersion"]
+                        obj = with_fields(obj, {"resourceVersion": version}, "metadata")
+                obj = await session.send("update", *info[:3], obj, subresource=command.flag("subresource"))
+            printer.print(obj, "replaced")
+
+
+async def _replace_by_force(session: Session, printer: Printer) -> None:
+    if session.dry_run:
+        raise KubectlError("--dry-run can not be used when --force is set")
+    infos, deleted = await from_files(session), []
+    if session.failures:
+        return
+    options = delete_options(session, int(session.command.flag("grace-period")) or 1)
+    for info in infos:
+        with continuing(session, info, "deleting"), suppress(NotFoundError):
+            deleted.append(await delete_one(session, info, options))
+    await until_gone(session, deleted, session.command.seconds("timeout") or REPLACE_SECONDS)
+    for info in infos:
+        with continuing(session, info):
+            printer.print(await post(session, info, with_saved_config(session, info.object)), "replaced")

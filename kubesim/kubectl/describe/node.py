@@ -1,0 +1,110 @@
+"""Describes a node, and how much of it its Pods have asked for."""
+
+from __future__ import annotations
+
+from functools import reduce
+
+from kubesim.api.quantity import format_amount, milli
+from kubesim.api.quota.amounts import ZERO, Amounts, plus, pod_limits, pod_requests
+from kubesim.kubectl.describe.lines import (
+    NONE,
+    UNSET,
+    Context,
+    Fields,
+    Lines,
+    amounts,
+    column,
+    given,
+    heading,
+    indented,
+    marks,
+    names,
+    probed_conditions,
+    section,
+    truth,
+)
+from kubesim.kubectl.describe.pod import taint
+
+ROLE = "node-role.kubernetes.io/"
+COMPUTE = ("cpu", "memory", "ephemeral-storage")
+POOLS_SHOWN = 10
+SYSTEM = {
+    "machineID": "Machine ID", "systemUUID": "System UUID", "bootID": "Boot ID", "kernelVersion": "Kernel Version",
+    "osImage": "OS Image", "operatingSystem": "Operating System", "architecture": "Architecture",
+    "containerRuntimeVersion": "Container Runtime Version", "kubeletVersion": "Kubelet Version",
+}  # fmt: skip
+
+
+def node(obj: Fields, context: Context) -> Lines:
+    """A node."""
+    spec, status, labelled = obj.spec, obj.status, obj.metadata.labels
+    roles = {key.removeprefix(ROLE) for key in labelled if key.startswith(ROLE)}
+    roles.add(labelled.get("kubernetes.io/role", ""))
+    yield from names(obj)
+    yield f"Roles:\t{','.join(sorted(roles - {''})) or NONE}"
+    yield from marks(obj)
+    yield f"CreationTimestamp:\t{context.date(obj.metadata.creationTimestamp)}"
+    yield column("Taints", map(taint, sorted(spec.taints, key=lambda each: (each.effect, each.key))))
+    yield f"Unschedulable:\t{truth(spec.unschedulable)}"
+    yield from _lease(context)
+    yield from probed_conditions(obj, context, "lastHeartbeatTime")
+    yield "Addresses:"
+    yield from (f"  {each.type}:\t{each.address}" for each in status.addresses)
+    yield from amounts("Capacity", status.capacity)
+    yield from amounts("Allocatable", status.allocatable)
+    yield from section("Node-Local ResourceSlices", _device_pools(context.related["resourceslices"]))
+    yield from section("System Info", (f"{title}:\t{getattr(status.nodeInfo, name)}" for name, title in SYSTEM.items()))
+    yield from given(spec, podCIDR="PodCIDR", podCIDRs="PodCIDRs", providerID="ProviderID")
+    if "pods" in context.refused:
+        yield "Pods:\tnot authorized"
+        return
+    pods, room = context.related["pods"], status.allocatable or status.capacity
+    yield f"Non-terminated Pods:\t({len(pods)} in total)"
+    yield from indented(_pods(pods, room, context))
+    yield from section("Allocated resources", _allocated(pods, room))
+
+
+def _lease(context: Context) -> Lines:
+    if "leases" in context.refused:
+        yield f"Lease:\tFailed to get lease: {context.refused['leases']}"
+        return
+    spec = context.related["leases"][0].spec
+    yield f"Lease:\n  HolderIdentity:\t{spec.get('holderIdentity')}"
+    for title, moment in (("AcquireTime", spec.acquireTime), ("RenewTime", spec.renewTime)):
+        yield f"  {title}:\t{context.date(moment) if moment else UNSET}"
+
+
+def _device_pools(slices: list[Fields]) -> Lines:
+    pools: dict[str, list[int]] = {}
+    for each in slices:
+        pools.setdefault(f"{each.spec.driver}\t{each.spec.pool.name}", []).append(len(each.spec.devices))
+    if pools:
+        yield from heading("Driver", "Pool", "Slices", "Devices")
+    yield from (f"{pool}\t{len(pools[pool])}\t{sum(pools[pool])}" for pool in sorted(pools)[:POOLS_SHOWN])
+    if len(pools) > POOLS_SHOWN:
+        yield f"...and {len(pools) - POOLS_SHOWN} more pools"
+
+
+def _pods(pods: list[Fields], room: Fields, context: Context) -> Lines:
+    yield from heading("Namespace", "Name", "", "CPU Requests", "CPU Limits", "Memory Requests", "Memory Limits", "Age")
+    for pod in pods:
+        asked, metadata = (pod_requests(pod.plain), pod_limits(pod.plain)), pod.metadata
+        shares = "\t".join(_share(each, resource, room) for resource in ("cpu", "memory") for each in asked)
+        yield f"{metadata.namespace}\t{metadata.name}\t\t{shares}\t{context.age(metadata.creationTimestamp)}"
+
+
+def _allocated(pods: list[Fields], room: Fields) -> Lines:
+    yield "(Total limits may be over 100 percent, i.e., overcommitted.)"
+    yield from heading("Resource", "Requests", "Limits")
+    totals = [reduce(plus, (of(pod.plain) for pod in pods), Amounts()) for of in (pod_requests, pod_limits)]
+    shared = [*COMPUTE, *sorted(name for name in room if name.startswith("hugepages-"))]
+    for resource in shared:
+        yield "\t".join((resource, *(_share(total, resource, room) for total in totals)))
+    for resource in sorted({*room} - {*shared, "pods"}):
+        yield "\t".join((resource, *(format_amount(total.get(resource, ZERO)) for total in totals)))
+
+
+def _share(asked: Amounts, resource: str, room: Fields) -> str:
+    """`250m (12%)`"""
+    text, whole = format_amount(asked.get(resource, ZERO)), milli(room.get(resource, 0))
+    return f"{text} ({int(milli(text) / whole * 100) if whole else 0}%)"

@@ -1,0 +1,194 @@
+"""`Kubectl`: takes a command line and has its verb carried out.
+
+    output = await kubectl("get pods -o wide")        as at a terminal: the text, and `output.objects`
+    code = await kubectl.main(words, terminal)        as a program: streams and an exit code
+    lines = await kubectl.run("delete pod web")       as a step of a scenario or test
+
+What a verb needs is imported when it runs, so a cluster that uses none pays for none.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from pathlib import Path
+
+from kubesim.api.consent import TRUSTED, Consent
+from kubesim.api.front import Front, Login, MakeFront
+from kubesim.api.resources import Resource
+from kubesim.api.session import STDERR, STDOUT
+from kubesim.api.stored import Object
+from kubesim.client.client import Client
+from kubesim.kubectl.command import Command, in_one_sentence, parse_command, parse_words, split
+from kubesim.kubectl.errors import FAILURES, KubectlError, words_of
+from kubesim.kubectl.login import entry_of, own_config
+from kubesim.kubectl.session import Session
+from kubesim.kubectl.terminal import StepTerminal, Terminal
+from kubesim.kubectl.verbs import function_of
+
+DEPRECATED = "Deprecated: "
+NO_STEPS = ("config", "cp", "edit", "port-forward", "--kubeconfig", "--server")
+
+
+class Text(str):
+    """A text that a notebook shows as it is: without quotes, and with the lines of a table unbroken."""
+
+    __slots__ = ()
+
+    def __repr__(self) -> str:
+        return self.removesuffix("\n")
+
+    def _repr_html_(self) -> str:
+        from html import escape
+
+        return f'<pre style="white-space: pre; overflow-x: auto; margin: 0">{escape(repr(self))}</pre>'
+
+
+class Output(Text):
+    """What a command printed on standard output. `objects` are those that it printed or wrote."""
+
+    __slots__ = ("code", "objects", "stderr")
+    code: int
+    objects: list[Object]
+    stderr: str
+
+    def __repr__(self) -> str:
+        return (self + self.stderr).removesuffix("\n")  # A notebook or prompt shows it as a terminal would.
+
+
+class Kubectl:
+    """Runs kubectl commands as `client`'s user, with files below `folder` and a default namespace.
+
+    `config` is its kubeconfig, unless a command names a file; `kubectl config` changes it. `consent` decides whether
+    a step may read manifests outside `folder`.
+    """
+
+    def __init__(
+        self, client: Client, folder: Path | None = None, namespace: str = "default", *, consent: Consent = TRUSTED
+    ) -> None:
+        self._consent = consent
+        self.client = client
+        self.folder = folder or Path()
+        self.config = own_config(namespace)
+        self.make_front: MakeFront | None = client.make_front
+        if self.make_front is None and hasattr(client.transport, "access"):
+            self.make_front = partial(_remote_front, client)
+
+    @property
+    def namespace(self) -> str:
+        """The namespace of the current context."""
+        return str(self._context().get("namespace") or "default")
+
+    @namespace.setter
+    def namespace(self, name: str) -> None:
+        self._context()["namespace"] = name
+
+    def _context(self) -> Object:
+        return entry_of(self.config, "context", self.config.get("current-context", "")) or {}
+
+    async def __call__(
+        self, line: str, *, stdin: str = "", editor: Callable[[str], str] | None = None, check: bool = True
+    ) -> Output:
+        """Runs a command as the real kubectl would. With `check`, an error that it prints is a KubectlError."""
+        terminal = Terminal(self.folder, stdin.encode(), editor)
+        objects: list[Object] = []
+        code = await self.main(split(line), terminal, objects)
+        output = Output(terminal.printed[STDOUT].decode(errors="replace"))
+        output.code, output.objects, output.stderr = code, objects, terminal.printed[STDERR].decode(errors="replace")
+        if check and code and any(each and not each.startswith("Warning: ") for each in output.stderr.splitlines()):
+            raise KubectlError(output.stderr.strip(), code)
+        return output
+
+    async def main(self, words: Sequence[str], terminal: Terminal, objects: list[Object] | None = None) -> int:
+        """Runs the words behind `kubectl`, prints errors, and returns the exit code. Fills `objects`, if given."""
+        if words and words[0] == "__complete":  # Its words are half typed: they cannot be parsed as a command.
+            from kubesim.kubectl.completion import for_scripts
+
+            terminal.write(STDOUT, await for_scripts(self, words[1:], terminal))
+            return 0
+        failures: list[tuple[int, Exception]] = []
+        last: list[Exception] = []
+        try:
+            session = Session(self, parse_words(words), terminal)
+            failures = session.failures
+            if objects is not None:
+                session.objects, session.wants_objects = objects, True
+            code = await _carry_out(session)
+        except FAILURES as error:
+            last, code = [error], error.code if isinstance(error, KubectlError) else 1
+        errors = [error for _, error in sorted(failures, key=lambda failure: failure[0])] + last
+        if errors and (text := words_of(errors)):
+            terminal.write(STDERR, text.encode(errors="surrogateescape"))
+        return code or int(bool(errors))
+
+    async def run(self, line: str, tell: Callable[[str], object] | None = None) -> list[str]:
+        """Carries out one command line as a step, and returns the lines that it printed; `tell` gets each of them.
+
+        Time in a scenario belongs to the scenario: `delete` does not wait, and `rollout status` only with --watch or
+        --timeout. The first error is raised: an ApiError, or a KubectlError that names file and line.
+        """
+        return await self.execute(parse_command(line), tell)
+
+    async def execute(self, command: Command, tell: Callable[[str], object] | None = None) -> list[str]:
+        """Carries out a parsed step."""
+        self.check(command)
+        # The lines of a write stay together: told one by one, they would mix with what the controllers do meanwhile.
+        is_write = command.verb.name != "drain" and bool({"dry-run", "field-manager"} & command.verb.flags.keys())
+        terminal = StepTerminal(self.folder, None if is_write else tell, self._consent)
+        try:
+            await _carry_out(Session(self, command, terminal, is_step=True))
+        except KubectlError as error:
+            error.args = (in_one_sentence(error, command.verb),)
+            raise
+        finally:
+            terminal.flush()
+        if is_write and tell is not None:
+            for line in terminal.lines:
+                tell(line)
+        return terminal.lines
+
+    @classmethod
+    def check(cls, command: Command) -> None:
+        """KubectlError if a command cannot be a step: found before a run begins, not in its middle."""
+        verb = command.verb
+        if not verb.function:
+            raise KubectlError(f"{verb.name or 'kubectl'} needs one of {', '.join(verb.children)} behind it")
+        flags = [f"--{name}" for name in command.flags]
+        if refused := [word for word in (verb.path[0], *flags) if word in NO_STEPS]:
+            raise KubectlError(f"a step cannot use {refused[0]}: it has no kubeconfig, editor, ports or files to write")
+
+    async def apply(self, manifest: Object, namespace: str = "") -> str:
+        """`kubectl apply` of one object that is already read."""
+        command = parse_words(["apply", f"--namespace={namespace}"])
+        session = Session(self, command, StepTerminal(self.folder, None), is_step=True)
+        return str(await function_of("apply:apply_manifest")(session, manifest))
+
+
+async def apply_object(client: Client, resource: Resource, manifest: Object, namespace: str) -> str:
+    """Applies one object; returns `created`, `configured` or `unchanged`."""
+    whole = {"apiVersion": resource.api_version, "kind": resource.kind, **manifest}
+    return (await Kubectl(client).apply(whole, namespace)).rpartition(" ")[2]
+
+
+async def _carry_out(session: Session) -> int:
+    command, function = session.command, session.command.verb.function
+    for flag in (flag for name, flag in command.verb.flags.items() if name in command.flags):
+        if flag.help.startswith(DEPRECATED) and not session.is_step:
+            session.err(f"Flag --{flag.name} has been deprecated, {flag.help.removeprefix(DEPRECATED)}\n")
+    if command.switch("help") or not function:
+        function = "help:show"
+    elif command.flag("raw") and command.verb.flags["raw"].type == "text":
+        function = "get:raw"
+    try:
+        code: int | None = await function_of(function)(session)
+    finally:
+        await session.way.close()
+    if command.switch("warnings-as-errors") and (count := len(session.warnings)):
+        raise KubectlError(f"{count} warning{'s' if count > 1 else ''} received")
+    return code or 0
+
+
+def _remote_front(client: Client, login: Login) -> Front:
+    from kubesim.kubectl.remote import RemoteFront
+
+    return RemoteFront(login, getattr(client.transport, "access", None))

@@ -1,0 +1,157 @@
+"""kubectl as a process of this machine: its real streams, files, editor and kubeconfig."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import sys
+import tempfile
+import termios
+import tty
+from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, asynccontextmanager, closing, contextmanager, suppress
+from pathlib import Path
+from typing import cast
+
+from kubesim.api.session import STDERR, STDIN, session_pair
+from kubesim.api.wire import Transport
+from kubesim.client.client import Client
+from kubesim.kubectl.errors import KubectlError, quoted
+from kubesim.kubectl.kubectl import Kubectl
+from kubesim.kubectl.remote import RemoteFront
+from kubesim.kubectl.terminal import Serve, Terminal
+from kubesim.sim import Tasks
+
+BROKEN_PIPE = 141  # What a shell reports of a program that SIGPIPE has ended.
+DOWNLOAD_SECONDS, DOWNLOAD_BYTES_MAX = 30, 64 << 20
+PIECE_BYTES = 1 << 16
+
+
+def main(words: Sequence[str], environment: Mapping[str, str]) -> int:
+    """Runs one command on the cluster of the environment's KUBECONFIG."""
+    kubectl = Kubectl(Client(cast("Transport", None), "kubectl"))  # Every request goes through a front.
+    kubectl.make_front = RemoteFront
+    try:
+        with asyncio.Runner() as runner:
+            return runner.run(kubectl.main(words, ProcessTerminal(environment)))
+    except BrokenPipeError:
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Python flushes once more when it ends.
+        return BROKEN_PIPE
+
+
+class ProcessTerminal(Terminal):
+    """The terminal that this process runs in."""
+
+    zone = None
+
+    def __init__(self, environment: Mapping[str, str]) -> None:
+        super().__init__()
+        self.environment = {"KUBECONFIG": os.path.expanduser("~/.kube/config"), **environment}
+        self.is_tty = os.isatty(0)
+
+    def write(self, channel: int, data: bytes) -> None:
+        """Prints at once."""
+        stream = sys.stderr if channel == STDERR else sys.stdout
+        stream.buffer.write(data)
+        stream.flush()
+
+    async def read(self) -> bytes:
+        """Waits for some bytes of standard input."""
+        loop, is_readable = asyncio.get_running_loop(), asyncio.Event()
+        with suppress(OSError):  # A plain file cannot be waited for, and need not be.
+            loop.add_reader(0, is_readable.set)
+            try:
+                await is_readable.wait()
+            finally:
+                loop.remove_reader(0)
+        return os.read(0, PIECE_BYTES)
+
+    def raw(self) -> AbstractContextManager[None]:
+        """Every key goes to the container."""
+        return raw_terminal(is_terminal=self.is_tty)
+
+    @asynccontextmanager
+    async def listen(self, address: str, port: int, serve: Serve) -> AsyncIterator[int]:
+        """Opens a port of this machine."""
+
+        async def carry(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            ours, theirs = session_pair()
+            ours.incoming.listen(lambda frame: writer.write(frame.data) if frame else writer.close())
+            tasks.spawn(serve(theirs), "serve")
+            with suppress(OSError):
+                while data := await reader.read(PIECE_BYTES):
+                    ours.send(STDIN, data)
+            ours.finish()
+
+        async with Tasks("port") as tasks:
+            server = await asyncio.start_server(lambda *ends: tasks.spawn(carry(*ends), "carry"), address, port)
+            with closing(server):
+                yield server.sockets[0].getsockname()[1]
+
+    async def edit(self, name: str, text: str) -> str:
+        """Runs $KUBE_EDITOR, else $EDITOR, else vi."""
+        editor = self.environment.get("KUBE_EDITOR") or self.environment.get("EDITOR") or "vi"
+        path = self.keep(name, text)
+        process = await asyncio.create_subprocess_exec(
+            "/bin/sh", "-c", f'{editor} "$1"', "sh", path, env=self.environment
+        )
+        code = await process.wait()
+        edited = _taken(Path(path))
+        if code:
+            kept = f'; your changes are in "{self.keep(name, edited)}"' if edited != text else ""
+            what = "unable to launch" if code == 127 else "there was a problem with"
+            raise KubectlError(f"{what} the editor {quoted(editor)}{kept}")
+        return edited
+
+    def download(self, url: str) -> bytes:
+        """The content behind a URL."""
+        from http.client import HTTPException
+        from urllib.error import HTTPError
+        from urllib.request import urlopen
+
+        try:
+            with urlopen(url, timeout=DOWNLOAD_SECONDS) as answer:
+                data: bytes = answer.read(DOWNLOAD_BYTES_MAX + 1)
+        except HTTPError as error:
+            error.close()
+            status = f"{error.code} {error.reason}, status code={error.code}"
+            raise KubectlError(f"unable to read URL {quoted(url)}, server reported {status}") from None
+        except (OSError, ValueError, HTTPException) as error:
+            raise KubectlError(f"unable to read URL {quoted(url)}: {getattr(error, 'reason', error)}") from None
+        if len(data) > DOWNLOAD_BYTES_MAX:
+            raise KubectlError(f"{url} has more than {DOWNLOAD_BYTES_MAX >> 20} MiB")
+        return data
+
+    def keep(self, name: str, text: str) -> str:
+        """Writes a temporary file that only the user can read."""
+        descriptor, path = tempfile.mkstemp(Path(name).suffix, f"{Path(name).stem}-")
+        with os.fdopen(descriptor, "w", encoding="utf-8") as file:
+            file.write(text)
+        return path
+
+
+@contextmanager
+def raw_terminal(*, is_terminal: bool) -> Iterator[None]:
+    """Every key goes to the shell, which echoes it."""
+    if not is_terminal:
+        yield
+        return
+    before = termios.tcgetattr(sys.stdin)
+    tty.setraw(sys.stdin, termios.TCSANOW)  # Keeps what was typed already.
+    try:
+        yield
+    finally:
+        termios.tcsetattr(sys.stdin, termios.TCSADRAIN, before)
+
+
+def _taken(path: Path) -> str:
+    """Reads a file and removes it."""
+    text = path.read_text(encoding="utf-8", errors="replace") if path.exists() else ""
+    path.unlink(missing_ok=True)
+    return text
+
+
+if __name__ == "__main__":
+    with suppress(KeyboardInterrupt):
+        sys.exit(main(sys.argv[1:], os.environ))
+    sys.exit(130)

@@ -1,0 +1,272 @@
+"""`kubectl rollout`. The server knows no rollout: kubectl reads it from the status, and undoes it with an old template.
+
+A Deployment's old templates are in its ReplicaSets, those of DaemonSets and StatefulSets in ControllerRevisions.
+Upstream: k8s.io/kubectl/pkg/cmd/rollout, and k8s.io/kubectl/pkg/polymorphichelpers.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from functools import partial
+from typing import Any
+
+from msgspec.structs import replace
+
+from kubesim.api.meta import controller_of, field, with_fields
+from kubesim.api.resources import CONTROLLER_REVISIONS, DAEMON_SETS, DEPLOYMENTS, REPLICA_SETS, STATEFUL_SETS
+from kubesim.api.services import DEPLOYMENT_REVISION, LAST_APPLIED, RESTARTED_AT
+from kubesim.api.stored import Object
+from kubesim.api.wire import JSON_PATCH, STRATEGIC_MERGE_PATCH
+from kubesim.kubectl.builder import Info, continuing, has_files, select
+from kubesim.kubectl.errors import KubectlError
+from kubesim.kubectl.printing import Printer
+from kubesim.kubectl.session import Session
+from kubesim.kubectl.wait import deadline, in_time, until
+from kubesim.kubectl.writing import CHANGE_CAUSE, annotated, annotations_of, failing, stays_here, typed
+from kubesim.sim.clock import format_seconds
+
+ROLLED_OUT = (DEPLOYMENTS, DAEMON_SETS, STATEFUL_SETS)
+# What a Deployment keeps when it gets the annotations of an old ReplicaSet back.
+KEPT = (LAST_APPLIED, "deployment.kubernetes.io/")
+WAS_APPLIED = (
+    f"resource {{}} was previously managed with 'kubectl apply'. Rolling back will not update the {LAST_APPLIED} "
+    "annotation, which may cause unexpected behavior on future 'kubectl apply' operations. Consider using "
+    "'kubectl apply' with your previous configuration file instead."
+)
+
+
+async def _workloads(session: Session, *, reads: bool = True) -> list[Info]:
+    command = session.command
+    if not command.arguments and not has_files(session):
+        raise KubectlError("required resource not specified")
+    if (command.number("revision") or 0) < 0:
+        raise KubectlError(f"revision must be a positive integer: {command.flag('revision')}")
+    infos = await select(session, command.arguments, all_by_default=True, reads=reads)
+    for info in (info for info in infos if info.resource.custom):
+        typed(info.resource, info.object)  # Refuses it.
+    if not (infos or session.failures or session.is_step or command.words[1] in ("history", "undo")):
+        session.err(f"No resources found in {session.namespace} namespace.\n")
+    return infos
+
+
+def _kind(info: Info) -> str:
+    return f"{info.resource.kind}.{info.resource.group}".removesuffix(".")
+
+
+async def status(session: Session) -> None:
+    """Prints what a rollout waits for, at every change, until it is done."""
+    command = session.command
+    if session.is_step and not {"watch", "timeout"} & command.flags.keys():
+        return
+    for info in await _workloads(session):
+        with continuing(session, info):
+            if info.resource not in ROLLED_OUT:
+                raise KubectlError(f"no status viewer has been implemented for {_kind(info)}")
+            async with in_time(deadline(command.seconds("timeout"))):
+                session.objects.append(await until(session, info, partial(_tell_status, session)))
+
+
+def _tell_status(session: Session, obj: Object) -> bool:
+    if not obj:
+        raise KubectlError("object has been deleted")
+    wanted, running = session.command.flag("revision"), annotations_of(obj).get(DEPLOYMENT_REVISION, "0")
+    if obj["kind"] == "Deployment" and wanted not in ("0", running):
+        raise KubectlError(f"desired revision ({wanted}) is different from the running revision ({running})")
+    if field(obj, "spec.updateStrategy.type") == "OnDelete":
+        raise KubectlError("rollout status is only available for RollingUpdate strategy type")
+    counts: dict[str, Any] = defaultdict(int, obj.get("status") or {})
+    word, progress = {
+        "Deployment": ("deployment", _of_deployment),
+        "DaemonSet": ("daemon set", _of_daemon_set),
+        "StatefulSet": ("statefulset", _of_stateful_set),
+    }[obj["kind"]]
+    line = f"Waiting for {word} spec update to be observed..."
+    if counts["observedGeneration"] >= obj["metadata"]["generation"]:
+        line = progress(f'{word} "{obj["metadata"]["name"]}"', obj["spec"], counts)
+    session.say(line)
+    return not line.lower().startswith("waiting") or not session.command.switch("watch")
+
+
+def _of_deployment(name: str, spec: Object, counts: Object) -> str:
+    if any(each.get("reason") == "ProgressDeadlineExceeded" for each in counts.get("conditions", ())):
+        raise KubectlError(f"{name} exceeded its progress deadline")
+    updated, waiting = counts["updatedReplicas"], f"Waiting for {name} rollout to finish:"
+    if updated < spec["replicas"]:
+        return f"{waiting} {updated} out of {spec['replicas']} new replicas have been updated..."
+    if counts["replicas"] > updated:
+        return f"{waiting} {counts['replicas'] - updated} old replicas are pending termination..."
+    if counts["availableReplicas"] < updated:
+        return f"{waiting} {counts['availableReplicas']} of {updated} updated replicas are available..."
+    return f"{name} successfully rolled out"
+
+
+def _of_daemon_set(name: str, _spec: Object, counts: Object) -> str:
+    wanted, waiting = counts["desiredNumberScheduled"], f"Waiting for {name} rollout to finish:"
+    if counts["updatedNumberScheduled"] < wanted:
+        return f"{waiting} {counts['updatedNumberScheduled']} out of {wanted} new pods have been updated..."
+    if counts["numberAvailable"] < wanted:
+        return f"{waiting} {counts['numberAvailable']} of {wanted} updated pods are available..."
+    return f"{name} successfully rolled out"
+
+
+def _of_stateful_set(_name: str, spec: Object, counts: Object) -> str:
+    updated, rolling = counts["updatedReplicas"], spec["updateStrategy"].get("rollingUpdate")
+    if counts["readyReplicas"] < spec["replicas"]:
+        return f"Waiting for {spec['replicas'] - counts['readyReplicas']} pods to be ready..."
+    if rolling is not None:
+        if updated < (wanted := spec["replicas"] - rolling.get("partition", 0)):
+            return (
+                f"Waiting for partitioned roll out to finish: {updated} out of {wanted} new pods have been updated..."
+            )
+        return f"partitioned roll out complete: {updated} new pods have been updated..."
+    revision = counts["updateRevision"]
+    if revision != counts["currentRevision"]:
+        return f"waiting for statefulset rolling update to complete {updated} pods at revision {revision}..."
+    return f"statefulset rolling update complete {counts['currentReplicas']} pods at revision {revision}..."
+
+
+# -- pause, resume, restart ---------------------------------------------------------------------------
+
+
+async def pause(session: Session) -> None:
+    """`pause` and `resume`."""
+    printer, pauses = Printer(session, is_typed=True), session.command.words[1] == "pause"
+    for info in await _workloads(session, reads=not session.is_step):
+        with continuing(session, info):
+            if info.resource != DEPLOYMENTS:
+                raise _refusal(info, f"{'pausing' if pauses else 'resuming'} is not supported")
+            if not session.is_step and bool(field(info.object, "spec.paused")) == pauses:
+                raise _refusal(info, "is already paused" if pauses else "is not paused")
+            printer.print(
+                await _set_in_spec(session, info, {"paused": pauses or None}), "paused" if pauses else "resumed"
+            )
+
+
+async def restart(session: Session) -> None:
+    """Writes the time into the template, which makes it a new one. A step writes the revision, which needs no clock."""
+    printer = Printer(session, is_typed=True)
+    for info in await _workloads(session):
+        with continuing(session, info):
+            if info.resource not in ROLLED_OUT:
+                raise _refusal(info, "restarting is not supported")
+            stamp = f"revision-{info.object['metadata']['resourceVersion']}"
+            if not session.is_step:
+                if info.object["spec"].get("paused"):
+                    raise _refusal(info, "can't restart paused deployment (run rollout resume first)")
+                stamp = format_seconds(session.now_ns() // 10**9)
+            if annotations_of(info.object["spec"]["template"]).get(RESTARTED_AT) == stamp:
+                raise KubectlError(
+                    f"failed to create patch for {info.name}: if restart has already been triggered within the past "
+                    "second, please wait before attempting to trigger another"
+                )
+            printer.print(
+                await _set_in_spec(session, info, {"template": annotated({}, RESTARTED_AT, stamp)}), "restarted"
+            )
+
+
+def _refusal(info: Info, words: str) -> KubectlError:
+    return KubectlError(f'error: {info.resource.qualified} "{info.name}" {words}')
+
+
+async def _set_in_spec(session: Session, info: Info, fields: Object) -> Object:
+    with failing(session, "failed to patch:"):
+        return await session.send("patch", *info[:3], {"spec": fields}, patch_type=STRATEGIC_MERGE_PATCH)
+
+
+# -- history and undo ---------------------------------------------------------------------------------
+
+
+async def history(session: Session) -> None:
+    """Lists the revisions, or describes one."""
+    printer, wanted = Printer(session, is_typed=True), session.command.number("revision")
+    for info in await _workloads(session):
+        with continuing(session, info):
+            revisions = await _revisions(session, info, "history viewer")
+            if wanted and wanted not in revisions:
+                raise KubectlError("unable to find the specified revision")
+            causes = {number: annotations_of(each).get(CHANGE_CAUSE) for number, each in revisions.items()}
+            if printer.format:
+                for each in [revisions[wanted]] if wanted else revisions.values():
+                    whole = with_fields(info.object, {"template": _template(each)}, "spec")
+                    printer.print(each if info.resource == DEPLOYMENTS else whole)
+            elif wanted:
+                cause = causes[wanted] if info.resource == DEPLOYMENTS else None
+                template = annotated(_template(revisions[wanted]), CHANGE_CAUSE, cause)
+                printer.print(info.object, f"with revision #{wanted}\n{_described(template)}")
+            else:
+                rows = "".join(f"{number:<10}{cause or '<none>'}\n" for number, cause in causes.items())
+                printer.print(
+                    info.object, f"\nREVISION  CHANGE-CAUSE\n{rows}" if rows else "\nNo rollout history found."
+                )
+
+
+async def undo(session: Session) -> None:
+    """Puts an older template back; by default the one before the present."""
+    printer = Printer(session, is_typed=True)
+    if session.is_step:
+        session.options = replace(session.options, field_manager="kubectl-rollout")
+    for info in await _workloads(session):
+        with continuing(session, info):
+            if LAST_APPLIED in annotations_of(info.object):
+                session.warn(WAS_APPLIED.format(f"{info.resource.plural}/{info.name}"))
+            printer.print(info.object, await _roll_back(session, info, int(session.command.flag("to-revision"))))
+
+
+async def _roll_back(session: Session, info: Info, wanted: int) -> str:
+    row, is_deployment = info.resource, info.resource == DEPLOYMENTS
+    revisions = await _revisions(session, info, "rollbacker")
+    if wanted and wanted not in revisions:
+        raise KubectlError(f"unable to find specified revision {wanted} in history")
+    if not wanted and len(revisions) < 2:
+        none = f'no rollout history found for deployment "{info.name}"'
+        raise KubectlError(none if is_deployment else "no last revision to roll back to")
+    old = revisions[wanted or list(revisions)[-2]]
+    if stays_here(session):
+        return ("" if is_deployment else "will roll back to ") + _described(_template(old))
+    if info.object["spec"].get("paused") and not session.is_step:
+        raise KubectlError(
+            "you cannot rollback a paused deployment; resume it first with 'kubectl rollout resume' and try again"
+        )
+    template = with_fields(_template(old), {"pod-template-hash": None}, "metadata", "labels")
+    if template == info.object["spec"]["template"]:
+        return f"skipped rollback (current template already matches revision {wanted})"
+    patch, patch_type = old.get("data"), STRATEGIC_MERGE_PATCH
+    if is_deployment:
+        notes = {key: text for key, text in annotations_of(info.object).items() if key.startswith(KEPT)}
+        notes |= {key: text for key, text in annotations_of(old).items() if not key.startswith(KEPT)}
+        values = {"/spec/template": template, "/metadata/annotations": notes}
+        patch, patch_type = (
+            [{"op": "replace", "path": path, "value": value} for path, value in values.items()],
+            JSON_PATCH,
+        )
+    with failing(session, f"failed restoring revision {wanted}:"):
+        await session.send("patch", row, info.namespace, info.name, patch, patch_type=patch_type)
+    return "rolled back"
+
+
+async def _revisions(session: Session, info: Info, tool: str) -> dict[int, Object]:
+    """The ReplicaSets or ControllerRevisions of a workload by their numbers, the oldest first."""
+    row = info.resource
+    if row.kind in ("Pod", "ReplicaSet", "ReplicationController", "Job", "CronJob"):
+        raise KubectlError(f'no {tool} has been implemented for "{_kind(info)}"')
+    if row not in ROLLED_OUT:
+        why = f"no visitor method exists for {{{row.group} {row.kind}}}"
+        raise KubectlError(f'error retrieving {tool.split()[0]} for "{_kind(info)}", {why}')
+    keeper = REPLICA_SETS if info.resource == DEPLOYMENTS else CONTROLLER_REVISIONS
+    found = {
+        int(item.object.get("revision", annotations_of(item.object).get(DEPLOYMENT_REVISION, 0))): item.object
+        for item in (await session.client.list(keeper, info.namespace)).items
+        if (controller_of(item.object) or {}).get("uid") == info.object["metadata"]["uid"]
+    }
+    return dict(sorted(found.items()))
+
+
+def _template(revision: Object) -> Object:
+    return with_fields(revision.get("data", revision)["spec"]["template"], {"$patch": None})
+
+
+def _described(template: Object) -> str:
+    from kubesim.kubectl.describe.lines import Context, Fields  # Few commands need the describers.
+    from kubesim.kubectl.describe.pod import pod_template
+
+    return "".join(f"{line}\n" for line in pod_template(Fields(template), Context(0)))

@@ -1,0 +1,253 @@
+"""`kubectl run`, `expose` and `autoscale`: a Pod from flags, and a Service or an autoscaler for what is there.
+
+Upstream: the packages of these names in k8s.io/kubectl/pkg/cmd.
+"""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+
+from kubesim.api import quantity
+from kubesim.api.errors import NotFoundError
+from kubesim.api.image_names import is_valid_image
+from kubesim.api.meta import field
+from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, PODS, SERVICES, resource_of
+from kubesim.api.services import TERMINAL_PHASES
+from kubesim.api.stored import Object
+from kubesim.kubectl.builder import Info, continuing, select
+from kubesim.kubectl.command import Command, is_number
+from kubesim.kubectl.create import create_one, int_or_text, send_new
+from kubesim.kubectl.delete import delete_one, delete_options
+from kubesim.kubectl.documents import from_yaml
+from kubesim.kubectl.errors import KubectlError, PlainError, quoted
+from kubesim.kubectl.patches import PATCH_TYPES, patched
+from kubesim.kubectl.printing import Printer
+from kubesim.kubectl.session import Session
+from kubesim.kubectl.wait import deadline, has_condition, in_time, until
+from kubesim.kubectl.writing import filled, labels_in, new, pairs, stays_here, typed
+
+# What can be exposed: where its selector stands, and what is said if it has none.
+SELECTORS = {
+    "Pod": ("metadata.labels", "the pod has no labels and cannot be exposed"),
+    "Service": ("spec.selector", "the service has no pod selector set"),
+    "ReplicationController": ("spec.selector", "selector must be specified"),
+    "Deployment": ("spec.selector.matchLabels", "invalid deployment: no selectors, therefore cannot be exposed"),
+    "ReplicaSet": ("spec.selector.matchLabels", "invalid replicaset: no selectors, therefore cannot be exposed"),
+}
+SERVICE_NAME_LENGTH_MAX = 63
+
+
+async def run(session: Session) -> None:
+    """Makes a bare Pod, and attaches to it if asked to."""
+    command, printer = session.command, Printer(session, is_typed=True)
+    attaches = command.switch("attach" if "attach" in command.flags else "stdin")
+    _check_run(session, attaches=attaches)
+    pod = _pod(command)
+    made = [await send_new(session, _overridden(command, pod))]
+    if command.switch("expose"):
+        spec = {"ports": _ports(command, {}), "selector": pod["metadata"]["labels"]}
+        service = new(SERVICES, command.arguments[0], {"labels": labels_in(command.flag("labels"))}, spec=spec)
+        made.append(await send_new(session, service))
+        printer.print(made[-1], "created")
+        session.out("---\n" if printer.format == "yaml" else "")
+    if not attaches:
+        printer.print(made[0], "created")
+        return
+    infos = [Info(resource_of(obj), session.namespace, obj["metadata"]["name"]) for obj in made]
+    try:
+        await _attach(session, infos[0])
+    finally:
+        for info in infos if command.switch("rm") else ():
+            with suppress(NotFoundError):
+                await delete_one(session, info, delete_options(session, -1), is_quiet=command.switch("quiet"))
+
+
+def _check_run(session: Session, *, attaches: bool) -> None:
+    command = session.command
+    image, restart, pull = map(command.flag, ("image", "restart", "image-pull-policy"))
+    if not command.arguments:
+        raise command.misused("NAME is required for run")
+    if not image:
+        raise KubectlError("--image is required")
+    if not is_valid_image(image) and not session.is_step:
+        raise KubectlError(f"Invalid image name {quoted(image)}: invalid reference format")
+    for is_wrong, words in (
+        (
+            command.switch("tty") and not command.switch("stdin"),
+            "-i/--stdin is required for containers with -t/--tty=true",
+        ),
+        (command.switch("expose") and not command.flag("port"), "--port must be set when exposing a service"),
+        (restart not in ("Always", "OnFailure", "Never"), f"invalid restart policy: {restart}"),
+        (command.switch("rm") and not attaches, "--rm should only be used for attached containers"),
+        (
+            attaches and session.dry_run,
+            "--dry-run=[server|client] can't be used with attached containers options (--attach, --stdin, or --tty)",
+        ),
+        (pull not in ("", "Always", "IfNotPresent", "Never"), f"invalid image pull policy: {pull}"),
+    ):
+        if is_wrong:
+            raise command.misused(words)
+
+
+def _pod(command: Command) -> Object:
+    name, *words = *command.arguments, *command.rest
+    container = {"name": name, "image": command.flag("image"), "resources": {}} | filled(
+        ports=command.flag("port") and [{"containerPort": _number(command.flag("port"))}],
+        **{"command" if command.switch("command") else "args": words},
+        env=[filled(name=key, value=value) for key, value in pairs(command.values("env"), "invalid env: {}").items()],
+        imagePullPolicy=command.flag("image-pull-policy"),
+        securityContext=filled(privileged=command.switch("privileged")),
+        stdin=command.switch("stdin"),
+        stdinOnce=command.switch("stdin") and not command.switch("leave-stdin-open"),
+        tty=command.switch("tty"),
+    )
+    metadata = {
+        "labels": labels_in(command.flag("labels")) or {"run": name},
+        "annotations": pairs(command.values("annotations"), "invalid annotations format: {}"),
+    }
+    spec = {"containers": [container], "dnsPolicy": "ClusterFirst", "restartPolicy": command.flag("restart")}
+    return new(PODS, name, metadata, spec=spec)
+
+
+def _number(text: str) -> int:
+    if not is_number(text):
+        raise KubectlError(f"strconv.Atoi: parsing {quoted(text)}: invalid syntax")
+    return int(text)
+
+
+def _overridden(command: Command, obj: Object) -> Object:
+    if not command.flag("overrides"):
+        return obj
+    if command.flag("override-type") not in PATCH_TYPES:
+        raise KubectlError(f"invalid override type: {command.flag('override-type')}")
+    try:
+        changed = patched(obj, from_yaml(command.flag("overrides")), PATCH_TYPES[command.flag("override-type")])
+    except ValueError:
+        raise KubectlError("Invalid JSON Patch") from None
+    return typed(resource_of(obj), {**changed, "apiVersion": obj["apiVersion"], "kind": obj["kind"]})
+
+
+async def _attach(session: Session, info: Info) -> None:
+    """Attaches once the Pod is ready. If it is not restarted, kubectl ends with the exit code of its container."""
+    from kubesim.kubectl.streams import attach_when_started
+
+    command = session.command
+    seconds, restart = command.seconds("pod-running-timeout"), command.flag("restart")
+    async with in_time(deadline(seconds)):
+        pod = await until(session, info, lambda pod: _has_ended(pod) or has_condition("ready", "true", pod))
+    await attach_when_started(session, info.namespace, info.name, pod["spec"]["containers"][0]["name"])
+    if restart == "Always" or command.switch("leave-stdin-open"):
+        return
+    async with in_time(deadline(seconds)):
+        status = (await until(session, info, _has_ended))["status"]
+    if status["phase"] == "Failed":
+        name = f"pod {info.namespace}/{info.name}"
+        end = field((status.get("containerStatuses") or [{}])[0], "state.terminated") or {}
+        if not end.get("exitCode"):
+            raise KubectlError(f"{name} failed with unknown exit code")
+        raise PlainError(f"{name} terminated ({end.get('reason', '')})\n{end.get('message', '')}", end["exitCode"])
+
+
+def _has_ended(pod: Object) -> bool:
+    if not pod:
+        raise NotFoundError('pods "" not found')
+    return field(pod, "status.phase") in TERMINAL_PHASES
+
+
+# -- expose -------------------------------------------------------------------------------------------
+
+
+async def expose(session: Session) -> None:
+    """Makes a Service with the selector, the ports and the labels of an object."""
+    for info in await select(session, session.command.arguments, latest=False):
+        with continuing(session, info):
+            await create_one(session, _overridden(session.command, _service(session.command, info)), done="exposed")
+
+
+def _service(command: Command, info: Info) -> Object:
+    obj, row = typed(info.resource, info.object), info.resource
+    if row.kind not in SELECTORS:
+        raise KubectlError(f"cannot expose a {row.kind}.{row.group}".removesuffix("."))
+    path, problem = SELECTORS[row.kind]
+    own = field(obj, path)
+    if own and field(obj, "spec.selector.matchExpressions"):
+        own, problem = None, "couldn't convert expressions to map-based selector format"
+    if not (selector := labels_in(command.flag("selector")) or own):
+        raise KubectlError(f"couldn't retrieve selectors via --selector flag or introspection: {problem}")
+    if not (ports := _ports(command, obj)) and command.flag("cluster-ip") != "None":
+        raise KubectlError("couldn't find port via --port flag or introspection")
+    if command.flag("session-affinity") not in ("", "None", "ClientIP"):
+        raise KubectlError(f"unknown session affinity: {command.flag('session-affinity')}")
+    spec = filled(
+        ports=ports,
+        selector=selector,
+        clusterIP=command.flag("cluster-ip"),
+        type=command.flag("type"),
+        externalIPs=command.values("external-ip")[-1:],
+        sessionAffinity=command.flag("session-affinity"),
+        loadBalancerIP=command.flag("type") == "LoadBalancer" and command.flag("load-balancer-ip"),
+    )
+    labels = labels_in(command.flag("labels")) or obj["metadata"].get("labels")
+    return new(SERVICES, command.flag("name") or info.name[:SERVICE_NAME_LENGTH_MAX], {"labels": labels}, spec=spec)
+
+
+def _ports(command: Command, obj: Object) -> list[Object]:
+    """The ports of --port, else all that the object declares, each with the protocols that it is declared with."""
+    containers = field(obj, "spec.template.spec.containers") or field(obj, "spec.containers") or [obj.get("spec", {})]
+    declared: dict[int, list[str]] = {}
+    for port in (port for container in containers for port in container.get("ports", ())):
+        declared.setdefault(port.get("containerPort") or port.get("port"), []).append(port.get("protocol", "TCP"))
+    numbers = list(map(_number, command.flag("port").split(","))) if command.flag("port") else list(declared)
+    ports = []
+    for at, number in enumerate(numbers, 1):
+        protocols = command.values("protocol")[-1:] or declared.get(number, ["TCP"])
+        for protocol in protocols:
+            name = f"port-{at}-{protocol.lower()}" if len(protocols) > 1 else f"port-{at}" if len(numbers) > 1 else ""
+            target = int_or_text(command.flag("target-port")) or number
+            ports.append(filled(name=name, protocol=protocol, port=number, targetPort=target))
+    return ports
+
+
+# -- autoscale ----------------------------------------------------------------------------------------
+
+
+async def autoscale(session: Session) -> None:
+    """Makes a HorizontalPodAutoscaler."""
+    command = session.command
+    least, most, percent = (int(command.flag(name)) for name in ("min", "max", "cpu-percent"))
+    if most < 1:
+        raise KubectlError(f"--max=MAXPODS is required and must be at least 1, max: {most}")
+    if most < least:
+        raise KubectlError(f"--max=MAXPODS must be larger or equal to --min=MINPODS, max: {most}, min: {least}")
+    if percent > 0 and command.flag("cpu"):
+        raise KubectlError("--cpu-percent and --cpu are mutually exclusive")
+    wanted = filled(cpu=f"{percent}%" if percent > 0 else command.flag("cpu"), memory=command.flag("memory"))
+    metrics = [
+        {"type": "Resource", "resource": {"name": name, "target": _target(name, text)}} for name, text in wanted.items()
+    ]
+    for info in await select(session, command.arguments, latest=False):
+        with continuing(session, info):
+            row = info.resource
+            if "scale" not in row.subresources:
+                raise KubectlError(
+                    f"cannot autoscale a {row.kind}: could not find scale subresource for {row.group}/{row.version}, "
+                    f"Resource={row.plural} in discovery information"
+                )
+            target = {"kind": row.kind, "name": info.name, "apiVersion": row.api_version}
+            spec = filled(scaleTargetRef=target, minReplicas=max(least, 0), maxReplicas=most, metrics=metrics)
+            made = new(HORIZONTAL_POD_AUTOSCALERS, command.flag("name") or info.name, spec=spec)
+            await create_one(session, made, done="created" if stays_here(session) else "autoscaled")
+
+
+def _target(name: str, text: str) -> Object:
+    """`70%` of the request, or an amount; a bare number counts millicores or mebibytes."""
+    if text.endswith("%"):
+        if not text[:-1].isdecimal():
+            raise KubectlError(f"invalid percentage value: {text[:-1]}")
+        return {"type": "Utilization", "averageUtilization": int(text[:-1])}
+    unit = {"cpu": "m", "memory": "Mi"}[name] if re.fullmatch("[0-9.]+", text) else ""
+    try:
+        return {"type": "AverageValue", "averageValue": quantity.canonical(text + unit)}
+    except ValueError:
+        raise KubectlError(f"invalid resource {name} value: {text}") from None

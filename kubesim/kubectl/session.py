@@ -1,0 +1,300 @@
+"""One run of one command: all that its verb works with.
+
+A verb is `async def verb(session)`. It reads `session.command`, asks `session.client`, prints with `say`, and raises
+what goes wrong; it may return an exit code. Upstream: the Factory in k8s.io/kubectl/pkg/cmd/util.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import posixpath
+from collections import deque
+from collections.abc import Awaitable, Iterable
+from functools import cached_property
+from typing import Any, Protocol, TypeVar
+from urllib.parse import parse_qsl, quote, urlencode
+
+import orjson
+
+from kubesim.api import session as streams
+from kubesim.api.errors import ApiError, TransportError
+from kubesim.api.front import OWN_CERTIFICATE, Front, Login, MakeFront, Reply
+from kubesim.api.http_requests import JSON_TYPE, HttpRequest, http_request
+from kubesim.api.resources import Resource
+from kubesim.api.stored import Object
+from kubesim.api.wire import Options, Request, Response, Transport, WatchStream
+from kubesim.client.client import Client
+from kubesim.kubectl.command import BOOLEANS, Command, seconds_of
+from kubesim.kubectl.errors import KubectlError
+from kubesim.kubectl.login import context_of, login_of, read_config, unopened
+from kubesim.kubectl.terminal import Terminal
+from kubesim.sim.clock import date_of, wall_now
+
+Answer = TypeVar("Answer")
+VERBOSITY_OF_REQUESTS = 6
+OWN_USER = {"client-certificate-data": OWN_CERTIFICATE, "client-key-data": OWN_CERTIFICATE}
+
+
+class Program(Protocol):
+    """What outlives a command: `Kubectl`."""
+
+    client: Client
+    config: Object
+    make_front: MakeFront | None
+
+
+class Session:
+    """`is_step`: the command is a step of a scenario or test, as `Kubectl.run` describes it."""
+
+    def __init__(self, program: Program, command: Command, terminal: Terminal, *, is_step: bool = False) -> None:
+        self.program = program
+        self.command = command
+        self.terminal = terminal
+        self.is_step = is_step
+        self.way = Way(self)
+        own = program.client
+        manager = command.flag("field-manager") if "field-manager" in command.verb.flags else own.field_manager
+        self.client = Client(self.way, own.name, own.credential, field_manager=manager)
+        self.objects: list[Object] = []  # What the command has printed or written.
+        self.wants_objects = False  # Whether the rows of tables are needed as whole objects.
+        self.failures: list[tuple[int, Exception]] = []
+        self.warnings: dict[str, None] = {}
+        self.discovered: list[Resource] | None = None
+
+    # -- streams and files ----------------------------------------------------------------------------
+
+    def out(self, text: str) -> None:
+        """Prints on standard output."""
+        if text:
+            self.terminal.write(streams.STDOUT, text.encode(errors="surrogateescape"))
+
+    def err(self, text: str) -> None:
+        """Prints on standard error."""
+        if text:
+            self.terminal.write(streams.STDERR, text.encode(errors="surrogateescape"))
+
+    def say(self, line: str) -> None:
+        """Prints a line on standard output."""
+        self.out(f"{line}\n")
+
+    def warn(self, words: str) -> None:
+        """Prints a warning. A step prints none."""
+        if not self.is_step:
+            self.err(f"Warning: {words}\n")
+
+    def log(self, level: str, where: str, words: str) -> None:
+        """Prints a line as klog does."""
+        self.err(f"{level}{date_of(self.now_ns()):%m%d %H:%M:%S.%f}       1 {where}] {words}\n")
+
+    def fail(self, error: Exception, place: int = 0) -> None:
+        """Notes an error and goes on. Errors are printed at the end, in order of `place`; a step ends at once."""
+        if self.is_step:
+            raise error
+        self.failures.append((place, error))
+
+    async def read_stdin(self) -> bytes:
+        """All of standard input."""
+        return await Reply(self.terminal.read, lambda: None).body()
+
+    def read_file(self, path: str, problem: str = "") -> bytes:
+        """The content of a file; else a KubectlError whose words begin with `problem`."""
+        try:
+            return self.terminal.read_file(path)
+        except OSError as error:
+            raise KubectlError(problem + unopened(path, error)) from None
+
+    def write_file(self, path: str, data: bytes) -> None:
+        """Writes a file; else a KubectlError."""
+        try:
+            self.terminal.write_file(path, data)
+        except OSError as error:
+            raise KubectlError(unopened(path, error)) from None
+
+    # -- the kubeconfig -------------------------------------------------------------------------------
+
+    @property
+    def config_paths(self) -> list[str]:
+        """The kubeconfig files; none if the kubeconfig is the one in memory, `program.config`."""
+        named = self.command.flag("kubeconfig")
+        return (
+            [named] if named else [path for path in self.terminal.environment.get("KUBECONFIG", "").split(":") if path]
+        )
+
+    @cached_property
+    def config(self) -> Object:
+        """The kubeconfig."""
+        return read_config(self.terminal, self.config_paths) if self.config_paths else self.program.config
+
+    @cached_property
+    def login(self) -> Login:
+        """The cluster and the user."""
+        if named := self.command.flag("kubeconfig"):
+            try:
+                self.terminal.read_file(named)
+            except FileNotFoundError:
+                raise KubectlError(f"stat {named}: no such file or directory") from None
+        return login_of(self.config, posixpath.dirname("".join(self.config_paths[:1])), self.command, self.terminal)
+
+    @cached_property
+    def namespace(self) -> str:
+        """The namespace of the flag, else that of the context."""
+        return self.command.flag("namespace") or context_of(self.config, self.command).get("namespace") or "default"
+
+    # -- the server -----------------------------------------------------------------------------------
+
+    def now_ns(self) -> int:
+        """The time to count ages from, in nanoseconds since 1970."""
+        return self.way.front().now_ns() if self.program.make_front else int(wall_now().timestamp() * 1e9)
+
+    async def open(self, url: str, accept: str = JSON_TYPE, method: str = "GET", body: bytes | None = None) -> Reply:
+        """Asks for a path, which may have a query."""
+        path, _, query = url.partition("?")
+        headers = {"Accept": accept, "User-Agent": self.client.name}
+        pairs = parse_qsl(query, keep_blank_values=True)
+        return await self.way.open(HttpRequest(method, quote(path, safe="/:%"), pairs, headers, body))
+
+    async def page(self, url: str, accept: str = JSON_TYPE) -> Any:
+        """The JSON at a path: /version, /apis, /openapi/v3/api/v1."""
+        return orjson.loads(await (await self.open(url, accept)).body())
+
+    async def send(
+        self, verb: str, resource: Resource, namespace: str = "", name: str = "", body: Any = None, *,
+        subresource: str = "", patch_type: str = "", options: Options | None = None,
+    ) -> Object:  # fmt: skip
+        """One request with the options of the command line. Returns the object, the review or the Status."""
+        response = await self.client.request(
+            verb, resource, namespace, name, subresource, body, patch_type, options or self.options
+        )
+        return response.stored.object if response.stored is not None else response.status or {}
+
+    @cached_property
+    def options(self) -> Options:
+        """What --dry-run, --field-manager and --validate ask of a write."""
+        word = self.command.flag("validate")
+        level = ("strict" if BOOLEANS[word] else "ignore") if word in BOOLEANS else word
+        if level not in ("", "strict", "warn", "ignore"):
+            raise KubectlError(
+                f'invalid - validate option "{word}"; must be one of: strict (or true), warn, ignore (or false)'
+            )
+        is_dry = self.dry_run == "server"
+        return Options(dry_run=is_dry, field_manager=self.client.field_manager, field_validation=level.title())
+
+    @cached_property
+    def dry_run(self) -> str:
+        """`client`, `server`, or "" if the command is meant."""
+        word = self.command.flag("dry-run", "none")
+        if word == "unchanged":
+            self.log("W", "helpers.go:731", "--dry-run is deprecated and can be replaced with --dry-run=client.")
+            return "client"
+        if word in BOOLEANS:
+            old, word = word, "client" if BOOLEANS[word] else "none"
+            words = f"--dry-run={old} is deprecated (boolean value) and can be replaced with --dry-run={word}."
+            self.log("W", "helpers.go:745", words)
+        if word not in ("none", "client", "server"):
+            raise KubectlError(f'Invalid dry-run value ({word}). Must be "none", "server", or "client".')
+        return "" if word == "none" else word
+
+
+class Way:
+    """The transport of a session: prints the server's warnings, and obeys --request-timeout and -v."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._front: Front | None = None
+        timeout = session.command.flag("request-timeout", "0")
+        try:
+            self.timeout_seconds = int(timeout) if timeout.isdecimal() else seconds_of(timeout)
+        except ValueError:
+            raise KubectlError(
+                "Invalid timeout value. Timeout must be a single integer in seconds, or an integer followed by a "
+                "corresponding time unit (e.g. 1s | 2m | 3h)"
+            ) from None
+
+    def front(self) -> Front:
+        """The front, made when it is first needed."""
+        if self._front is None:
+            if self._session.program.make_front is None:
+                raise KubectlError("this client reaches objects only, and only as its own user")
+            self._front = self._session.program.make_front(self._session.login)
+        return self._front
+
+    async def close(self) -> None:
+        """Hangs up."""
+        if self._front is not None:
+            await self._front.close()
+
+    async def request(self, request: Request) -> Response:
+        """Any verb but watch."""
+        response = await self._answer(request, self._transport(request).request(request))
+        self._warn(response.warnings)
+        return response
+
+    async def watch(self, request: Request) -> WatchStream:
+        """Begins a watch."""
+        return await self._answer(request, self._transport(request).watch(request))
+
+    async def connect(self, request: Request) -> streams.Session:
+        """Connects to a process behind the apiserver."""
+        return await self._answer(request, self._transport(request).connect(request))
+
+    async def open(self, http: HttpRequest) -> Reply:
+        """Asks for any path, in any form."""
+        reply = await self._answer(http, self.front().open(http))
+        self._warn(reply.warnings)
+        return reply
+
+    def _transport(self, request: Request) -> Transport:
+        """A step that needs nothing of the front goes past it, so that a plain run does not import it."""
+        session, resource = self._session, request.resource
+        is_plain = session.is_step and "watch" in resource.verbs and not resource.stored_as
+        if (is_plain or session.program.make_front is None) and session.login.user == OWN_USER:
+            return session.program.client.transport
+        return self.front()
+
+    async def _answer(self, request: Request | HttpRequest, asking: Awaitable[Answer]) -> Answer:
+        try:
+            async with asyncio.timeout(self.timeout_seconds or None):
+                answer = await asking
+        except TimeoutError:
+            raise TransportError("context deadline exceeded", definite=False) from None
+        except ApiError as error:
+            self._log(request, error.code)
+            self._warn(error.warnings)
+            raise
+        self._log(request, getattr(answer, "code", 200))
+        return answer
+
+    def _log(self, request: Request | HttpRequest, code: int) -> None:
+        session = self._session
+        if (session.command.number("v") or 0) >= VERBOSITY_OF_REQUESTS:
+            from http import HTTPStatus
+
+            http = http_request(request) if isinstance(request, Request) else request
+            url = f"{session.login.cluster['server']}{http.path}?{urlencode(sorted(http.query))}".removesuffix("?")
+            words = f'"Response" verb="{http.method}" url="{url}" status="{code} {HTTPStatus(code).phrase}"'
+            session.log("I", "round_trippers.go:632", words)
+
+    def _warn(self, warnings: Iterable[str]) -> None:
+        for words in warnings:
+            if words not in self._session.warnings:
+                self._session.warnings[words] = None
+                self._session.warn(words)
+
+
+class Lines:
+    """The body of a reply, line by line."""
+
+    def __init__(self, reply: Reply) -> None:
+        self._reply = reply
+        self._lines: deque[bytes] = deque()
+        self._rest = b""
+
+    async def next(self) -> bytes:
+        """Waits for the next line that is not empty; none at the end."""
+        while not self._lines:
+            piece = await self._reply.read()
+            if not piece:
+                return b""
+            *lines, self._rest = (self._rest + piece).split(b"\n")
+            self._lines.extend(filter(None, lines))
+        return self._lines.popleft()

@@ -1,0 +1,190 @@
+"""An `async def` as a program of the shell.
+
+The shell's programs are generators that say what they want; kubectl is a coroutine. So it runs as a task, and a small
+generator stands for it in the pipeline: it hands on what the task prints, and cancels it when it is ended itself, by
+^C, by `kill`, or because `head` has read enough.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import posixpath
+import shlex
+from collections import deque
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator, Sequence
+from contextlib import AbstractAsyncContextManager, contextmanager
+from itertools import count
+from typing import Any, TypeVar
+
+from kubesim.containers.program import ERR, OUT, Await, Effect, Program, Read, Sleep, Until, Write
+from kubesim.containers.shell.files import NO_SUCH, Files
+from kubesim.containers.shell.processes import Pipe, Process, Streams
+from kubesim.containers.shell.shell import Shell
+from kubesim.kubectl.errors import KubectlError
+from kubesim.kubectl.shell.localhost import Localhost
+from kubesim.kubectl.terminal import Serve, Terminal
+
+LINGER_SECONDS = 1.0  # A program that is about to end by itself may do so.
+Result = TypeVar("Result")
+Main = Callable[[Sequence[str], "Console"], Coroutine[Any, Any, int]]
+Keys = list[asyncio.Queue[bytes]]  # Of the programs that want every key as it is pressed; the last one gets them.
+
+
+class Console(Terminal):
+    """What one run of such a program has: the streams, files and variables of the shell that started it."""
+
+    def __init__(self, shell: Shell, localhost: Localhost, keys: Keys) -> None:
+        super().__init__()
+        self.environment = {"KUBECONFIG": f"{shell.home()}/.kube/config"} | shell.environment_variables()
+        self.is_tty = shell.is_terminal and shell.streams.get(0, 0) == 0
+        self._shell = shell
+        self._localhost = localhost
+        self._keys = keys
+        self._pressed: asyncio.Queue[bytes] = asyncio.Queue()
+        self._wishes: deque[Write | tuple[Program, Streams]] = deque()
+        self._has_printed = False
+        self._has_news = asyncio.Event()
+
+    def as_program(self, main: Main, words: Sequence[str]) -> Program:
+        """Runs `main` until it ends, or until nobody wants it any more."""
+        task = asyncio.get_running_loop().create_task(main(words, self), name="shell/program")
+        task.add_done_callback(lambda _: self._has_news.set())
+        helpers: list[Process] = []
+        if isinstance(pipe := self._shell.streams.get(OUT), Pipe):
+            helpers.append(self._shell.processes.start(self._heed(pipe), {}))
+        try:
+            while self._wishes or not task.done():
+                if not self._wishes:
+                    self._has_news.clear()
+                    yield Await(self._has_news.wait)
+                elif isinstance(wish := self._wishes.popleft(), Write):
+                    self._has_printed |= wish.stream == OUT
+                    yield wish
+                else:
+                    helpers.append(self._shell.processes.start(*wish))
+            return task.result()
+        finally:
+            task.cancel()
+            for helper in helpers:
+                helper.end(0)
+
+    def _heed(self, pipe: Pipe) -> Program:
+        """The real kubectl learns with its next line that `head` is gone. In a quiet cluster that line never comes."""
+        yield Until(lambda: not pipe.readers and self._has_printed)
+        yield Sleep(LINGER_SECONDS)
+        self.write(OUT, b"")
+        return 0
+
+    def _aside(self, work: Generator[Effect, bytes | None, Result], streams: Streams) -> Awaitable[Result]:
+        """Has something done by a process of its own, so that the program can print meanwhile."""
+        done: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
+
+        def program() -> Program:
+            result = yield from work
+            if not done.done():
+                done.set_result(result)
+            return 0
+
+        self._wishes.append((program(), streams))
+        self._has_news.set()
+        return done
+
+    # -- streams --------------------------------------------------------------------------------------
+
+    def out(self, text: str) -> None:
+        """Prints on standard output."""
+        self.write(OUT, text.encode())
+
+    def err(self, text: str) -> None:
+        """Prints on standard error."""
+        self.write(ERR, text.encode())
+
+    def write(self, channel: int, data: bytes) -> None:
+        """Prints. The terminal of a container has ended its lines already, and the student's would do so again."""
+        self._wishes.append(Write(channel, data.replace(b"\r\n", b"\n") if self._pressed in self._keys else data))
+        self._has_news.set()
+
+    async def read(self) -> bytes:
+        """Some bytes of standard input; none at its end."""
+        if self._pressed in self._keys:
+            return await self._pressed.get()
+        return await self._aside(_reading(), {0: self._shell.streams.get(0, 0)})
+
+    @contextmanager
+    def raw(self) -> Iterator[None]:
+        """Every key goes to this program, ^C too."""
+        self._keys.append(self._pressed)
+        try:
+            yield
+        finally:
+            self._keys.remove(self._pressed)
+
+    def listen(self, address: str, port: int, serve: Serve) -> AbstractAsyncContextManager[int]:
+        """Opens a port of the shell's own localhost."""
+        return self._localhost.listen(address, port, serve)
+
+    # -- files ----------------------------------------------------------------------------------------
+
+    def absolute(self, path: str) -> str:
+        """A path from the root."""
+        return self._shell.path(path)
+
+    def read_file(self, path: str) -> bytes:
+        """The content of a file; raises OSError."""
+        return read_file(self._shell.files, self.absolute(path))
+
+    def write_file(self, path: str, data: bytes) -> None:
+        """Writes a file, and makes the folders above it; raises OSError."""
+        write_file(self._shell.files, self.absolute(path), data)
+
+    def make_folder(self, path: str) -> None:
+        """Makes a folder and those above it; raises OSError."""
+        _check(self._shell.files.make_directory(self.absolute(path)))
+
+    def list_folder(self, path: str) -> list[str] | None:
+        """The sorted names in a folder; None if it is none."""
+        files, path = self._shell.files, self.absolute(path)
+        return files.entries(path) if files.is_directory(path) else None
+
+    async def edit(self, name: str, text: str) -> str:
+        """Runs $KUBE_EDITOR, $EDITOR or vi of the shell on a temporary file."""
+        editor = self.environment.get("KUBE_EDITOR") or self.environment.get("EDITOR") or "vi"
+        path = self.keep(name, text)
+        editing = self._shell.start_shell("bash", ["-c", f"{editor} {shlex.quote(path)}"])
+        try:
+            if await self._aside(editing, self._shell.streams) or not self._shell.files.exists(path):
+                raise KubectlError(f'there was a problem with the editor "{editor}"')
+            return self.read_file(path).decode(errors="replace")
+        finally:
+            self._shell.files.remove(path)
+
+    def keep(self, name: str, text: str) -> str:
+        """Saves a text in /tmp, and returns the path."""
+        paths = (f"/tmp/kubectl-edit-{number}.{name.rpartition('.')[2]}" for number in count(1))
+        path = next(each for each in paths if not self._shell.files.exists(each))
+        try:
+            self.write_file(path, text.encode())
+        except OSError as error:
+            raise KubectlError(f"open {path}: {error}") from None
+        return path
+
+
+def _reading() -> Generator[Effect, bytes | None, bytes]:
+    return (yield Read(whole=True)) or b""
+
+
+def read_file(files: Files, path: str) -> bytes:
+    """The content of a file; raises OSError."""
+    data, problem = files.open(path)
+    _check(problem)
+    return data
+
+
+def write_file(files: Files, path: str, data: bytes) -> None:
+    """Writes a file, and makes the folders above it; raises OSError."""
+    _check(files.make_directory(posixpath.dirname(path)) or files.write(path, data))
+
+
+def _check(problem: str) -> None:
+    if problem:
+        raise (FileNotFoundError if problem == NO_SUCH else OSError)(problem)

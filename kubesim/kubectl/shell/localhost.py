@@ -1,0 +1,80 @@
+"""The network of the student's shell: `curl localhost:8080` reaches what `kubectl port-forward` has opened there.
+
+No port of the real machine is opened or called. Left out: TLS through such a port.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from itertools import count
+
+from kubesim.api.session import STDIN, Session, session_pair
+from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, NO_TLS, REFUSED, RESET, Addresses, HttpCall, Reply
+from kubesim.containers.program import Dial, Lookup
+from kubesim.containers.sockets import CONNECT_SECONDS, Reach
+from kubesim.kubectl.terminal import Serve
+from kubesim.sim import Tasks
+
+FIRST_FREE_PORT = 32768
+
+
+class Localhost:
+    """Ports that programs of the shell have opened. Other addresses are reached through `beyond`, if there is one."""
+
+    def __init__(self, beyond: Reach | None) -> None:
+        self._beyond = beyond
+        self._open: dict[int, Serve] = {}
+
+    @asynccontextmanager
+    async def listen(self, address: str, port: int, serve: Serve) -> AsyncIterator[int]:
+        """Opens a port, with 0 any; OSError if it cannot."""
+        if port in self._open or ":" in address:
+            raise OSError("cannot assign requested address" if ":" in address else "address already in use")
+        port = port or next(each for each in count(FIRST_FREE_PORT) if each not in self._open)
+        self._open[port] = serve
+        try:
+            yield port
+        finally:
+            del self._open[port]
+
+    async def perform(self, wanted: Dial | Lookup) -> None:
+        """Does what curl, wget or nc want."""
+        if isinstance(wanted, Dial) and wanted.address.startswith("127."):
+            try:
+                async with asyncio.timeout(wanted.seconds or CONNECT_SECONDS):
+                    wanted.reply = await self._dial(wanted)
+            except TimeoutError:
+                wanted.reply = Reply(LOST, reason="timeout")
+        elif self._beyond is not None:
+            await self._beyond.perform(wanted)
+        elif isinstance(wanted, Lookup):
+            wanted.found = Addresses(reason="NXDOMAIN")  # As on a laptop: only Pods know the names of Services.
+
+    async def _dial(self, wanted: Dial) -> Reply:
+        call, serve = wanted.data, self._open.get(wanted.port)
+        if serve is None:
+            return Reply(REFUSED, reason="Connection refused", address=wanted.address, port=wanted.port)
+        if not isinstance(call, HttpCall):
+            return Reply(CONNECTED)
+        if call.tls:
+            return Reply(NO_TLS)
+        headers = {"host": f"localhost:{wanted.port}", **call.headers, "content-length": str(len(call.body))}
+        lines = [f"{call.method} {call.path} HTTP/1.1", *(f"{name}: {text}" for name, text in headers.items())]
+        ours, theirs = session_pair()
+        ours.send(STDIN, "\r\n".join([*lines, "connection: close", "", ""]).encode() + call.body)
+        async with Tasks("localhost") as tasks:
+            tasks.spawn(serve(theirs), "connection")
+            return await _answer(ours)
+
+
+async def _answer(connection: Session) -> Reply:
+    data = b""
+    while (frame := await connection.receive()) is not None:
+        data += frame.data
+    head, _, body = data.partition(b"\r\n\r\n")
+    if not head.startswith(b"HTTP/"):
+        return Reply(RESET, reason="Connection reset by peer")
+    status, *lines = head.decode(errors="replace").split("\r\n")
+    return Reply(ANSWERED, int(status.split()[1]), dict(line.partition(": ")[::2] for line in lines), body)

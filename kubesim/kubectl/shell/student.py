@@ -1,0 +1,262 @@
+"""`StudentShell`: a bash with kubectl, an editor and a home folder, all in memory.
+
+It needs nothing of an operating system, so it is the same in `kubesim shell`, in a browser's worker and in a test.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from base64 import b64decode, b64encode
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from copy import copy
+from functools import partial
+
+from kubesim.api.front import Front, Login, MakeFront
+from kubesim.api.session import STDIN, Frame, Pipe, Session
+from kubesim.api.stored import Object
+from kubesim.client.client import Ended
+from kubesim.containers.environment import ContainerEnvironment, File
+from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, Write
+from kubesim.containers.shell import Interpreter, processes
+from kubesim.containers.shell.files import Files, absolute_from, is_link
+from kubesim.containers.shell.shell import Shell
+from kubesim.containers.sockets import Reach
+from kubesim.containers.terminal import Runner, Terminal
+from kubesim.kubectl import Kubectl, KubectlError
+from kubesim.kubectl.completion import completions
+from kubesim.kubectl.encoding import to_yaml
+from kubesim.kubectl.shell.console import Console, Keys, Main, read_file, write_file
+from kubesim.kubectl.shell.localhost import Localhost
+from kubesim.sim import Tasks
+from kubesim.sim.clock import VIRTUAL_EPOCH
+
+Editor = Callable[[str, str], Awaitable[str | None]]  # From a path and its text to the new text; None: not saved.
+HOME = "/home/student"
+VARIABLES = {"HOME": HOME, "USER": "student", "PATH": "/usr/local/bin:/usr/bin:/bin", "PS1": r"\w $ "}
+EDITORS = ("edit", "nano", "vi", "vim")
+HISTORY_LINES_MAX = 1000
+OF_THE_MACHINE = ("exec", "tokenFile", "auth-provider")  # Fields of a kubeconfig's user.
+
+
+class StudentShell:
+    """One student's files and history, and any number of terminals on them.
+
+    `files` are by their path from the home folder. `programs` are commands of your own, by name. `sockets` lets curl
+    reach more than localhost; `clock` gives the Unix nanoseconds that `date` prints.
+    """
+
+    def __init__(
+        self, kubectl: Kubectl, *, files: Mapping[str, str | bytes] | None = None, editor: Editor | None = None,
+        programs: Mapping[str, Main] | None = None, variables: Mapping[str, str] | None = None,
+        sockets: Reach | None = None, clock: Callable[[], int] | None = None,
+    ) -> None:  # fmt: skip
+        self.history: list[str] = []
+        self._kubectl = copy(kubectl)
+        if kubectl.make_front is not None:
+            self._kubectl.make_front = partial(_enclosed, kubectl.make_front)
+        self._editor = editor
+        self._programs: dict[str, Main] = {"kubectl": self._kubectl.main, **dict.fromkeys(EDITORS, self._edit)}
+        self._programs |= programs or {}
+        self._variables = VARIABLES | dict(variables or {})
+        self._localhost = Localhost(sockets)
+        self._clock = clock or _virtual_now_ns
+        self._files = Files()
+        self._scripts = self._new_shell([], is_terminal=False)
+        self._one_script = asyncio.Lock()
+        self._files.show(self._scripts.environment)
+        self._files.make_directory("/tmp")
+        self.write(".kube/config", to_yaml(kubectl.config))
+        for path, content in (files or {}).items():
+            self.write(path, content)
+
+    async def run(self, script: str, stdin: str = "") -> Ended:
+        """Runs commands to their end, which ends their background jobs too. Directory and variables stay."""
+        shell, printed = self._scripts, {OUT: bytearray(), ERR: bytearray()}
+
+        def keep(effect: Write) -> None:
+            kept = printed.get(effect.stream)
+            if kept is not None and len(kept) <= KEPT_BYTES:
+                kept += effect.data
+                if len(kept) > KEPT_BYTES:
+                    printed[ERR] += f"kubesim: output beyond {KEPT_BYTES >> 20} MiB is not kept\n".encode()
+
+        runner = Runner(self._localhost, write=keep)
+        async with self._one_script:
+            shell.streams[0], shell.jobs = processes.Pipe(stdin.encode()), []
+            code = await _to_its_end(runner, shell.processes.run(shell.script(script), shell.streams))
+        return Ended(printed[OUT].decode(errors="replace"), printed[ERR].decode(errors="replace"), code)
+
+    async def attach(self, session: Session, script: str | None = None, *, tty: bool = True) -> int:
+        """Serves a terminal until `exit`, or until the other end hangs up; with a `script`, only that. The exit code.
+
+        Keys come on STDIN, and all that is to be seen goes to STDOUT.
+        """
+        keys: Keys = []
+        shell, typed = self._new_shell(keys, is_terminal=tty), Pipe()
+        terminal = Terminal(Session(typed, session.outgoing), stdin=True, tty=tty, sockets=self._localhost)
+        keyboard = Keyboard(self._kubectl, shell, typed, keys, self._localhost)
+        program = _logged_in(shell) if script is None else shell.script(script)
+        try:
+            async with Tasks("shell") as tasks:
+                tasks.spawn(keyboard.carry(session), "keyboard")
+                return await _to_its_end(terminal, shell.processes.run(program, shell.streams))
+        finally:
+            session.finish()
+
+    def _new_shell(self, keys: Keys, *, is_terminal: bool) -> Shell:
+        def start(main: Main, shell: Shell, words: Sequence[str]) -> Program:
+            return Console(shell, self._localhost, keys).as_program(main, words)
+
+        programs = {f"/usr/bin/{name}": partial(start, main) for name, main in self._programs.items()}
+        environment = ContainerEnvironment(
+            "kubesim", "192.168.49.1", self._variables, working_dir=HOME, host_network=True, programs=programs
+        )
+        shell = Bash(environment, self._files, self._clock, is_terminal=is_terminal)
+        shell.name, shell.aliases["k"] = "bash", "kubectl"
+        if is_terminal:
+            shell.history = self.history
+        return shell
+
+    async def _edit(self, words: Sequence[str], console: Console) -> int:
+        """`vi FILE`, and every other editor: the one that the shell was given."""
+        paths = [console.absolute(word) for word in words if not word.startswith(("-", "+"))]
+        if self._editor is None or not paths:
+            console.err(
+                "Name a file to edit.\n" if self._editor else "There is no editor here; `sed -i` changes a file.\n"
+            )
+            return 1
+        for path in paths:
+            try:
+                text = await self._editor(path, self.read(path) if self._files.exists(path) else "")
+                if text is not None:
+                    self.write(path, text)
+            except OSError as error:
+                console.err(f"{path}: {error}\n")
+                return 1
+        return 0
+
+    # -- files ----------------------------------------------------------------------------------------
+
+    def read(self, path: str) -> str:
+        """The text of a file; raises OSError."""
+        return read_file(self._files, absolute_from(HOME, path)).decode(errors="replace")
+
+    def write(self, path: str, content: str | bytes) -> None:
+        """Writes a file, and makes the folders above it; raises OSError. A script with `#!` can be run."""
+        data, path = content.encode() if isinstance(content, str) else content, absolute_from(HOME, path)
+        write_file(self._files, path, data)
+        if data.startswith(b"#!"):
+            self._files.change(path, 0o755)
+
+    def paths(self) -> list[str]:
+        """The files in the home folder and below that are not hidden, by their path from there."""
+        return [path for path, _ in self._walk("") if not path.endswith("/") and "/." not in f"/{path}"]
+
+    def save(self) -> Object:
+        """The home folder and the history, as data for JSON."""
+        files = {path: {"data": b64encode(file.data).decode(), "mode": file.mode} for path, file in self._walk("")}
+        return {"version": 1, "files": files, "history": self.history[-HISTORY_LINES_MAX:]}
+
+    def restore(self, saved: Object) -> None:
+        """Puts what `save` returned over what is there. ValueError, with nothing changed, if it is something else."""
+        try:
+            files = {path: File(b64decode(each["data"]), int(each["mode"])) for path, each in saved["files"].items()}
+            self.history[:] = [str(line) for line in saved["history"]]
+        except (KeyError, TypeError, AttributeError, ValueError):
+            raise ValueError("this is not what a shell has saved") from None
+        for name, file in files.items():
+            path = absolute_from(HOME, name)
+            if is_link(file):
+                self._files.link(path, file.data.decode(errors="replace"))
+                continue
+            if name.endswith("/"):
+                self._files.make_directory(path)
+            else:
+                self.write(path, file.data)
+            self._files.change(path, file.mode)
+
+    def _walk(self, folder: str) -> Iterator[tuple[str, File]]:
+        for name in self._files.entries(absolute_from(HOME, folder)):
+            path = absolute_from(HOME, folder + name)
+            file = self._files.status(path, follows=False) or File()
+            is_folder = not is_link(file) and self._files.is_directory(path)
+            yield folder + name + "/" * is_folder, file
+            if is_folder:
+                yield from self._walk(f"{folder}{name}/")
+
+
+class Bash(Interpreter):
+    """The shell of a laptop with Linux: it has no image, and its tools have GNU's words and exit codes."""
+
+    @property
+    def base(self) -> str:
+        """Whose tools it has."""
+        return "debian"
+
+
+class Keyboard:
+    """Brings keys to the line that is typed, or to a program that wants them all, and answers Tab after `kubectl`.
+
+    The line editor cannot wait for a cluster. So a first Tab only shows which line is meant; once the cluster has
+    answered, the editor gets a second one.
+    """
+
+    def __init__(self, kubectl: Kubectl, shell: Shell, typed: Pipe, keys: Keys, localhost: Localhost) -> None:
+        self._kubectl = kubectl
+        self._console = partial(Console, shell, localhost, keys)
+        self._typed = typed
+        self._keys = keys
+        self._asked: list[str] = []
+        self._answers: list[list[str] | None] = []
+        self._complete_others = shell.programs.complete
+        shell.programs = shell.programs._replace(complete=self._complete)
+
+    async def carry(self, session: Session) -> None:
+        """Until the other end hangs up."""
+        while (frame := await session.receive()) is not None:
+            if self._keys and frame.channel == STDIN:
+                self._keys[-1].put_nowait(frame.data)
+                continue
+            for piece in filter(None, re.split(rb"(\t)", frame.data)):
+                self._typed.put(Frame(frame.channel, piece))
+                if self._asked:
+                    words, self._asked = self._asked, []
+                    self._answers = [await completions(self._kubectl, words, self._console())]
+                    self._typed.put(Frame(STDIN, b"\t"))
+        self._typed.close()
+
+    def _complete(self, shell: Shell, line: str) -> list[str]:
+        program, *words = re.split(" +", re.split(r"[;|&(]", line)[-1].lstrip())
+        program, *first = shell.aliases.get(program, program).split() or [""]
+        if program == "kubectl" and words:
+            if not self._answers:
+                self._asked = [*first, *words]
+                return []
+            if (found := self._answers.pop()) is not None:
+                return found
+        return self._complete_others(shell, line)
+
+
+def _logged_in(shell: Shell) -> Program:
+    yield from shell.script("if [ -f ~/.bashrc ]; then . ~/.bashrc; fi")
+    return (yield from shell.interactive(prompt=shell.is_terminal))
+
+
+async def _to_its_end(runner: Runner, program: Program) -> int:
+    try:
+        return await runner.run(program)
+    finally:
+        program.close()  # Who is cancelled takes its kubectls along.
+
+
+def _enclosed(make_front: MakeFront, login: Login) -> Front:
+    """A kubeconfig in the shell cannot have a program of the real machine run, or one of its files read."""
+    for field in OF_THE_MACHINE:
+        if login.user.get(field):
+            raise KubectlError(f'in this shell a user cannot have "{field}"; give it a token or a certificate')
+    return make_front(login)
+
+
+def _virtual_now_ns() -> int:
+    return int(VIRTUAL_EPOCH.timestamp()) * 10**9 + round(asyncio.get_running_loop().time() * 1e9)

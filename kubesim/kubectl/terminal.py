@@ -1,0 +1,135 @@
+"""What kubectl needs of the machine that it runs on: streams, files, environment, an editor.
+
+`Terminal` is the one seam. As it is, it serves programs: output is collected, and files are those of the disk.
+`kubesim kubectl` and the student's shell override what differs for them. Upstream: genericiooptions.IOStreams.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine, Mapping
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
+from datetime import UTC, tzinfo
+from pathlib import Path
+from typing import Any
+
+from kubesim.api.consent import TRUSTED, Consent, is_inside
+from kubesim.api.files import read_file
+from kubesim.api.session import STDERR, STDOUT, Session
+from kubesim.kubectl.errors import KubectlError
+
+Serve = Callable[[Session], Coroutine[Any, Any, None]]  # Serves one connection, and closes it.
+
+
+class Terminal:
+    """Files are below `folder`. `editor` is a function from text to text, for `kubectl edit`."""
+
+    is_tty = False  # Whether a person types at standard input.
+    zone: tzinfo | None = UTC  # In which dates are printed; None: that of the machine.
+
+    def __init__(
+        self, folder: Path | None = None, stdin: bytes = b"", editor: Callable[[str], str] | None = None
+    ) -> None:
+        self.folder = folder or Path()
+        self.environment: Mapping[str, str] = {}
+        self.printed = {STDOUT: bytearray(), STDERR: bytearray()}
+        self._stdin = stdin
+        self._editor = editor
+
+    def write(self, channel: int, data: bytes) -> None:
+        """Prints on STDOUT or STDERR. What it raises, such as BrokenPipeError, ends the command and is passed on."""
+        self.printed[channel] += data
+
+    async def read(self) -> bytes:
+        """Waits for some bytes of standard input; none at its end."""
+        data, self._stdin = self._stdin, b""
+        return data
+
+    def raw(self) -> AbstractContextManager[None]:
+        """Meanwhile every key is read as it is pressed, ^C too, and none is echoed."""
+        return nullcontext()
+
+    def listen(self, address: str, port: int, serve: Serve) -> AbstractAsyncContextManager[int]:  # noqa: ARG002
+        """Meanwhile a port is open, with 0 any; gives its number, or raises OSError."""
+        raise KubectlError("there is no port to listen on here; `kubesim kubectl` and `kubesim shell` have ports")
+
+    def absolute(self, path: str) -> str:
+        """A path from the root."""
+        return str((self.folder / path).absolute())
+
+    def make_folder(self, path: str) -> None:
+        """Makes a folder and those above it; raises OSError."""
+        (self.folder / path).mkdir(parents=True, exist_ok=True)
+
+    def read_file(self, path: str) -> bytes:
+        """The content of a file; raises FileNotFoundError or another OSError."""
+        return read_file(self.folder / path)
+
+    def write_file(self, path: str, data: bytes) -> None:
+        """Writes a file, and makes the folders above it; raises OSError."""
+        (self.folder / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder / path).write_bytes(data)
+
+    def download(self, url: str) -> bytes:
+        """The content behind `-f URL`. A simulation reaches no network."""
+        raise KubectlError(f"there is no network here; download {url} and name the file")
+
+    def list_folder(self, path: str) -> list[str] | None:
+        """The sorted names in a folder; None if `path` is no folder."""
+        folder = self.folder / path
+        return sorted(entry.name for entry in folder.iterdir()) if folder.is_dir() else None
+
+    async def edit(self, name: str, text: str) -> str:
+        """Lets the user change a text, in a temporary file whose name ends with `name`."""
+        if self._editor is None:
+            raise KubectlError(f"there is no editor for {name}; pass editor=, a function from text to text")
+        return self._editor(text)
+
+    def keep(self, name: str, text: str) -> str:  # noqa: ARG002 (a program still has what its editor returned)
+        """Saves an edit that was refused, and returns the path; "" if there is no place for it."""
+        return ""
+
+
+class StepTerminal(Terminal):
+    """For a step of a scenario, which may be a stranger's: it writes no file, and reads none outside of its folder.
+
+    Only the manifests of -f may be elsewhere, with the user's `consent`.
+    """
+
+    def __init__(self, folder: Path, tell: Callable[[str], object] | None, consent: Consent = TRUSTED) -> None:
+        super().__init__(folder)
+        self.consent = consent
+        self.lines: list[str] = []
+        self._tell = tell
+
+    def write(self, channel: int, data: bytes) -> None:
+        """Collects the lines of both streams."""
+        *lines, self.printed[channel] = (self.printed[channel] + data).split(b"\n")
+        for line in lines:
+            self.lines.append(line.decode(errors="replace"))
+            if self._tell is not None:
+                self._tell(self.lines[-1])
+
+    def flush(self) -> None:
+        """Ends a line that has no end."""
+        for channel in [channel for channel, rest in self.printed.items() if rest]:
+            self.write(channel, b"\n")
+
+    def read_file(self, path: str) -> bytes:
+        """The content of a file in the folder."""
+        if not is_inside(self.folder / path, self.folder):
+            raise OSError("a step reads only the files of its folder")
+        return super().read_file(path)
+
+    def list_folder(self, path: str) -> list[str] | None:
+        """The sorted names in a directory; None if `path` is not one."""
+        if (self.folder / path).is_dir():
+            self.consent.check_read(self.folder / path)
+        return super().list_folder(path)
+
+    def write_file(self, path: str, data: bytes) -> None:  # noqa: ARG002
+        """Refuses."""
+        raise KubectlError(f"a step writes no files, so not {path}")
+
+    def make_folder(self, path: str) -> None:
+        """Refuses."""
+        self.write_file(path, b"")

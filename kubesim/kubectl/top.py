@@ -1,0 +1,113 @@
+"""`kubectl top`: what nodes and Pods use, as metrics-server has last measured it.
+
+Upstream: k8s.io/kubectl/pkg/cmd/top and pkg/metricsutil.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+from urllib.parse import urlencode
+
+from kubesim.api.quantity import NANO, milli, parse, value
+from kubesim.api.resources import NODES, PODS
+from kubesim.api.stored import Object
+from kubesim.kubectl.builder import discover, selectors
+from kubesim.kubectl.errors import KubectlError
+from kubesim.kubectl.printing import Columns
+from kubesim.kubectl.session import Session
+
+METRICS = "metrics.k8s.io"
+CPU, MEMORY = "CPU(cores)", "MEMORY(bytes)"
+
+
+class Usage(NamedTuple):
+    """In nano cores and in bytes. The names are the words of --sort-by."""
+
+    cpu: int
+    memory: int
+
+    @property
+    def milli_cores(self) -> int:
+        """Rounded up: who computes at all has 1m."""
+        return -(-self.cpu * 1000 // NANO)
+
+    def cells(self) -> list[str]:
+        """`3m`, `12Mi`"""
+        return [f"{self.milli_cores}m", f"{self.memory >> 20}Mi"]
+
+
+def usage_of(measured: Iterable[Object]) -> Usage:
+    """The sum over nodes, Pods or containers."""
+    parts = [part["usage"] for each in measured for part in each.get("containers", [each])]
+    return Usage(
+        sum(parse(part.get("cpu", 0)).nano for part in parts), sum(value(part.get("memory", 0)) for part in parts)
+    )
+
+
+async def nodes(session: Session) -> None:
+    """Nodes, with their share of what can be allocated. One that was not measured is `<unknown>`."""
+    command, measured = session.command, await _measured(session, "nodes", "--selector")
+    if not measured:
+        raise KubectlError("metrics not available yet")
+    whole = "capacity" if command.switch("show-capacity") else "allocatable"
+    known = (await session.client.list(NODES, "", selectors(session))).items
+    room = {
+        node.name: node.object["status"].get(whole, {}) for node in known if command.arguments in ((), (node.name,))
+    }
+    rows = [["NAME", CPU, "CPU(%)", MEMORY, "MEMORY(%)"]]
+    for each in measured:
+        used, has = usage_of([each]), room.pop(each["metadata"]["name"], {})
+        shares = (used.milli_cores, milli(has.get("cpu", 0))), (used.memory, value(has.get("memory", 0)))
+        cpu, memory = (f"{int(part / all_of * 100) if all_of else 0}%" for part, all_of in shares)
+        rows.append([each["metadata"]["name"], used.cells()[0], cpu, used.cells()[1], memory])
+    _print(session, rows + [[name, *["<unknown>"] * 4] for name in room])
+
+
+async def pods(session: Session) -> None:
+    """Pods, or with --containers each of their containers."""
+    command = session.command
+    everywhere, apart = command.switch("all-namespaces"), command.switch("containers")
+    measured = await _measured(session, "pods" if everywhere else f"namespaces/{session.namespace}/pods", "selector")
+    if not measured:
+        if (await session.client.list(PODS, session.namespace, selectors(session))).items:
+            raise KubectlError("metrics not available yet")
+        session.err("No resources found\n" if everywhere else f"No resources found in {session.namespace} namespace.\n")
+        return
+    rows = [[*["NAMESPACE"] * everywhere, *["POD"] * apart, "NAME", CPU, MEMORY]]
+    for pod in measured:
+        names = [*[pod["metadata"]["namespace"]] * everywhere, pod["metadata"]["name"]]
+        for part in _sorted(session, pod["containers"]) if apart else [pod]:
+            rows.append([*names, *[part.get("name", "")] * apart, *usage_of([part]).cells()])  # noqa: PERF401
+    if command.switch("sum"):
+        blank = [""] * (len(rows[0]) - 2)
+        rows += [[*blank, "________", "________"], [*blank, *usage_of(measured).cells()]]
+    _print(session, rows)
+
+
+async def _measured(session: Session, path: str, selector_word: str) -> list[Object]:
+    command, names = session.command, session.command.arguments
+    chosen = {"labelSelector": command.flag("selector"), "fieldSelector": command.flag("field-selector")}
+    if names[1:]:
+        raise command.misused(f"{command.verb.path[-1]} [NAME | -l label]")
+    if command.flag("sort-by") not in ("", *Usage._fields):
+        raise KubectlError("--sort-by accepts only cpu or memory")
+    if names and any(chosen.values()):
+        raise KubectlError(f"only one of NAME or {selector_word} can be provided")
+    if not any(row.group == METRICS for row in await discover(session)):
+        raise KubectlError("Metrics API not available")
+    page = await session.page(f"/apis/{METRICS}/v1beta1/{'/'.join((path, *names))}?{urlencode(chosen)}")
+    session.objects += _sorted(session, [page] if names else page["items"])
+    return session.objects
+
+
+def _sorted(session: Session, measured: list[Object]) -> list[Object]:
+    if by := session.command.flag("sort-by"):
+        return sorted(
+            measured, key=lambda each: -usage_of([each]).milli_cores if by == "cpu" else -usage_of([each]).memory
+        )
+    return sorted(measured, key=lambda each: [each.get("metadata", each).get(key) for key in ("namespace", "name")])
+
+
+def _print(session: Session, rows: list[list[str]]) -> None:
+    session.out(Columns().text([[*row, ""] for row in rows[session.command.switch("no-headers") :]]))

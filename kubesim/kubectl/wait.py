@@ -1,0 +1,150 @@
+"""`kubectl wait`, and the waiting of other verbs. It is the loop's time that passes: virtual time in a simulation.
+
+Upstream: k8s.io/kubectl/pkg/cmd/wait, and UntilWithSync in k8s.io/client-go/tools/watch.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, closing, suppress
+from functools import partial
+
+from msgspec.structs import replace
+
+from kubesim.api.errors import ExpiredError, NotFoundError, TransportError, not_found
+from kubesim.api.go_text import go_text
+from kubesim.api.meta import field
+from kubesim.api.stored import Object
+from kubesim.api.wire import BOOKMARK, DELETED, Options
+from kubesim.kubectl.builder import Info, continuing, listed, named, read, select
+from kubesim.kubectl.errors import KubectlError, quoted
+from kubesim.kubectl.printing import Printer
+from kubesim.kubectl.session import Session
+from kubesim.kubectl.templates import relaxed, values_at
+
+Holds = Callable[[Object], bool]  # Asked with {} for an object that is not there.
+TIMED_OUT = "timed out waiting for the condition"
+POLL_SECONDS = 0.5
+RETRY_SECONDS = 1.0
+EXAMPLE = "--for=jsonpath='{.status.readyReplicas}'"
+
+
+async def wait(session: Session) -> None:
+    """Waits until every object meets every condition; --timeout is for all of them together."""
+    command, printer = session.command, Printer(session)
+    words = [word.lower() if word.lower() in ("create", "delete") else word for word in command.values("for")]
+    if not words:
+        raise KubectlError("unrecognized condition: []")
+    conditions = [_condition(word) for word in words]
+    seconds = command.seconds("timeout")
+    end = deadline(seconds)
+    if "create" in words or "delete" in words:
+        infos = await _existing(session, end, waits="create" in words)
+    else:
+        infos = await select(session, command.arguments)
+    if not (infos or session.failures or "delete" in words):
+        raise KubectlError("no matching resources found")
+    for info in infos:
+        name = f"{info.resource.plural}/{info.name}"
+        with continuing(session, info):
+            for holds in conditions:
+                obj = info.object
+                if not seconds and not holds(obj):
+                    raise KubectlError(f"condition not met for {name}")
+                if seconds:
+                    async with in_time(end, f"{TIMED_OUT} on {name}"):
+                        obj = await until(session, info, holds)
+                printer.print(obj or info.object, "condition met")
+
+
+async def _existing(session: Session, end: float | None, *, waits: bool) -> list[Info]:
+    """Those of the named objects that exist; with `waits`, once they all do."""
+    wanted = await named(session, session.command.arguments)
+    async with in_time(end):
+        while True:
+            found: list[list[Info]] = []
+            for info in wanted:
+                with suppress(NotFoundError):
+                    found.append(await listed(session, info) if info.is_collection else [await read(session, info)])
+            if not waits or (len(found) == len(wanted) and any(found)):
+                return [info for infos in found for info in infos]
+            if not session.command.seconds("timeout"):
+                raise KubectlError(TIMED_OUT)
+            await asyncio.sleep(POLL_SECONDS)
+
+
+def _condition(word: str) -> Holds:
+    if word in ("create", "delete"):
+        return lambda obj: bool(obj) == (word == "create")
+    if word.startswith("condition="):
+        name, equals, status = word.lower().removeprefix("condition=").partition("=")
+        return partial(has_condition, name, status if equals else "true")
+    if not word.startswith("jsonpath="):
+        raise KubectlError(f"unrecognized condition: {quoted(word)}")
+    path, *values = re.split(r"(?<!=)=(?!=)", word.removeprefix("jsonpath="))
+    if len(values) > 1:
+        raise KubectlError(f"jsonpath wait format must be {EXAMPLE}=3 or {EXAMPLE}")
+    wanted = "".join(values).strip("'\"")
+    if values and not wanted:
+        raise KubectlError(f"jsonpath wait has to have a value after equal sign, like {EXAMPLE}=3")
+    if not path:
+        raise KubectlError("jsonpath expression cannot be empty")
+    return partial(_has_value, relaxed(path), wanted)
+
+
+def has_condition(name: str, status: str, obj: Object) -> bool:
+    """Whether a condition has a status, both in lower case. What was observed of an older generation does not count."""
+    for condition in field(obj, "status.conditions") or ():
+        if str(field(condition, "type")).lower() == name:
+            observed = condition.get("observedGeneration", obj["status"].get("observedGeneration"))
+            is_stale = isinstance(observed, int) and observed < obj["metadata"].get("generation", 0)
+            return not is_stale and str(condition.get("status")).lower() == status
+    return False
+
+
+def _has_value(path: str, wanted: str, obj: Object) -> bool:
+    found = values_at(obj, path)
+    if len(found) > 1:
+        raise KubectlError("given jsonpath expression matches more than one value")
+    if not found or not wanted:
+        return bool(found)
+    if isinstance(found[0], dict | list):
+        raise KubectlError("jsonpath leads to a nested object or list which is not supported")
+    return go_text(found[0]).strip() == wanted.strip()
+
+
+async def until(session: Session, info: Info, holds: Holds) -> Object:
+    """Watches one object until `holds`, and returns it. Waits on while the apiserver is away."""
+    options, is_first = Options(field_selector=f"metadata.name={info.name}"), True
+    while True:
+        with suppress(ExpiredError, TransportError):
+            found = await session.client.list(info.resource, info.namespace, options)
+            if holds(obj := found.items[0].object if found.items else {}):
+                return obj
+            if is_first and not obj:
+                raise not_found(info.resource, info.name)
+            is_first, since = False, replace(options, resource_version=str(found.revision))
+            with closing(await session.client.watch(info.resource, info.namespace, since)) as stream:
+                while events := await stream.next():
+                    for event in events:
+                        obj = {} if event.type == DELETED else event.stored.object
+                        if event.type != BOOKMARK and holds(obj):
+                            return obj
+        await asyncio.sleep(RETRY_SECONDS)
+
+
+def deadline(seconds: float) -> float | None:
+    """The loop's time after a timeout; None for one that is not positive."""
+    return asyncio.get_running_loop().time() + seconds if seconds > 0 else None
+
+
+@asynccontextmanager
+async def in_time(end: float | None, words: str = TIMED_OUT) -> AsyncIterator[None]:
+    """Raises KubectlError at the deadline."""
+    try:
+        async with asyncio.timeout_at(end):
+            yield
+    except TimeoutError:
+        raise KubectlError(words) from None

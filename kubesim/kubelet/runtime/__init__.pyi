@@ -1,0 +1,2 @@
+# An old import path, for type checkers. See kubesim/_moved.py.
+from kubesim.runtime import *

@@ -1,0 +1,177 @@
+"""The path through the library: topics and levels (courses/topics.yaml), and courses (courses/NN-name/course.yaml).
+
+A step is called KIND/NAME. A lesson is watched, an exercise is solved, and a practice is an exercise whose text shows
+the commands. Each begins on a new cluster, so a student can join at any step. Nothing here keeps state: what a student
+has done is a `Learned`, which the command line keeps in files and a browser in its storage.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import yaml
+
+from kubesim.kubectl.command import unknown
+from kubesim.lessons.exercise.library import exercises
+from kubesim.lessons.scenario import ScenarioError
+from kubesim.lessons.scenario.library import files_in, library, library_folder
+
+LEVELS = {1: "easy", 2: "medium", 3: "hard"}
+TITLE = re.compile(r"^  title: .*$", re.MULTILINE)
+
+
+class Topic(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """A heading of the lists. `levels` has its steps, each with 1, 2 or 3."""
+
+    name: str
+    title: str
+    levels: dict[str, int] = {}
+
+
+OTHERS = Topic("others", "Others")  # What topics.yaml does not name yet.
+
+
+class Chapter(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Some steps that belong together. A break has none."""
+
+    title: str
+    minutes: int
+    about: str = ""
+    steps: tuple[str, ...] = ()
+
+
+class Course(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """A course file."""
+
+    title: str
+    about: str
+    chapters: tuple[Chapter, ...]
+
+    @property
+    def steps(self) -> list[str]:
+        """Those of all chapters, in order."""
+        return [step for chapter in self.chapters for step in chapter.steps]
+
+
+class Learned(msgspec.Struct, frozen=True):
+    """The steps that a student has done, the course that is under way, and the step at which the student is."""
+
+    done: tuple[str, ...] = ()
+    course: str = ""
+    at: str = ""
+
+    def after(self, step: str) -> Learned:
+        """With this step ticked."""
+        return self if step in self.done else msgspec.structs.replace(self, done=(*self.done, step))
+
+    def going(self, course: str = "", step: str = "") -> Learned:
+        """At another step: an id, a name, a chapter's number, or "" for the first that is not done.
+
+        Without `course` it is the one under way, and the step may be any of the library. Raises ScenarioError.
+        """
+        if not course and step in files():
+            return Learned(self.done, self.course, step)
+        name = course or self.course
+        found = read_course(name)
+        known = {each.partition("/")[2]: each for each in found.steps}
+        numbers = {str(number): each.steps[0] for number, each in enumerate(found.chapters, 1) if each.steps}
+        first_open = next((each for each in found.steps if each not in self.done), found.steps[0])
+        at = {"": first_open, **known, **numbers}.get(step, step)
+        if at not in found.steps:
+            raise ScenarioError(f'{name} has no step "{step}"; `kubesim course {name}` lists them')
+        return Learned(self.done, name, at)
+
+    def next_step(self) -> str:
+        """The step of the course after the present one; after a detour, the first that is open. "" at the end."""
+        steps = read_course(self.course).steps if self.course in courses() else []
+        later = steps[steps.index(self.at) + 1 :] if self.at in steps else [s for s in steps if s not in self.done]
+        return later[0] if later else ""
+
+
+def courses() -> dict[str, Path]:
+    """Name → course.yaml, in the order of their numbers."""
+    return files_in(library_folder("courses"), "course.yaml")
+
+
+def read_course(name: str) -> Course:
+    """The course of that name; ScenarioError says which there are."""
+    known = courses()
+    if name not in known:
+        raise ScenarioError(unknown(f'course "{name}"', name, list(known)))
+    return msgspec.yaml.decode(known[name].read_bytes(), type=Course)
+
+
+def topics() -> list[Topic]:
+    """All topics, in the order in which they are best learned."""
+    return msgspec.yaml.decode((library_folder("courses") / "topics.yaml").read_bytes(), type=list[Topic])
+
+
+def files() -> dict[str, Path]:
+    """Step → its file, for the whole library."""
+    practices = {path.stem: path for path in sorted((library_folder("courses") / "practice").glob("*.yaml"))}
+    kinds = {"practice": practices, "lesson": library(), "exercise": exercises()}
+    return {f"{kind}/{name}": path for kind, known in kinds.items() for name, path in known.items()}
+
+
+def file_of(step: str) -> Path:
+    """The file of a step; ScenarioError if there is none."""
+    known = files()
+    if step not in known:
+        raise ScenarioError(f'there is no step "{step}"')
+    return known[step]
+
+
+def step_in(file: Path) -> str:
+    """The step that a file is; "" for a file of the user's own."""
+    resolved = file.resolve()
+    return next((step for step, path in files().items() if path == resolved), "")
+
+
+def title_in(path: Path) -> str:
+    """Reads only that line: a list has more than a hundred titles."""
+    line = TITLE.search(path.read_text(encoding="utf-8"))
+    return str(yaml.safe_load(line[0])["title"]) if line else ""
+
+
+def overview(learned: Learned) -> dict[str, Any]:
+    """All courses and topics with what is done, the step that the student is at, and the next one."""
+    all_topics, items = [*topics(), OTHERS], dict[str, dict[str, Any]]()
+    for step, path in files().items():
+        topic = next((each for each in all_topics if step in each.levels), OTHERS)
+        kind, _, name = step.partition("/")
+        items[step] = {
+            "id": step, "kind": kind, "name": name, "title": title_in(path), "topic": topic.name,
+            "level": topic.levels.get(step, 1), "done": step in learned.done,
+        }  # fmt: skip
+    by_level = sorted(items.values(), key=lambda item: item["level"])
+    grouped = [
+        {"name": topic.name, "title": topic.title, "items": [item for item in by_level if item["topic"] == topic.name]}
+        for topic in all_topics
+    ]
+    return {
+        "courses": [outline(name, items) for name in courses()],
+        "topics": [topic for topic in grouped if topic["items"]],
+        "course": learned.course,
+        "at": items.get(learned.at),
+        "next": items.get(learned.next_step()),
+    }
+
+
+def outline(name: str, items: dict[str, dict[str, Any]]) -> dict[str, Any]:
+    """A course with the titles and ticks of its steps."""
+    course = read_course(name)
+    return {
+        "name": name,
+        "title": course.title,
+        "about": course.about,
+        "minutes": sum(chapter.minutes for chapter in course.chapters),
+        "steps": len(course.steps),
+        "done": sum(items[step]["done"] for step in course.steps),
+        "chapters": [
+            {**msgspec.structs.asdict(chapter), "steps": [items[step] for step in chapter.steps]}
+            for chapter in course.chapters
+        ],
+    }

@@ -1,0 +1,129 @@
+"""Judges the files that a student writes: an answer, or a manifest that need not be applied."""
+
+from __future__ import annotations
+
+import codecs
+import re
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from kubesim.api import go_yaml
+from kubesim.lessons.exercise.schema import File, Value
+from kubesim.lessons.scenario.check import World, parse_check, value_at
+from kubesim.lessons.scenario.comparisons import Where
+from kubesim.lessons.scenario.schema import Check
+
+FILE_BYTES_MAX = 1_000_000
+QUOTED_MAX = 60
+UTF16_ASCII = re.compile(rb"(?:[\t-~]\0){2}|(?:\0[\t-~]){2}")  # How UTF-16 without a byte-order mark begins.
+Workspace = Path | Callable[[str], str | None]  # A student's folder, or what reads a file of it (None: there is none).
+
+
+def check_of(value: Value) -> Check:
+    """The check that finds the object of a value."""
+    return Check(
+        get=value.get, namespace=value.namespace, selector="", count=None, where={value.field: {"exists": True}}
+    )
+
+
+def written(parts: list[str | Value], world: World) -> list[str]:
+    """The texts, with the values that the objects have now; a value that is nowhere is left out."""
+    texts = []
+    for part in parts:
+        if isinstance(part, str):
+            texts.append(part)
+        else:
+            texts += values_of(part, world)[:1]
+    return texts
+
+
+def values_of(part: str | Value, world: World) -> list[str]:
+    """A text, or what all objects that are meant have in the field."""
+    if isinstance(part, str):
+        return [part]
+    return [str(value_at(each.object, part.field)) for each in parse_check(check_of(part)).matching(world)]
+
+
+def judge(goal: File, files: Workspace, world: World) -> tuple[bool, str]:
+    """Whether the file is as it should be, and what is wrong if that gives nothing away."""
+    text = read(files, goal.path)
+    if text is None:
+        return False, f"there is no file {goal.path}" + (f" in {files}" if isinstance(files, Path) else "")
+    wanted = written(goal.contains, world)
+    has_all = len(wanted) == len(goal.contains) and all(
+        stands_in(text, value, is_word=isinstance(part, Value))
+        for part, value in zip(goal.contains, wanted, strict=True)
+    )
+    others = [value for part in goal.lacks for value in values_of(part, world) if value not in wanted]
+    if not has_all or any(stands_in(text, value, is_word=True) for value in others):
+        return False, "" if goal.where else quoted(goal.path, text)
+    return judge_objects(goal.where, goal.path, text, world) if goal.where else (True, "")
+
+
+def read(files: Workspace, path: str) -> str | None:
+    """The text of a student's file; None if there is none."""
+    try:
+        if not isinstance(files, Path):
+            return files(path)
+        # It is quoted in reports, so a link that was handed in must not lead to a file of the teacher's.
+        if not (files / path).resolve().is_relative_to(files.resolve()) or not (files / path).is_file():
+            return None
+        with (files / path).open("rb") as file:
+            return decode_text(file.read(FILE_BYTES_MAX))
+    except (OSError, RuntimeError):
+        return None
+
+
+def decode_text(content: bytes) -> str:
+    """A file's text with line feeds and without a byte-order mark, however an editor or PowerShell has saved it."""
+    if content.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
+        text = content.decode("utf-32", "replace")
+    elif content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        text = content.decode("utf-16", "replace")
+    elif UTF16_ASCII.match(content):
+        text = content.decode("utf-16-le" if content[0] else "utf-16-be", "replace")
+    else:
+        try:
+            text = content.decode()
+        except UnicodeDecodeError:
+            text = content.decode("cp1252", "replace")
+    return re.sub("\r\n?", "\n", text.removeprefix("\ufeff"))
+
+
+def stands_in(text: str, part: str, *, is_word: bool) -> bool:
+    """Whether a text has the part, whatever its spaces. As a word, node-1 does not stand in node-10."""
+    pattern = r"\s+".join(map(re.escape, part.split()))
+    return re.search(rf"(?<![^\W_]){pattern}(?![^\W_])" if is_word else pattern, text) is not None
+
+
+def quoted(name: str, text: str) -> str:
+    """What a student wrote, in one short line."""
+    line = " ".join(text.split())
+    return f'{name} says "{line[:QUOTED_MAX]}{"…" * (len(line) > QUOTED_MAX)}"' if line else f"{name} is empty"
+
+
+def judge_objects(fields: Mapping[str, Any], name: str, text: str, world: World) -> tuple[bool, str]:
+    """Whether one of the objects in a manifest has the fields."""
+    try:
+        objects: list[Any] = list(go_yaml.load_all(text))
+    except (yaml.YAMLError, ValueError) as error:
+        mark = getattr(error, "problem_mark", None)
+        return False, f"{name} is no YAML{f', see line {min(mark.line + 1, len(text.splitlines()))}' if mark else ''}"
+    where = Where(fields)
+    return any(where.holds(each, world) for each in objects), ""
+
+
+def give(files: Mapping[str, str], folder: Path) -> list[str]:
+    """Writes the files that an exercise gives. The result names those that were there with other content, and stay."""
+    kept = []
+    for name, text in files.items():
+        path = folder / name
+        if not path.exists() and not path.is_symlink():
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text, encoding="utf-8")
+        elif read(folder, name) != decode_text(text.encode()):
+            kept.append(name)
+    return kept

@@ -1,0 +1,19 @@
+"""Reads exercises in the formats of others: `task.yaml`, an exam's `assessment.json`, Killercoda's `index.json`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from kubesim.lessons.exercise.formats import assessment_json, index_json, task_yaml
+from kubesim.lessons.exercise.task import Task
+
+READERS = {
+    task_yaml.FILE: task_yaml.read,
+    assessment_json.FILE: assessment_json.read,
+    index_json.FILE: index_json.read,
+}
+
+
+def read_task(path: Path) -> Task | None:
+    """The task of a file with one of the names above, else None; ScenarioError says what is wrong with it."""
+    return READERS[path.name](path) if path.name in READERS else None

@@ -1,0 +1,83 @@
+"""Mock exams: a folder with `assessment.json`, as the CK-X simulator has them.
+
+It and the files beside it say:
+
+    questions[]                     id, question, concepts
+      .verification[]               description, verificationScriptFile, weightage
+    scripts/setup/qID_setup.sh      prepares a question, if it is there
+    scripts/validation/FILE         a check: exit code 0 means that it holds
+    answers.md                      the solutions, if it is there: a heading `## Question ID` for each
+    config.json                     lab, which is its name, and workerNodes
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from kubesim.api.consent import is_inside
+from kubesim.lessons.exercise.formats.fields import Fields, json_file, name_of, plain_name
+from kubesim.lessons.exercise.task import Check, Step, Task
+from kubesim.lessons.scenario import ScenarioError
+
+FILE = "assessment.json"
+ANSWER_HEADING = re.compile(r"^#+ *Question +(\w+)[^\n]*\n", re.MULTILINE | re.IGNORECASE)
+WORKERS_MAX = 100
+SERVER, AGENT = "k3d-cluster-server-0", "k3d-cluster-agent-"  # Questions name the nodes of the cluster there.
+
+
+def read(path: Path) -> Task:
+    """The exam of an `assessment.json`: its questions are open from the beginning."""
+    questions = json_file(path).parts("questions")
+    if not questions:
+        raise ScenarioError(f"{path}: there are no questions")
+    config = path.with_name("config.json")
+    settings = json_file(config) if config.is_file() else Fields(path, {})
+    workers = min(settings.number("workerNodes", 1), WORKERS_MAX)
+    nodes = (*(f"{AGENT}{number}" for number in range(workers)), SERVER)
+    solutions = answers(path.with_name("answers.md"))
+    steps = tuple(question(path, each, solutions) for each in questions)
+    name = plain_name(settings.text("lab")) or name_of(path)
+    return Task(name, f"An exam with {len(steps)} questions", path, steps, nodes=nodes)
+
+
+def question(path: Path, fields: Fields, solutions: dict[str, str]) -> Step:
+    """One question with its checks."""
+    number = fields.needed("id")
+    setup = path.resolve().parent / "scripts" / "setup" / f"q{number}_setup.sh"
+    checks = tuple(
+        Check(
+            f"{number}. {each.text('description') or each.needed('verificationScriptFile')}",
+            script=verification(path, each),
+            points=each.number("weightage", 1),
+        )
+        for each in fields.parts("verification")
+        if each.needed("verificationScriptFile")
+    )
+    if not checks:
+        raise fields.wrong("verification", "is missing, so the question cannot be checked")
+    concepts = ", ".join(fields.texts("concepts"))
+    return Step(
+        title=f"Question {number}",
+        text=fields.needed("question"),
+        setup=(setup,) if setup.is_file() else (),
+        checks=checks,
+        hints=(f"Question {number} is about {concepts}.",) if concepts else (),
+        solution=solutions.get(number, ""),
+    )
+
+
+def verification(path: Path, fields: Fields) -> Path | None:
+    """The script of a check. One that is missing gives no points, as in CK-X, and does not stop the exam."""
+    name, folder = "verificationScriptFile", "scripts/validation"
+    return fields.files(name, folder=folder)[0] if (path.parent / folder / fields.text(name)).exists() else None
+
+
+def answers(path: Path) -> dict[str, str]:
+    """Question → solution, from the headings of `answers.md`."""
+    if not path.is_file():
+        return {}
+    if not is_inside(path, path.parent):
+        raise ScenarioError(f"{path} is a link to a file outside of {path.parent}; replace it with a copy")
+    _, *parts = ANSWER_HEADING.split(path.read_text(encoding="utf-8", errors="replace"))
+    return {number: text.strip() for number, text in zip(parts[::2], parts[1::2], strict=True)}

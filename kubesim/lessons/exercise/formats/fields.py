@@ -1,0 +1,117 @@
+"""Reading the files of others: what is there has the right type, and the files that it names exist."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import orjson
+
+from kubesim.api.files import read_file
+from kubesim.lessons.scenario import ScenarioError
+
+OTHER_THAN_NAMES = re.compile(r"[^a-z0-9]+")
+
+
+class Fields:
+    """One mapping of a file. `place` says in messages where it stands."""
+
+    def __init__(self, path: Path, content: object, place: str = "") -> None:
+        if not isinstance(content, Mapping):
+            raise ScenarioError(f"{path}: {place or 'the file'} is a mapping, not {kind_of(content)}")
+        self._path = path
+        self._content: Mapping[str, Any] = content
+        self._place = f"{place}." if place else ""
+
+    def text(self, *names: str) -> str:
+        """The first of these fields that is there, as text; numbers and booleans count as text."""
+        for name in names:
+            value = self._content.get(name)
+            if isinstance(value, str | int | float):
+                return str(value)
+            if value is not None:
+                raise self.wrong(name, f"is text, not {kind_of(value)}")
+        return ""
+
+    def needed(self, name: str) -> str:
+        """A text that must be there."""
+        return self.text(name) or self.refuse(name, "is missing")
+
+    def number(self, name: str, default: int) -> int:
+        """A whole number, which may be written as text."""
+        text = self.text(name)
+        if text and not text.isdecimal():
+            raise self.wrong(name, f'is a whole number, not "{text}"')
+        return int(text) if text else default
+
+    def part(self, name: str) -> Fields:
+        """A mapping inside; an empty one if it is not there."""
+        return Fields(self._path, self._content.get(name) or {}, f"{self._place}{name}")
+
+    def parts(self, name: str) -> list[Fields]:
+        """A list of mappings inside; an empty one if it is not there."""
+        found = self._content.get(name) or []
+        if not isinstance(found, list):
+            raise self.wrong(name, f"is a list, not {kind_of(found)}")
+        return [Fields(self._path, each, f"{self._place}{name}.{index}") for index, each in enumerate(found)]
+
+    def texts(self, name: str) -> list[str]:
+        """A list of texts inside."""
+        found = self._content.get(name) or []
+        return [str(each) for each in found] if isinstance(found, list) else [str(found)]
+
+    def files(self, *names: str, folder: str = "") -> tuple[Path, ...]:
+        """The files that these fields name, those that are given."""
+        return tuple(self._file(name, folder) for name in names if self.text(name))
+
+    def markdown(self, name: str) -> str:
+        """The content of the text file that a field names; empty without one."""
+        return "".join(path.read_text(encoding="utf-8", errors="replace") for path in self.files(name))
+
+    def wrong(self, name: str, what: str) -> ScenarioError:
+        """The error about a field."""
+        return ScenarioError(f"{self._path}: {self._place}{name} {what}")
+
+    def refuse(self, name: str, what: str) -> str:
+        """Raises the error about a field."""
+        raise self.wrong(name, what)
+
+    def _file(self, name: str, folder: str) -> Path:
+        root = self._path.resolve().parent
+        path = (root / folder / self.text(name)).resolve()
+        if not path.is_relative_to(root):
+            raise self.wrong(name, f"names {self.text(name)}, which is outside of {self._path.parent}")
+        if not path.is_file():
+            raise self.wrong(name, f"names {path.relative_to(root)}, and there is no such file")
+        return path
+
+
+def kind_of(value: object) -> str:
+    """What a value is, in a word of JSON and YAML."""
+    if value is None:
+        return "nothing"
+    if isinstance(value, list | dict):
+        return "a list" if isinstance(value, list) else "a mapping"
+    return "text" if isinstance(value, str) else "a number"
+
+
+def json_file(path: Path) -> Fields:
+    """The mapping of a JSON file."""
+    try:
+        return Fields(path, orjson.loads(read_file(path)))
+    except orjson.JSONDecodeError as error:
+        raise ScenarioError(f"{path}, line {error.lineno}: this is no JSON: {error.msg}") from None
+    except OSError as error:
+        raise ScenarioError(f"{path} cannot be read ({error.strerror})") from None
+
+
+def name_of(path: Path) -> str:
+    """A task is named after its folder."""
+    return plain_name(path.resolve().parent.name) or "task"
+
+
+def plain_name(text: str) -> str:
+    """The text as a name that can also be that of a folder."""
+    return OTHER_THAN_NAMES.sub("-", text.lower()).strip("-")

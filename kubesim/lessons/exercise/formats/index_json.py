@@ -1,0 +1,98 @@
+"""Killercoda's scenarios: a folder with `index.json`.
+
+    title, description
+    details.intro, details.steps[], details.finish    title, text (a Markdown file), and scripts:
+      background, foreground (once courseData, code)  run when the step begins
+      verify                                          exit code 0 lets the student go on
+      answer                                          a Markdown file with the solution
+    backend.imageid                                   "kubernetes-kubeadm-2nodes" has two nodes
+
+    details.assets.host01[]                           file (a pattern in the folder assets), target, chmod
+
+`<details>` blocks of a text are hints, or the solution if their summary says so. Only assets for root's home folder are
+put there; other targets belong to the user's machine.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from kubesim.api.consent import is_inside
+from kubesim.lessons.exercise.formats.fields import Fields, json_file, name_of
+from kubesim.lessons.exercise.task import Check, Step, Task
+from kubesim.lessons.scenario import ScenarioError
+
+FILE = "index.json"
+SCRIPTS = ("background", "courseData", "foreground", "code")
+DETAILS = re.compile(r"<details>\s*<summary>(.*?)</summary>(.*?)</details>", re.DOTALL | re.IGNORECASE)
+SOLUTION = re.compile(r"solution|answer", re.IGNORECASE)
+CLICKS = re.compile(r"\{\{[^{}]*\}\}")  # `{{exec}}` after a command makes it a button there.
+TAGS = re.compile(r"</?(br|b|i|em|strong|p|div|span|center|small|img|a|h\d|hr|details|summary)\b[^<>]*>", re.IGNORECASE)
+ROOTS_HOME = re.compile(r"(~|/root)(/|$)")
+EXECUTABLE = re.compile(r"[+=][rw]*x|[1357][0-7]{2}$")
+TWO_NODES = re.compile(r"2nodes?")
+
+
+def read(path: Path) -> Task:
+    """The scenario of an `index.json`: a step begins when the one before it is done."""
+    index = json_file(path)
+    details = index.part("details")
+    steps = [step(each, number) for number, each in enumerate(details.parts("steps"), 1)]
+    if not steps and details.part("intro").text("text"):
+        steps = [Step("Introduction", "", (), ())]
+    if not steps:
+        raise ScenarioError(f"{path}: details.steps is missing, so there is nothing to do")
+    intro, finish = step(details.part("intro"), 0), step(details.part("finish"), 0)
+    first = steps[0]
+    text = "\n\n".join(filter(None, (intro.text, first.text)))
+    steps[0] = first._replace(text=text, setup=(*intro.setup, *first.setup))
+    if finish.text or finish.setup:
+        steps.append(finish._replace(title="The end"))
+    nodes = ("controlplane", "node01") if TWO_NODES.search(index.part("backend").text("imageid")) else ("controlplane",)
+    title, (files, programs) = index.text("title") or name_of(path), home_files(path, details.part("assets"))
+    return Task(
+        name_of(path), title, path, tuple(steps), in_order=True, nodes=nodes, home_files=files, programs=programs
+    )
+
+
+def step(fields: Fields, number: int) -> Step:
+    """One step; `number` names it if it has no title."""
+    markdown = fields.markdown("text")
+    hidden = [(plain(summary), plain(content)) for summary, content in DETAILS.findall(markdown)]
+    title = fields.text("title") or f"Step {number}"
+    solutions = [fields.markdown("answer"), *(content for summary, content in hidden if SOLUTION.search(summary))]
+    return Step(
+        title=title,
+        text=plain(DETAILS.sub("", markdown)),
+        setup=fields.files(*SCRIPTS),
+        checks=tuple(Check(title, script=script) for script in fields.files("verify")),
+        hints=tuple(f"{summary}\n\n{content}" for summary, content in hidden if not SOLUTION.search(summary)),
+        solution="\n\n".join(filter(None, solutions)),
+    )
+
+
+def home_files(path: Path, assets: Fields) -> tuple[dict[str, Path], tuple[str, ...]]:
+    """Where in the home folder each asset goes that belongs there, and those that `chmod` lets their owner run."""
+    root, found, programs = path.resolve().parent / "assets", {}, []
+    for each in assets.parts("host01"):
+        pattern, target = each.needed("file"), each.text("target")
+        if (home := ROOTS_HOME.match(target)) is None:
+            continue
+        if pattern.startswith("/") or ".." in pattern.split("/"):
+            raise each.wrong("file", f"is a pattern in the folder assets, not {pattern}")
+        if target[home.end() :].startswith("/") or ".." in target.split("/"):
+            raise each.wrong("target", f"is a path in the home directory, not {target}")
+        for file in sorted(each for each in root.glob(pattern) if each.is_file()):
+            if not is_inside(file, root.parent):
+                raise each.wrong("file", f"names {file.name}, which is outside of {path.parent}")
+            inside = Path(target[home.end() :]) / (file.relative_to(root) if "*" in pattern else file.name)
+            found[str(inside)] = file
+            if EXECUTABLE.search(each.text("chmod")):
+                programs.append(str(inside))
+    return found, tuple(programs)
+
+
+def plain(markdown: str) -> str:
+    """Markdown without what only a browser or Killercoda understands."""
+    return TAGS.sub("", CLICKS.sub("", markdown)).strip()

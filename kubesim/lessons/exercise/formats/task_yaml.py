@@ -1,0 +1,63 @@
+"""Tasks for agents: a folder with `task.yaml`, `setup.sh`, `verify.sh` and `cleanup.sh`, as k8s-ai-bench has them.
+
+    script:                     what the agent or the student is told; `promptFile` names a text instead
+      - prompt: …
+    setup, verifier, cleanup:   scripts; without the field setup.sh, verify.sh or cleanup.sh if that is there
+    expect:                     regular expressions for the answer: `contains` or `notContains`
+
+`difficulty`, `isolation` and `timeout` say nothing here: every task has a cluster of its own. A task that is named is
+graded though it is `disabled`; of a verifier and `expect` both must hold, where k8s-ai-bench is content with one.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from kubesim.lessons.exercise.formats.fields import Fields, name_of
+from kubesim.lessons.exercise.task import ANSWER, Check, Step, Task
+from kubesim.lessons.scenario import ScenarioError
+from kubesim.lessons.scenario.load import read_document
+
+FILE = "task.yaml"
+
+
+def read(path: Path) -> Task:
+    """The task of a `task.yaml`."""
+    task = Fields(path, read_document(path, "task").object)
+    prompts = [part.text("prompt") or part.markdown("promptFile") for part in task.parts("script")]
+    if not any(prompts):
+        raise ScenarioError(f"{path}: script has no prompt, so there is nothing to do")
+    verifiers = script(path, task, "verifier", "verify.sh")
+    checks = [Check("What was asked for is done", script=each) for each in verifiers]
+    checks += [answer_check(part) for part in task.parts("expect")]
+    if not checks:
+        raise ScenarioError(f"{path}: there is neither a verifier nor expect, so nothing can be checked")
+    text = "\n\n".join(prompts)
+    if any(check.answer for check in checks):
+        text += f"\n\nWrite your answer into the file {ANSWER}."
+    step = Step("", text, script(path, task, "setup", "setup.sh"), tuple(checks))
+    cleanup = next(iter(script(path, task, "cleanup", "cleanup.sh")), None)
+    return Task(name_of(path), first_sentence(prompts[0]), path, (step,), cleanup=cleanup)
+
+
+def script(path: Path, task: Fields, field: str, usual: str) -> tuple[Path, ...]:
+    """The script that a field names, or the one with the usual name."""
+    found = path.resolve().parent / usual
+    return task.files(field) or ((found,) if found.is_file() else ())
+
+
+def answer_check(part: Fields) -> Check:
+    """One entry of `expect`."""
+    wanted, unwanted = part.text("contains"), part.text("notContains")
+    try:
+        re.compile(wanted or unwanted or part.refuse("contains", "is missing"))
+    except re.error as error:
+        raise part.wrong("contains" if wanted else "notContains", f"is no regular expression: {error}") from None
+    say = "The answer names what was looked for" if wanted else "The answer names nothing that is wrong"
+    return Check(say, answer=wanted or unwanted, is_wanted=bool(wanted))
+
+
+def first_sentence(text: str) -> str:
+    """As a title."""
+    return re.split(r"(?<=[.?!])\s", " ".join(text.split()), maxsplit=1)[0]

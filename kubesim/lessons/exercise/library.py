@@ -1,0 +1,25 @@
+"""Where exercises are: those that come with kubesim, and any file or folder of the user's own."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from kubesim.lessons.exercise.formats import READERS
+from kubesim.lessons.scenario.library import files_in, find_file, library_folder
+
+FILE = "exercise.yaml"
+
+
+def exercises() -> dict[str, Path]:
+    """Name → exercise.yaml of every exercise that comes with kubesim, in the order of their numbers."""
+    return files_in(library_folder("exercises"), FILE)
+
+
+def find_exercise(file_or_name: str) -> Path:
+    """The file of an exercise behind a name, a file or a folder; ScenarioError says what there is."""
+    folder = Path(file_or_name)
+    if file_or_name not in exercises() and not (folder / FILE).is_file():
+        for name in READERS:
+            if (folder / name).is_file():
+                return folder / name
+    return find_file(file_or_name, exercises(), FILE, "exercise", "`kubesim exercise list` shows what there is")

@@ -1,0 +1,99 @@
+"""Reading an exercise file. What is broken in it has a file, a line and a sentence, as in a scenario."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from kubesim.api.consent import TRUSTED, Consent
+from kubesim.api.schema import Schema
+from kubesim.kubectl import KubectlError
+from kubesim.kubectl.command import resource_named
+from kubesim.lessons.exercise.files import check_of
+from kubesim.lessons.exercise.schema import ExerciseFile, ExerciseSpec
+from kubesim.lessons.scenario import Loaded, Scenario, ScenarioError
+from kubesim.lessons.scenario.comparisons import CheckError, Where
+from kubesim.lessons.scenario.load import (
+    check_check,
+    check_command,
+    check_contents,
+    read_document,
+    validated,
+    written_out,
+)
+from kubesim.lessons.scenario.runner import ADDONS_SECONDS
+from kubesim.lessons.scenario.schema import Spec, Step
+
+PREPARE_SECONDS = 20  # For each command that prepares the cluster.
+
+
+class Exercise(NamedTuple):
+    """A valid exercise. `start` is the scenario that breaks the cluster."""
+
+    name: str
+    spec: ExerciseSpec
+    start: Loaded
+
+    @property
+    def seconds(self) -> float:
+        """How long the start takes in virtual time."""
+        prepared = self.spec.until + PREPARE_SECONDS * len(self.spec.prepare)
+        return prepared + (ADDONS_SECONDS if self.spec.cluster.addons else 0)
+
+    def manifests(self) -> dict[str, str]:
+        """Name → text of the YAML files in its folder."""
+        paths = (path for path in sorted(self.start.folder.glob("*.yaml")) if path.is_file() and not path.is_symlink())
+        return {path.name: path.read_text(encoding="utf-8", errors="replace") for path in paths}
+
+
+def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
+    """Reads and checks an exercise; ScenarioError says what is wrong with it."""
+    document = written_out(read_document(path, "exercise"))
+    file = validated(ExerciseFile, document.object, document)
+    spec = file.spec
+    played = Spec(
+        title=spec.title,
+        about=spec.question,
+        seed=spec.seed,
+        cluster=spec.cluster,
+        replayable=False,
+        until=spec.until,
+        steps=spec.steps or [Step.model_validate({"say": "An empty cluster."})],
+    )
+    scenario = Scenario(api_version=file.api_version, kind="Scenario", metadata=file.metadata, spec=played)
+    start = Loaded(scenario, path, document, consent)
+    check_contents(start)
+    schema = Schema.load()
+    for index, goal in enumerate(spec.expect):
+        if goal.check is not None:
+            check_check(start, schema, goal.check, "spec", "expect", index, goal.kind)
+        if goal.file is not None:
+            check_where(start, goal.file.where, "spec", "expect", index, "file")
+            for value in goal.file.values:
+                check_check(start, schema, check_of(value), "spec", "expect", index, "file", "contains")
+        if goal.command is not None:
+            check_where(
+                start, {**goal.command.where, "prints": goal.command.prints}, "spec", "expect", index, "command"
+            )
+        if goal.access is not None:
+            check_resource(start, goal.access.resource, "spec", "expect", index, "access", "resource")
+    for index, line in enumerate(spec.solution):
+        check_command(start, line, "solution", index)
+    return Exercise(file.metadata.name, spec, start)
+
+
+def check_where(loaded: Loaded, where: Mapping[str, Any], *path: str | int) -> None:
+    """ScenarioError if its tests make no sense."""
+    try:
+        Where(where)
+    except CheckError as error:
+        raise ScenarioError(f"{loaded.locate(*path)}: {'.'.join(map(str, path[1:]))}: {error}") from None
+
+
+def check_resource(loaded: Loaded, name: str, *path: str | int) -> None:
+    """ScenarioError if there is no such kind."""
+    try:
+        resource_named(name.partition("/")[0])
+    except KubectlError as error:
+        raise ScenarioError(f"{loaded.locate(*path)}: {'.'.join(map(str, path[1:]))}: {error}") from None

@@ -1,0 +1,243 @@
+"""How far a student is: looks on from the moment in which the cluster is the student's, and judges every goal.
+
+The objects are looked at once per instant, after everything of it has been published; questions (a request,
+a permission) are put when they are asked for.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from kubesim.api.traffic import REFUSED
+from kubesim.apiserver.auth.attributes import Attributes
+from kubesim.apiserver.auth.users import User
+from kubesim.cluster import SimCluster
+from kubesim.history.recording import Change
+from kubesim.kubectl.command import resource_named
+from kubesim.lessons.exercise.files import Workspace, check_of, judge, judge_objects, quoted
+from kubesim.lessons.exercise.load import Exercise
+from kubesim.lessons.exercise.schema import Access, Command, Goal, Request
+from kubesim.lessons.scenario.check import MISSING, ParsedCheck, World, parse_check, value_at
+from kubesim.lessons.scenario.comparisons import ANY_OF, Where, show
+from kubesim.sim import Clock
+
+COMMAND_SECONDS = 10
+SEEN_BY_SENDER = {REFUSED: "connection refused", "unresolved": "the name is not known"}
+
+
+class Result(NamedTuple):
+    """One goal, in its own words. `lost`: it can only be reached from a new start. `seen`: what there is instead.
+
+    `given`: it held at the start, so it is to be kept and not to be reached. `found` is for the teacher: the fields
+    in question, which would give the way away. `temporary`: it holds, but failed the durability check.
+    """
+
+    say: str
+    holds: bool
+    lost: bool = False
+    seen: str = ""
+    points: int = 1
+    given: bool = False
+    found: str = ""
+    temporary: bool = False
+
+
+def points_of(results: Sequence[Result]) -> int:
+    """The points earned. Goals that held at the start count only beside one that was reached, or idling would pay."""
+    held = [each for each in results if each.holds]
+    has_worked = len(held) == len(results) or any(not each.given for each in held)
+    return sum(each.points for each in held) if has_worked else 0
+
+
+class Watched:
+    """A goal, and whether its check holds now, has held, and has not held since the beginning."""
+
+    def __init__(self, goal: Goal, clock: Clock) -> None:
+        self.goal = goal
+        self.check = None if goal.check is None else parse_check(goal.check, clock)
+        named = [parse_check(check_of(value)) for value in goal.file.values] if goal.file is not None else []
+        self.kinds = [kind for check in (self.check, *named) if check is not None for kind in check.resources]
+        self.is_given = False
+        self.keeps_failure = False
+        self._holds = self._has_held = self._has_failed = False
+        self._seen = self._found = ""
+
+    def look(self, world: World) -> None:
+        """Judges the objects of this moment."""
+        if self.keeps_failure and not self._holds:
+            return
+        if self.check is not None:
+            self._holds = self.check.holds(world)
+            self._seen = "" if self._holds else present_status(self.check, world)
+            if not self.result().lost and self._holds == (self.goal.kind == "never"):
+                self._found = fields_found(self.check, world)
+            self._has_held |= self._holds
+            self._has_failed |= not self._holds
+
+    def result(self) -> Result:
+        """How it stands; a question is not answered yet."""
+        if self.goal.kind in ("always", "never"):
+            lost = self._has_held if self.goal.kind == "never" else self._has_failed
+            return self.found(not lost)._replace(lost=lost)
+        return self.found(self._has_held if self.goal.kind == "eventually" else self._holds, self._seen)
+
+    def found(self, holds: bool, seen: str = "") -> Result:
+        """The result in the goal's words."""
+        seen, found = ("", "") if holds else (seen, self._found)
+        return Result(self.goal.say, holds, seen=seen, points=self.goal.points, given=self.is_given, found=found)
+
+
+class Progress:
+    """Judges one exercise on one cluster, from `begin` on. `files` is the folder in which the student works."""
+
+    def __init__(self, cluster: SimCluster, exercise: Exercise, files: Workspace = Path()) -> None:
+        self._cluster = cluster
+        self._files = files
+        self.other_files: Callable[[str], str | None] = lambda _: None  # What was written in the shell of a page.
+        self._goals = [Watched(goal, cluster.sim.clock) for goal in exercise.spec.expect]
+        self._kinds = {resource.kind for watched in self._goals for resource in watched.kinds}
+        self._is_timed = any(watched.check.is_timed for watched in self._goals if watched.check is not None)
+        self._looking = False
+        self.was_solved = False  # Whether all goals held at one moment; those with a question only when asked.
+        self.on_solved: Callable[[], object] = lambda: None  # Called at each such moment.
+
+    async def begin(self) -> list[Result]:
+        """Evaluates the goals for the first time, and starts to watch the kinds that they need."""
+        observer = self._cluster.observer
+        await observer.follow_all(kind for watched in self._goals for kind in watched.kinds)
+        results = await self.results()
+        for watched, result in zip(self._goals, results, strict=True):
+            watched.is_given = result.holds
+        observer.listen(self._changed)
+        return results
+
+    def require_continuously(self) -> None:
+        """From now on, a `now` goal that fails for a moment stays failed."""
+        for watched in self._goals:
+            watched.keeps_failure = watched.goal.kind == "now"
+
+    async def results(self) -> list[Result]:
+        """Every goal as it stands now."""
+        self._cluster.observer.flush()
+        self._look()
+        results = [await self._result(watched) for watched in self._goals]
+        self._note_if_solved(results)
+        return results
+
+    async def _result(self, watched: Watched) -> Result:
+        goal = watched.goal
+        if goal.request is not None:
+            answered, seen = await self._send(goal.request)
+            return watched.found(answered == goal.request.answered, seen)
+        if goal.access is not None:
+            return watched.found(self._is_allowed(goal.access) == goal.access.allowed)
+        if goal.file is not None:
+            holds, seen = judge(goal.file, self._files, self._cluster.observer.latest)
+            if not holds and self.other_files(goal.file.path) is not None:
+                holds, seen = judge(goal.file, self.other_files, self._cluster.observer.latest)
+            return watched.found(holds, seen)
+        if goal.command is not None:
+            holds, printed = await self._run(goal.command)
+            return watched.found(holds)._replace(
+                found="" if holds or goal.command.where else quoted("the check", printed)
+            )
+        return watched.result()
+
+    async def _run(self, command: Command) -> tuple[bool, str]:
+        """Whether it ends as it should, and what it prints."""
+        from kubesim.lessons.exercise.workplace import run_within, shell_on  # Most exercises run none.
+
+        ended = await run_within(shell_on(self._cluster), command.run, COMMAND_SECONDS)
+        world, printed = self._cluster.observer.latest, (ended.stdout + ended.stderr).strip()
+        holds = (
+            (ended.code == 0) == command.succeeds
+            and (command.prints is None or Where({"prints": command.prints}).holds({"prints": printed}, world))
+            and (not command.where or judge_objects(command.where, "", ended.stdout, world)[0])
+        )
+        return holds, printed
+
+    async def _send(self, request: Request) -> tuple[bool | None, str]:
+        """Whether there is an answer, and what the sender sees. None without a sender: that proves no closed door."""
+        from kubesim.history.packet import TraceError, sender_of, trace_packet  # Most exercises send none.
+
+        try:
+            sender_of(self._cluster, request.from_, request.namespace)
+        except TraceError as error:
+            return None, str(error)
+        try:
+            trace = await trace_packet(self._cluster, request.from_, request.to, request.namespace)
+        except TraceError as error:
+            return False, str(error)  # There is no such target yet.
+        if trace.arrived:
+            return trace.code < 400, f"HTTP {trace.code}" if trace.code else "connected"
+        return False, SEEN_BY_SENDER.get(trace.outcome, "no answer")
+
+    def _is_allowed(self, access: Access) -> bool:
+        what, _, subresource = access.resource.partition("/")
+        resource, server = resource_named(what), self._cluster.apiserver
+        wanted = Attributes(access.verb, access.namespace, resource.group, resource.plural, subresource)
+        return server is not None and server.authorizer.decide(user_called(access.as_), wanted).allowed
+
+    def _changed(self, change: Change) -> None:
+        if not self._looking and (self._is_timed or change.kind in self._kinds):
+            self._looking = True
+            loop = self._cluster.sim.loop
+            loop.call_at_ns(loop.now_ns, self._look)
+
+    def _look(self) -> None:
+        self._looking = False
+        for watched in self._goals:
+            watched.look(self._cluster.observer.latest)
+        self._note_if_solved(watched.result() for watched in self._goals)
+
+    def _note_if_solved(self, results: Iterable[Result]) -> None:
+        if all(result.holds for result in results):
+            self.was_solved = True
+            self.on_solved()
+
+
+def fields_found(check: ParsedCheck, world: World) -> str:
+    """The plain fields of an object that are not as they should be, or how many objects match."""
+    stored = check.named(world)
+    if stored is None:
+        kind = check.resource.kind
+        return (
+            f"there is no {kind} {check.name}"
+            if check.name
+            else f"{check.resource.plural} that match: {len(check.matching(world))}"
+        )
+    values = {
+        path: value_at(stored.object, path) for path in check.where.missed(stored.object, world) if path != ANY_OF
+    }
+    plain = (
+        f"{'.'.join(path.split('.')[-2:])}: {show(value)}"
+        for path, value in values.items()
+        if not isinstance(value, list | dict)
+    )
+    return ", ".join(plain)
+
+
+def present_status(check: ParsedCheck, world: World) -> str:
+    """The first field of an object's status that is not as it should be; its spec would give too much away."""
+    stored = check.named(world)
+    if stored is None:
+        return ""
+    for path in check.where.missed(stored.object, world):
+        value = value_at(stored.object, path)
+        if path.startswith("status."):
+            is_count = value is MISSING and (
+                type(check.where.wanted[path]) is int or path.endswith("Replicas")
+            )  # Counts of 0 are left out of objects.
+            return f"{path.removeprefix('status.')}: {0 if is_count else show(value)}"
+    return ""
+
+
+def user_called(name: str) -> User:
+    """A user with the groups that authentication gives."""
+    kind, _, account = name.removeprefix("system:").partition(":")
+    groups: tuple[str, ...] = ("system:authenticated",)
+    if kind == "serviceaccount":
+        groups = ("system:serviceaccounts", f"system:serviceaccounts:{account.partition(':')[0]}", *groups)
+    return User(name, groups)

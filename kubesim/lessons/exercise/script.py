@@ -1,0 +1,149 @@
+"""Runs a script that others have written for an exercise, with nothing around it but the exercise.
+
+It finds a kubeconfig that holds the exercise's cluster alone, a home folder of its own, and none of the user's
+variables, so no credentials either. Two programs come first on its PATH: `sleep` moves the cluster's time on instead of
+waiting, and `kubectl` counts its --timeout in the cluster's time (`kubesim.lessons.exercise.virtual_time`). When the
+script ends, or its time is up, all processes that it has started end. `kubesim` is there for `kubesim ssh`.
+
+This keeps a script away from the user's clusters and secrets; it is no sandbox. A script can still write wherever the
+user can.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+import signal
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from tempfile import TemporaryFile
+from typing import NamedTuple
+
+from kubesim.lessons.exercise import virtual_time
+
+PASSED_ON = ("LANG", "LC_ALL", "TZ", "USER", "LOGNAME")
+CANNOT_START = 127  # The exit code of a shell for a command that it does not find.
+OUTPUT_BYTES_MAX = 64_000
+
+
+class Ended(NamedTuple):
+    """How a script ended. `code` is None if its time, so many seconds, was up."""
+
+    code: int | None
+    output: str
+    seconds_max: float
+
+    @property
+    def last_line(self) -> str:
+        """What it said at last."""
+        return next((line.strip() for line in reversed(self.output.splitlines()) if line.strip()), "nothing")
+
+    def problem(self, name: str) -> str:
+        """A sentence about a script of this name that did not end well."""
+        if self.code is None:
+            return f"{name} did not end within {self.seconds_max:g} seconds and was stopped"
+        return f"{name} ended with exit code {self.code}: {self.last_line}" if self.code else ""
+
+
+class Place(NamedTuple):
+    """Where the scripts of one exercise run: a folder with their programs, their home and what they print."""
+
+    folder: Path
+
+    @property
+    def home(self) -> Path:
+        """Their home folder."""
+        return self.folder / "home"
+
+    @property
+    def kubeconfig(self) -> Path:
+        """Where kubectl would look for it in that home, too."""
+        return self.home / ".kube" / "config"
+
+    def make(self, kubectl: str, control: str) -> None:
+        """Makes the folders and programs. `control` is the folder with the keys of the cluster's control endpoint."""
+        programs = self.folder / "bin"
+        for folder in (programs, self.kubeconfig.parent):
+            folder.mkdir(parents=True, exist_ok=True)
+        hurried, profile = (sys.executable, "-I", "-S", virtual_time.__file__), Path(control)
+        lines = {
+            "kubectl": (*hurried, "kubectl", kubectl),
+            "sleep": (*hurried, "sleep", control),
+            "kubesim": (
+                "env",
+                f"KUBESIM_HOME={profile.parent}",
+                f"KUBESIM_PROFILE={profile.name}",
+                sys.executable,
+                "-P",
+                "-m",
+                "kubesim.cli.main",
+            ),
+        }
+        for name, line in lines.items():
+            path = programs / name
+            path.write_text(f'#!/bin/sh\nexec {shlex.join(line)} "$@"\n')
+            path.chmod(0o700)
+
+    def run(self, script: Path, folder: Path, seconds: float) -> Ended:
+        """Runs a script in `folder`, for at most so many real seconds."""
+        return self.run_command((*interpreter(script), str(script)), folder, seconds, self._environment())
+
+    def run_command(
+        self, command: Sequence[str], folder: Path, seconds: float, environment: Mapping[str, str], stdin: str = ""
+    ) -> Ended:
+        """Runs any program likewise, with an environment of its own and this on its standard input."""
+        log = self.folder / "output"
+        with log.open("wb") as output, TemporaryFile() as question:
+            question.write(stdin.encode())
+            question.seek(0)
+            try:
+                process = subprocess.Popen(
+                    command,
+                    cwd=folder,
+                    env=environment,
+                    stdin=question,
+                    stdout=output,
+                    stderr=subprocess.STDOUT,
+                    start_new_session=True,
+                )
+            except OSError as error:
+                return Ended(CANNOT_START, f"{command[0]} cannot be started: {error.strerror}", seconds)
+            self._pid_file.write_text(str(process.pid))
+            try:
+                code: int | None = process.wait(seconds)
+            except subprocess.TimeoutExpired:
+                code = None
+            finally:
+                self.stop()
+                process.wait()
+        with log.open("rb") as output:
+            output.seek(max(0, log.stat().st_size - OUTPUT_BYTES_MAX))
+            return Ended(code, output.read().decode(errors="replace"), seconds)
+
+    def stop(self) -> None:
+        """Ends what runs here now, with everything that it has started."""
+        with suppress(FileNotFoundError, ProcessLookupError):
+            os.killpg(int(self._pid_file.read_text()), signal.SIGKILL)
+        self._pid_file.unlink(missing_ok=True)
+
+    @property
+    def _pid_file(self) -> Path:
+        return self.folder / "pid"
+
+    def _environment(self) -> dict[str, str]:
+        passed = {name: os.environ[name] for name in PASSED_ON if name in os.environ}
+        path = f"{self.folder / 'bin'}{os.pathsep}{os.environ.get('PATH', os.defpath)}"
+        return {**passed, "PATH": path, "HOME": str(self.home), "KUBECONFIG": str(self.kubeconfig), "TERM": "dumb"}
+
+
+def interpreter(script: Path) -> tuple[str, ...]:
+    """What runs a script: its first line says so, else bash does. It need not be executable."""
+    with script.open("rb") as file:
+        first = file.readline(256).decode(errors="replace")
+    with suppress(ValueError):  # A quote is not closed.
+        if first.startswith("#!"):
+            return tuple(shlex.split(first[2:])) or ("bash",)
+    return ("bash",)

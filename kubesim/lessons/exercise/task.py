@@ -1,0 +1,76 @@
+"""A task in another tool's format: texts to read, and scripts that prepare a cluster and check what was made of it.
+
+`kubesim.lessons.exercise.formats` reads them. The scripts run as their authors wrote them;
+`kubesim.lessons.exercise.script` says with what around them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from types import MappingProxyType
+from typing import NamedTuple
+
+ANSWER = "answer.txt"  # Where a student writes what a task asks to be told.
+CONTEXT = re.compile(r"(?:use-context|--context[= ])\s*[\"']?([A-Za-z0-9][\w.@:/-]*)")
+
+
+class Check(NamedTuple):
+    """One thing that is checked: by a script that ends with exit code 0, or by a pattern for the student's answer."""
+
+    say: str
+    script: Path | None = None
+    answer: str = ""  # A regular expression.
+    is_wanted: bool = True  # False: the answer must not match.
+    points: int = 1
+
+
+class Step(NamedTuple):
+    """What a student reads and does at a time."""
+
+    title: str
+    text: str  # Markdown.
+    setup: tuple[Path, ...] = ()  # Scripts that run when the step begins.
+    checks: tuple[Check, ...] = ()  # None: there is only something to read.
+    hints: tuple[str, ...] = ()
+    solution: str = ""  # Markdown.
+
+
+class Task(NamedTuple):
+    """A task. `in_order`: a step begins when the one before it is done; otherwise all are open from the beginning."""
+
+    name: str
+    title: str
+    path: Path
+    steps: tuple[Step, ...]
+    in_order: bool = False
+    nodes: tuple[str, ...] = ("node-1", "node-2", "node-3")
+    cleanup: Path | None = None
+    home_files: Mapping[str, Path] = MappingProxyType({})  # What its scripts find in their home folder, by path there.
+    programs: tuple[str, ...] = ()  # Those of them that are made executable.
+
+    @property
+    def folder(self) -> Path:
+        """Where its scripts run."""
+        return self.path.resolve().parent
+
+    def scripts(self) -> list[Path]:
+        """Every script that it may run, once, in the order of the steps."""
+        found = [each for step in self.steps for each in (*step.setup, *(check.script for check in step.checks))]
+        return list(dict.fromkeys(filter(None, [*found, self.cleanup])))
+
+    def contexts(self) -> list[str]:
+        """The kubeconfig contexts that its texts and scripts name."""
+        texts = [step.text for step in self.steps]
+        texts += [path.read_text(encoding="utf-8", errors="replace") for path in self.scripts()]
+        return list(dict.fromkeys(name for text in texts for name in CONTEXT.findall(text)))
+
+    def question(self, number: int) -> str:
+        """What a student reads who has done so many steps, as Markdown."""
+        steps = self.open_steps(number) or self.steps  # Who has done all may read all again.
+        return "\n\n".join(f"## {step.title}\n\n{step.text}" if step.title else step.text for step in steps)
+
+    def open_steps(self, number: int) -> tuple[Step, ...]:
+        """The steps that a student works on who has done the first `number`."""
+        return self.steps[number : number + 1] if self.in_order else self.steps

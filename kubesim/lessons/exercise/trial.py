@@ -1,0 +1,164 @@
+"""An exercise is tried before a class gets it, each time on a new cluster in virtual time.
+
+Its start must be broken. Its solution and every other solution must reach all goals. No mistake may be called solved,
+not for a moment either: a student who reads "Solved" stops.
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
+
+from kubesim.api.errors import ApiError, TransportError
+from kubesim.cluster import SimCluster
+from kubesim.cluster.control_plane_pods import ControlPlanePods
+from kubesim.kubectl import Kubectl, KubectlError, ManifestError
+from kubesim.lessons.exercise.durability import Candidate, DurabilityCheck
+from kubesim.lessons.exercise.files import written
+from kubesim.lessons.exercise.load import PREPARE_SECONDS, Exercise
+from kubesim.lessons.exercise.progress import Progress, Result
+from kubesim.lessons.exercise.schema import Mistake, Repair
+from kubesim.lessons.scenario import ScenarioError
+from kubesim.lessons.scenario.nodes import cluster_of, nodes_of
+from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.sim import because
+
+PATIENCE_SECONDS = 300  # How long the start is watched, and how long the last command may take to help.
+COMMAND_SECONDS = 40  # Between two commands, so that each has its effect.
+# Seconds from one look at the goals to the next: most happens in the beginning.
+LOOKS_AT_A_MISTAKE = (1, 4, 15, 30, 40)
+LOOKS_AT_A_REPAIR = (10, 30, 30, 30, 60, 60, 80, 30)
+
+
+async def play_start(cluster: SimCluster, exercise: Exercise) -> None:
+    """Breaks a cluster that has booted."""
+    await ScenarioRun(exercise.start, lambda _: None, cluster=cluster).play()
+    for script in exercise.spec.prepare:
+        due = cluster.sim.clock.now() + PREPARE_SECONDS  # So that the cluster's age is known beforehand.
+        if problems := await Attempt(cluster, exercise, {}).type([script]):
+            raise ScenarioError(f"{exercise.start.locate('spec', 'prepare')}: prepare: {problems[0]}")
+        await cluster.run_for(max(0, due - cluster.sim.clock.now()))
+
+
+class Attempt:
+    """A student at a shell whose home has `files`, and the judge who looks on."""
+
+    def __init__(self, cluster: SimCluster, exercise: Exercise, files: Mapping[str, str]) -> None:
+        from kubesim.lessons.exercise.workplace import shell_on  # Most exercises start without a shell.
+
+        self.cluster = cluster
+        self.shell = shell_on(cluster, files)
+        self.progress = Progress(cluster, exercise, self.shell.read)
+        self._durability = DurabilityCheck(cluster, exercise)
+        self._candidates: list[Candidate] = []
+        if self._durability.is_enabled:
+            self.progress.on_solved = self._capture
+
+    async def type(self, scripts: Sequence[str]) -> list[str]:
+        """Runs scripts with pauses between them; which of them failed."""
+        from kubesim.lessons.exercise.workplace import run_within
+
+        problems = []
+        for number, script in enumerate(scripts):
+            await self.cluster.run_for(COMMAND_SECONDS if number else 0)
+            ended = await run_within(self.shell, script, PATIENCE_SECONDS)
+            if ended.code:
+                problems.append(f'"{script.strip().splitlines()[0]}" failed: {ended.stderr.strip()}')
+        return problems
+
+    async def missed(self) -> list[Result]:
+        """The goals that do not hold now, or that fail the durability check."""
+        return [each for each in await self._durability.confirm(await self.progress.results()) if not each.holds]
+
+    async def was_solved(self) -> bool:
+        """Whether a check at some moment so far would have said "Solved"."""
+        if not self._durability.is_enabled:
+            return self.progress.was_solved
+        for candidate in self._candidates:
+            if not await self._durability.check(candidate):
+                return True
+        return False
+
+    async def unsolved(self, looks: Sequence[float]) -> list[str]:
+        """Waits until all goals pass the durability check, or else hold twice in a row; which do not in the end."""
+        held = False
+        for seconds in looks:
+            await self.cluster.run_for(seconds)
+            missed = await self.missed()
+            if not missed and (held or self._durability.is_enabled):
+                break
+            held = not missed
+        return [f"not solved: {each.say}" + (f": {each.seen}" if each.temporary else "") for each in missed]
+
+    def _capture(self) -> None:
+        candidate = self._durability.capture()
+        if not self._candidates or self._candidates[-1] is not candidate:
+            self._candidates.append(candidate)
+
+
+@asynccontextmanager
+async def attempt_at(exercise: Exercise, seed: int | None, files: Mapping[str, str]) -> AsyncIterator[Attempt]:
+    """The exercise's cluster as a student gets it."""
+    start = exercise.start
+    nodes = nodes_of(start.scenario, start.folder)
+    pods = ControlPlanePods(nodes[0]) if exercise.spec.control_plane_pods and nodes else None
+    cluster = cluster_of(
+        start.scenario, exercise.spec.seed if seed is None else seed, start.folder, writes_policy=True,
+        nodes=nodes if pods is None else (pods.node, *nodes[1:]),
+    )  # fmt: skip
+    cluster.registries.is_strict = cluster.registries.is_lifelike = True
+    if pods is not None:
+        pods.follow(cluster)
+    async with cluster:
+        await play_start(cluster, exercise)
+        attempt = Attempt(cluster, exercise, {**files, **exercise.spec.gives})
+        await attempt.progress.begin()
+        yield attempt
+
+
+async def trial(exercise: Exercise, *, seed: int | None = None, untouched: list[Result] | None = None) -> list[str]:
+    """What is wrong with its start or its solution, a sentence each. `untouched` gets the goals of an empty answer."""
+    async with attempt_at(exercise, seed, {}) as attempt:
+        for _ in range(PATIENCE_SECONDS // COMMAND_SECONDS):
+            results = await attempt.progress.results()
+            await attempt.cluster.run_for(COMMAND_SECONDS)
+        if untouched is not None:
+            untouched += results
+        if await attempt.was_solved():
+            return ["the start already satisfies its goals, at least for a moment"]
+        if exercise.spec.needs:
+            return []
+        problems = await solve(attempt.cluster, exercise)
+        for name, parts in exercise.spec.files.items():
+            attempt.shell.write(name, "\n".join(written(parts, attempt.cluster.observer.latest)))
+        looks = LOOKS_AT_A_REPAIR if exercise.spec.check_durability else (PATIENCE_SECONDS,)
+        return [*problems, *await attempt.type(exercise.spec.scripts), *await attempt.unsolved(looks)]
+
+
+async def try_repair(exercise: Exercise, repair: Repair, *, seed: int | None = None) -> list[str]:
+    """Why another solution is not taken, or a mistake is not refused, a sentence each."""
+    async with attempt_at(exercise, seed, exercise.manifests()) as attempt:
+        problems = await attempt.type(repair.run)
+        if not isinstance(repair, Mistake):
+            return [*problems, *await attempt.unsolved(LOOKS_AT_A_REPAIR)]
+        for seconds in LOOKS_AT_A_MISTAKE:
+            await attempt.cluster.run_for(seconds)
+            missed = [each for each in await attempt.missed() if each.say.startswith(repair.misses)]
+            if any(each.lost for each in missed):
+                break
+        if await attempt.was_solved():
+            return [*problems, "it counts as solved, at least for a moment"]
+        return problems if missed else [*problems, f'it does not miss "{repair.misses}"']
+
+
+async def solve(cluster: SimCluster, exercise: Exercise) -> list[str]:
+    """Carries out the solution as a student would; which commands were refused."""
+    kubectl, problems = Kubectl(cluster.client, exercise.start.folder, consent=exercise.start.consent), []
+    for line in exercise.spec.solution:
+        try:
+            with because(f"kubectl {line}"):
+                await kubectl.run(line)
+        except (ApiError, KubectlError, ManifestError, TransportError) as error:
+            problems.append(f'"kubectl {line}" was refused: {error}')
+        await cluster.run_for(COMMAND_SECONDS)
+    return problems

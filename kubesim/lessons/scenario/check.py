@@ -1,0 +1,123 @@
+"""Checks: does something hold now? Pure; reads objects, never the cluster.
+
+A check selects objects (kind, name, namespace, labels), keeps those whose fields match, and counts them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import msgspec
+
+from kubesim.api.resources import Resource
+from kubesim.api.selectors import Selector, parse_label_selector
+from kubesim.api.stored import Stored
+from kubesim.lessons.scenario.comparisons import ANY_OF, MISSING, CheckError, Where, World, show, target_of, value_at
+from kubesim.lessons.scenario.schema import Check, Count
+from kubesim.sim.clock import Clock
+
+__all__ = ["MISSING", "CheckError", "ParsedCheck", "World", "count_of", "describe_count", "parse_check", "value_at"]
+
+
+class ParsedCheck(msgspec.Struct, frozen=True):
+    """A check made ready to be asked often."""
+
+    text: str
+    resource: Resource
+    name: str
+    namespace: str
+    selector: Selector | None
+    where: Where
+    least: int
+    most: int | None
+
+    @property
+    def resources(self) -> tuple[Resource, ...]:
+        """All kinds that it reads."""
+        return (self.resource, *self.where.others)
+
+    @property
+    def is_timed(self) -> bool:
+        """Whether it asks for an age, so that it can come to hold without a change."""
+        return self.where.is_timed
+
+    def named(self, world: World) -> Stored | None:
+        """The one object that it names, if it names one that exists."""
+        key = f"{self.namespace}/{self.name}" if self.resource.namespaced else self.name
+        return world.get(self.resource.kind, {}).get(key)
+
+    def matching(self, world: World) -> list[Stored]:
+        """The objects that match, sorted by key."""
+        known = world.get(self.resource.kind, {})
+        if self.name:
+            candidates: Iterable[Stored] = filter(None, [self.named(world)])
+        else:
+            candidates = (known[key] for key in sorted(known))
+        return [stored for stored in candidates if self._is_meant(stored) and self.where.holds(stored.object, world)]
+
+    def has_subject(self, world: World) -> bool:
+        """Whether there is an object that it speaks of, whatever its fields."""
+        return any(map(self._is_meant, world.get(self.resource.kind, {}).values()))
+
+    def holds(self, world: World) -> bool:
+        """Whether as many objects match as should."""
+        number = len(self.matching(world))
+        return number >= self.least and (self.most is None or number <= self.most)
+
+    def seen(self, world: World) -> str:
+        """What is there instead, for a report: at most three objects and their fields in question."""
+        known = world.get(self.resource.kind, {})
+        objects = [stored for key, stored in sorted(known.items()) if self._is_meant(stored)]
+        if not objects:
+            return f"there is no {self.resource.kind}" + (f" {self.name}" if self.name else " of that kind")
+        parts, paths = [], [path for path in self.where.wanted if path != ANY_OF]
+        for stored in objects[:3]:
+            fields = ", ".join(f"{path}={show(value_at(stored.object, path))}" for path in paths)
+            parts.append(f"{stored.name}" + (f" has {fields}" if fields else ""))
+        more = f" and {len(objects) - 3} more" if len(objects) > 3 else ""
+        return f"{len(self.matching(world))} of {len(objects)} match; " + "; ".join(parts) + more
+
+    def _is_meant(self, stored: Stored) -> bool:
+        if self.name and stored.name != self.name:
+            return False
+        if self.resource.namespaced and self.namespace != "*" and stored.namespace != self.namespace:
+            return False
+        return self.selector is None or self.selector.matches(stored.object["metadata"].get("labels") or {})
+
+
+def parse_check(check: Check, clock: Clock | None = None) -> ParsedCheck:
+    """Reads kind, selector, paths and tests; CheckError in one sentence. Ages need the `clock`."""
+    resource, name = target_of(check.get)
+    try:
+        selector = parse_label_selector(check.selector) if check.selector else None
+    except ValueError as error:
+        raise CheckError(f"selector: {error}") from None
+    where = Where(check.where, check.namespace, clock)
+    least, most = count_of(check.count)
+    return ParsedCheck(describe(check), resource, name, check.namespace, selector, where, least, most)
+
+
+def count_of(count: int | Count | None) -> tuple[int, int | None]:
+    """The least and the most objects that may match."""
+    if count is None:
+        return 1, None
+    return (count, count) if isinstance(count, int) else (count.min, count.max)
+
+
+def describe(check: Check) -> str:
+    """The check in words."""
+    parts = [check.get]
+    if check.selector:
+        parts.append(f"with {check.selector}")
+    if check.where:
+        parts.append("where " + ", ".join(f"{path} is {show(value)}" for path, value in check.where.items()))
+    if check.count is not None:
+        parts.append(f"({describe_count(*count_of(check.count))} of them)")
+    return " ".join(parts)
+
+
+def describe_count(least: int, most: int | None) -> str:
+    """`3`, `2 to 4`, `at least 2`."""
+    if most is None:
+        return f"at least {least}"
+    return str(least) if least == most else f"{least} to {most}"

@@ -1,0 +1,132 @@
+"""The short forms of a scenario file, written out: parameters, loops, and several faults in one step. Pure.
+
+This comes before validation, so the runner, recordings and replays on real clusters know plain steps only. Each step
+that is made keeps the YAML node that it was made from, and so the line for its errors.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+import yaml
+
+from kubesim.kubectl import Manifest
+
+PLACEHOLDER = re.compile(r"\$\{(\w+)\}")
+STEPS_MAX = 10_000
+BEGINS_A_LOOP = ("at", "after", "when", "timeout", "say")
+AFTER_THE_FAULTS = ("etcd", "packet")
+LOOP = "a loop is `forEach: {NODE: nodes}` or `forEach: {NAME: [a, b]}`, with a list of `steps`"
+Placed = tuple[Any, yaml.Node]  # A step, and where it stands.
+
+
+def expanded(document: Manifest) -> tuple[Manifest, list[str]]:
+    """The document with plain steps only, and a sentence for each short form that is wrong (and left out)."""
+    spec = document.object.get("spec")
+    if not isinstance(spec, dict):
+        return document, []
+    problems = []
+    parameters = spec.get("parameters", {})
+    if not isinstance(parameters, dict):
+        problems.append(f"{document.locate('spec.parameters')}: spec.parameters: expected a mapping")
+        parameters = {}
+    spec = substituted({name: value for name, value in spec.items() if name != "parameters"}, parameters)
+    node, spec_node = document.node, _child(document.node, "spec")
+    if isinstance(spec.get("steps"), list) and isinstance(spec_node, yaml.MappingNode):
+        listed = _child(spec_node, "steps")
+        placed = list(Expansion(document.source, _node_names(spec), problems).steps(spec["steps"], listed))
+        spec["steps"] = [step for step, _ in placed]
+        steps_node = yaml.SequenceNode(listed.tag, [each for _, each in placed], listed.start_mark)
+        node = _with_child(node, "spec", _with_child(spec_node, "steps", steps_node))
+    return Manifest(document.object | {"spec": spec}, document.source, node), problems
+
+
+def substituted(value: Any, parameters: Mapping[str, Any]) -> Any:
+    """`${NAME}` becomes the parameter's value. Other names stay: they may be meant for a shell."""
+    if not parameters:
+        return value
+    if isinstance(value, list):
+        return [substituted(each, parameters) for each in value]
+    if isinstance(value, dict):
+        return {str(substituted(key, parameters)): substituted(each, parameters) for key, each in value.items()}
+    if not isinstance(value, str):
+        return value
+    if whole := PLACEHOLDER.fullmatch(value):
+        return parameters.get(whole[1], value)  # A number stays a number, a list a list.
+    return PLACEHOLDER.sub(lambda found: str(parameters.get(found[1], found[0])), value)
+
+
+class Expansion:
+    """Writes out the steps of one file; what is wrong goes to `problems`."""
+
+    def __init__(self, source: str, nodes: list[Any], problems: list[str]) -> None:
+        self._source = source
+        self._nodes = nodes
+        self._problems = problems
+        self._repeated = 0
+
+    def steps(self, steps: list[Any], listed: yaml.Node) -> Iterator[Placed]:
+        """The plain steps for a list of steps."""
+        for index, step in enumerate(steps):
+            node = _child(listed, index)
+            if isinstance(step, dict) and "forEach" in step:
+                yield from self._loop(step, node)
+            elif isinstance(step, dict) and isinstance(step.get("fault"), list) and step["fault"]:
+                yield from _one_fault_each(step, node)
+            else:
+                yield step, node
+
+    def _loop(self, loop: dict[str, Any], node: yaml.Node) -> Iterator[Placed]:
+        over, body = loop["forEach"], loop.get("steps")
+        name, values = next(iter(over.items())) if isinstance(over, dict) and len(over) == 1 else ("", None)
+        values = self._nodes if values == "nodes" else values
+        if not isinstance(values, list) or not isinstance(body, list) or not body:
+            self._complain(node, LOOP)
+            return
+        if others := [key for key in loop if key not in ("forEach", "steps", *BEGINS_A_LOOP)]:
+            self._complain(node, f"{others[0]} belongs into one of its steps")
+        self._repeated += len(values) * len(body)
+        if self._repeated > STEPS_MAX:
+            self._complain(node, f"loops may make {STEPS_MAX} steps at most")
+            return
+        if begins := {key: loop[key] for key in BEGINS_A_LOOP if key in loop}:
+            yield {"say": f"For each of {', '.join(map(str, values))}:"} | begins, node
+        for value in values:
+            yield from self.steps(substituted(body, {name: value}), _child(node, "steps"))
+
+    def _complain(self, node: yaml.Node, text: str) -> None:
+        self._problems.append(f"{self._source}, line {node.start_mark.line + 1}: forEach: {text}")
+
+
+def _one_fault_each(step: dict[str, Any], node: yaml.Node) -> Iterator[Placed]:
+    """A step without a time follows the one before it at once."""
+    for index, fault in enumerate(step["fault"]):
+        is_first, is_last = index == 0, index == len(step["fault"]) - 1
+        rest = {key: value for key, value in step.items() if (is_last if key in AFTER_THE_FAULTS else is_first)}
+        own = _child(_child(node, "fault"), index)
+        yield rest | {"fault": fault}, _with_child(node, "fault", own) if isinstance(node, yaml.MappingNode) else node
+
+
+def _node_names(spec: dict[str, Any]) -> list[Any]:
+    """The nodes of a cluster that is not validated yet."""
+    cluster = spec.get("cluster")
+    nodes = cluster.get("nodes", 3) if isinstance(cluster, dict) else 3
+    if isinstance(nodes, list):
+        return [node.get("name") for node in nodes if isinstance(node, dict)]
+    count = min(int(nodes), STEPS_MAX) if str(nodes).isdecimal() else 1
+    return [f"node-{number + 1}" for number in range(count)]
+
+
+def _child(node: yaml.Node, key: str | int) -> yaml.Node:
+    """The node below; the node itself for what does not stand in the file, such as a value of `--set`."""
+    if isinstance(node, yaml.MappingNode):
+        return next((value for name, value in node.value if name.value == key), node)
+    children: dict[Any, yaml.Node] = dict(enumerate(node.value)) if isinstance(node, yaml.SequenceNode) else {}
+    return children.get(key, node)
+
+
+def _with_child(node: yaml.MappingNode, key: str, child: yaml.Node) -> yaml.MappingNode:
+    pairs = [(name, child if name.value == key else value) for name, value in node.value]
+    return yaml.MappingNode(node.tag, pairs, node.start_mark)

@@ -1,0 +1,39 @@
+"""Carries out a fault that a scenario's step or a message on the bus describes."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from kubesim.cluster import SimCluster
+from kubesim.lessons.scenario.schema import Fault
+from kubesim.sim import because
+
+
+async def inject(cluster: SimCluster, fault: Fault) -> None:
+    """Makes the trouble; UnknownTargetError if it names something that does not exist."""
+    faults, verb = cluster.faults, fault.verbs[0]
+    value: Any = getattr(fault, verb)
+    if verb in ("crash", "restart", "pause", "resume", "corrupt", "wipe", "fill", "free"):
+        getattr(faults, verb)(value)
+    elif verb == "skew":
+        faults.skew(value, fault.seconds)
+    elif verb == "stop":
+        await faults.stop(value)
+    elif verb in ("partition", "hold"):
+        getattr(faults, verb)(*value, one_way=fault.one_way)
+    elif verb in ("repair", "release"):
+        getattr(faults, verb)(*value)
+    elif verb == "slow":
+        faults.slow(value[0], value[1], fault.latency, one_way=fault.one_way)
+    else:
+        faults.drop(value[0], value[1], fault.probability, one_way=fault.one_way)
+
+
+async def inject_in_step(cluster: SimCluster, fault: Fault) -> None:
+    """As `inject`, but a restart of what runs is a reboot. On the bus it is not: a message may come twice."""
+    if fault.restart is not None:
+        target = cluster.faults.find(fault.restart)
+        if not cluster.sim.network.is_down(target.name):
+            with because(f"fault restart {fault.restart}"):
+                await target.stop()
+    await inject(cluster, fault)

@@ -1,0 +1,63 @@
+"""Where scenarios are: those that come with kubesim, and any file or folder of the user's own.
+
+The library is the folder scenarios/ beside the package in a checkout, and kubesim/_scenarios in a wheel. A
+name is a folder's without its number: `01-node-failure` is called `node-failure`.
+"""
+
+from __future__ import annotations
+
+import difflib
+import re
+from pathlib import Path
+
+from kubesim.lessons.scenario.load import ScenarioError, load_scenario
+from kubesim.lessons.scenario.schema import Scenario
+
+PACKAGE = Path(__file__).resolve().parents[2]
+NUMBER = re.compile(r"^\d+-")
+FILE = "scenario.yaml"
+
+
+def library_folder(name: str = "scenarios") -> Path:
+    """The folder with the scenarios that come with kubesim, or with something else."""
+    installed = PACKAGE / f"_{name}"
+    return installed if installed.is_dir() else PACKAGE.parent / name
+
+
+def library() -> dict[str, Path]:
+    """Name → scenario.yaml of every scenario in the library, in the order of their numbers."""
+    return files_in(library_folder(), FILE)
+
+
+def files_in(folder: Path, file: str) -> dict[str, Path]:
+    """Name → file of every folder in a library that has such a file, in the order of their numbers."""
+    if not folder.is_dir():
+        return {}
+    files = sorted(entry / file for entry in folder.iterdir() if (entry / file).is_file())
+    return {NUMBER.sub("", path.parent.name): path for path in files}
+
+
+def find_scenario(file_or_name: str) -> Path:
+    """The scenario.yaml behind a name, a file or a folder; ScenarioError says what there is."""
+    return find_file(file_or_name, library(), FILE, "scenario")
+
+
+def find_file(file_or_name: str, known: dict[str, Path], file: str, what: str, others: str = "") -> Path:
+    """The file behind a name of a library, a file or a folder; `what` it is, and where the `others` are shown."""
+    if file_or_name in known:
+        return known[file_or_name]
+    path = Path(file_or_name)
+    if path.is_dir():
+        path = path / file
+    if path.is_file():
+        return path
+    if path.suffix in (".yaml", ".yml") or len(path.parts) > 1:
+        raise ScenarioError(f"{path}: there is no such file")
+    near = difflib.get_close_matches(file_or_name, known, n=1) or [name for name in known if file_or_name in name]
+    hint = f'did you mean "{near[0]}"?' if near else others or f"there is {', '.join(known) or 'none installed'}"
+    raise ScenarioError(f'no {what} is called "{file_or_name}"; {hint}')
+
+
+def load_library() -> list[tuple[str, Scenario]]:
+    """Every scenario of the library, read and checked."""
+    return [(name, load_scenario(path).scenario) for name, path in library().items()]

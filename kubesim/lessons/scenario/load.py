@@ -1,0 +1,334 @@
+"""Reading a scenario file, so that every mistake in it has a line, a field and a sentence.
+
+Everything that can be known before the run is checked here: the fields, the manifests and their YAML, the
+kubectl commands, the names that faults act upon. A run that begins does not end in its middle for a typo.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import nullcontext, suppress
+from functools import partial
+from pathlib import Path
+from typing import Any, NamedTuple, TypeVar
+
+import yaml
+from pydantic import ValidationError
+
+from kubesim.api.consent import TRUSTED, Consent
+from kubesim.api.schema import Schema
+from kubesim.kubectl import Kubectl, KubectlError, Manifest, ManifestError, compose, parse_command
+from kubesim.kubectl.command import unknown
+from kubesim.kubectl.documents import step_manifests
+from kubesim.kubectl.manifests import read_text
+from kubesim.kubectl.terminal import StepTerminal
+from kubesim.lessons.scenario.check import CheckError, parse_check
+from kubesim.lessons.scenario.expansion import expanded
+from kubesim.lessons.scenario.kubelets import configuration
+from kubesim.lessons.scenario.model import Model
+from kubesim.lessons.scenario.nodes import scheduler_of
+from kubesim.lessons.scenario.paths import problem_with
+from kubesim.lessons.scenario.problems import problems_of
+from kubesim.lessons.scenario.schema import Check, ClusterSpec, Expectation, Metadata, Scenario, Spec, Step
+from kubesim.scheduler import ConfigurationError
+
+AnyModel = TypeVar("AnyModel", bound=Model)
+COMPONENTS = ("apiserver", "controller-manager", "scheduler", "control-plane")
+PROBLEM = re.compile(r", line (\d+): (?:(?:spec\.)?steps\.\d+)?(.*)", re.DOTALL)
+
+
+class ScenarioError(Exception):
+    """The scenario cannot be run as it is written: file, line, field, and what was expected."""
+
+
+class Loaded(NamedTuple):
+    """A valid scenario, the file that it came from, and the lines of its parts."""
+
+    scenario: Scenario
+    path: Path
+    document: Manifest
+    consent: Consent = TRUSTED
+
+    @property
+    def folder(self) -> Path:
+        """Where its manifests are looked for."""
+        return self.path.parent
+
+    def locate(self, *path: str | int) -> str:
+        """`FILE, line N` of a field."""
+        return f"{self.document.source}, line {self.document.line_at(map(str, path))}"
+
+
+def load_scenario(
+    path: Path, overrides: Sequence[str] = (), *, runs_code: bool = True, consent: Consent = TRUSTED
+) -> Loaded:
+    """Reads and checks a scenario; `overrides` are `--set` texts such as `cluster.nodes=5`.
+
+    Without `runs_code` no Python of the scenario's own runs, and nothing that it would do is checked. `consent` is
+    asked before Python is imported or a file outside the scenario's directory is read.
+    """
+    document = read_document(path, "scenario")
+    data: Any = document.object
+    for override in overrides:
+        data = _overridden(data, override)
+    document, problems = expanded(document._replace(object=data))
+    try:
+        scenario = Scenario.model_validate(document.object)
+    except ValidationError as error:
+        problems += problems_of(error, document, Scenario)
+        scenario = _sound_parts(document.object)
+    loaded = Loaded(scenario, path, document, consent)
+    _refuse([*problems, *_problems_in(loaded, runs_code=runs_code)])
+    return loaded
+
+
+def _sound_parts(data: dict[str, Any]) -> Scenario:
+    """What is valid of an invalid scenario, each part in its place, so that its contents can be checked, too."""
+    spec = data["spec"] if isinstance(data.get("spec"), dict) else {}
+    steps, expect = (found if isinstance(found := spec.get(name), list) else [] for name in ("steps", "expect"))
+    cluster = spec.get("cluster") if isinstance(spec.get("cluster"), dict) else {}
+    sound_cluster = _sound(ClusterSpec, cluster, {})
+    sound_steps = [_sound(Step, step, {"say": "…"}) for step in steps]
+    if cluster and len(sound_cluster.model_fields_set) < len(cluster):  # Its machines are not known for sure.
+        sound_steps = [step.model_copy(update={"fault": None, "etcd": None}) for step in sound_steps]
+    parts = {
+        "cluster": sound_cluster,
+        "steps": sound_steps,
+        "expect": [_sound(Expectation, each, {}, {"always": {"get": "pods"}}) for each in expect],
+    }
+    sound = _sound(Spec, spec | parts, {"title": "", "until": math.inf, "steps": [{"say": "…"}]})
+    return Scenario.model_construct(
+        api_version="kubesim.dev/v1alpha1", kind="Scenario", metadata=Metadata.model_construct(name=""), spec=sound
+    )
+
+
+def _sound(model: type[AnyModel], data: Any, defaults: dict[str, Any], otherwise: Any = None) -> AnyModel:
+    """The model without the fields that are wrong; `otherwise`, or only the defaults, if that does not help."""
+    fields = data if isinstance(data, dict) else {}
+    for _ in range(2):
+        try:
+            return model.model_validate(defaults | fields)
+        except ValidationError as error:
+            wrong = [problem["loc"][0] for problem in error.errors() if problem["loc"]]
+            fields = {name: value for name, value in fields.items() if name not in wrong}
+    return model.model_validate(otherwise or defaults)
+
+
+def _refuse(problems: list[str]) -> None:
+    """ScenarioError with all problems in the order of their lines; a mistake in a loop counts once."""
+    told: dict[tuple[int, str], str] = {}
+    for problem in problems:
+        found = PROBLEM.search(problem)
+        told.setdefault((int(found[1]), found[2]) if found else (0, problem), problem)
+    if told:
+        raise ScenarioError("\n".join(told[key] for key in sorted(told, key=lambda key: key[0])))
+
+
+def written_out(document: Manifest) -> Manifest:
+    """The document without parameters, loops and lists of faults; ScenarioError if one of them is wrong."""
+    document, problems = expanded(document)
+    _refuse(problems)
+    return document
+
+
+def read_document(path: Path, what: str) -> Manifest:
+    """The one YAML document of a file, with the lines of its parts; `what` the file holds."""
+    try:
+        nodes, contents = compose(read_text(path), str(path))
+    except ManifestError as error:
+        raise ScenarioError(str(error)) from None
+    if len(contents) != 1 or not isinstance(contents[0], dict) or not isinstance(nodes[0], yaml.MappingNode):
+        one = f"an {what}" if what[0] in "aeiou" else f"a {what}"
+        raise ScenarioError(f"{path}: {one} file holds one YAML document, a mapping with apiVersion and kind")
+    return Manifest(contents[0], str(path), nodes[0])
+
+
+def validated(model: type[AnyModel], data: Any, document: Manifest) -> AnyModel:
+    """The data as the model has it; ScenarioError has a line for everything that is wrong."""
+    try:
+        return model.model_validate(data)
+    except ValidationError as error:
+        raise ScenarioError("\n".join(problems_of(error, document, model))) from None
+
+
+def check_contents(loaded: Loaded, *, runs_code: bool = True) -> None:
+    """What the fields alone do not show: files, commands, names and paths. ScenarioError has a line for each mistake.
+
+    Without `runs_code` the scheduler's configuration is not read: its plugins may be Python of the scenario's own.
+    """
+    _refuse(list(_problems_in(loaded, runs_code=runs_code)))
+
+
+def _problems_in(loaded: Loaded, *, runs_code: bool) -> Iterator[str]:
+    for check in _checks(loaded, Schema.load(), runs_code=runs_code):
+        try:
+            check()
+        except ScenarioError as error:
+            yield str(error)
+
+
+def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool) -> Iterator[Callable[[], None]]:
+    """Everything that is checked, in the order of the file."""
+    yield partial(_check_name, loaded)
+    if runs_code:
+        yield partial(_check_scheduler, loaded)
+    yield partial(_check_static_pods, loaded)
+    for index, step in enumerate(loaded.scenario.spec.steps):
+        yield partial(_check_time, loaded, index, step)
+        for place, line in enumerate(step.kubectl):
+            own = [place] if len(step.kubectl) > 1 else []
+            yield partial(check_command, loaded, line, "steps", index, "kubectl", *own)
+        if step.fault is not None:
+            for name in step.fault.names:
+                yield partial(_check_target, loaded, index, step.fault.verbs[0], name)
+        yield partial(_check_etcd, loaded, index, step)
+        if step.when is not None:
+            yield partial(check_check, loaded, schema, step.when, "spec", "steps", index, "when")
+    for index, expectation in enumerate(loaded.scenario.spec.expect):
+        yield partial(check_check, loaded, schema, expectation.check, "spec", "expect", index, expectation.kinds[0])
+        yield partial(_check_deadline, loaded, index, expectation)
+
+
+def _check_static_pods(loaded: Loaded) -> None:
+    """Their manifests can be read."""
+    cluster = loaded.scenario.spec.cluster
+    own = [node.kubelet for node in cluster.nodes] if isinstance(cluster.nodes, list) else []
+    try:
+        for settings in (cluster.kubelet, *own):
+            configuration(settings, loaded.folder, loaded.consent)
+    except ValueError as error:
+        raise ScenarioError(f"{loaded.path}: {error}") from None
+
+
+def node_names(scenario: Scenario) -> list[str]:
+    """The names of the cluster's nodes."""
+    nodes = scenario.spec.cluster.nodes
+    if isinstance(nodes, int):
+        return [f"node-{number}" for number in range(1, nodes + 1)]
+    return [node.name for node in nodes]
+
+
+def targets(scenario: Scenario) -> list[str]:
+    """Everything that a fault can strike: machines and the processes on them."""
+    cluster = scenario.spec.cluster
+    nodes = node_names(scenario)
+    members = [f"etcd-{number}" for number in range(cluster.etcd_members)] if cluster.etcd_members > 1 else []
+    servers = [f"apiserver-{number}" for number in range(cluster.apiservers)]
+    on_machines = (
+        (("kubelet", "kube-proxy", "runtime"), nodes),
+        (("etcd", "disk"), members),
+        (("apiserver",), servers if len(servers) > 1 else []),
+    )
+    processes = [f"{kind}/{machine}" for kinds, machines in on_machines for kind in kinds for machine in machines]
+    control_plane = COMPONENTS if len(servers) == 1 else [*COMPONENTS[1:], *servers]
+    return [*nodes, *control_plane, *members, *processes]
+
+
+def _overridden(data: dict[str, Any], override: str) -> dict[str, Any]:
+    name, equals, text = override.partition("=")
+    if not equals or not name:
+        raise ScenarioError(f'--set takes FIELD=VALUE, for instance --set cluster.nodes=5, not "{override}"')
+    try:
+        value = yaml.safe_load(text)
+    except yaml.YAMLError:
+        value = text
+    parts = name.removeprefix("spec.").split(".")
+    declared = data["spec"].get("parameters", {}) if isinstance(data.get("spec"), dict) else {}
+    if parts[0] == "parameters" and parts[1:] and isinstance(declared, dict) and parts[1] not in declared:
+        raise ScenarioError(f"--set {name}: {unknown(f'parameter {parts[1]!r}', parts[1], list(map(str, declared)))}")
+    changed: dict[str, Any] = _with_value(data, ["spec", *parts], value)
+    return changed
+
+
+def _with_value(data: Any, path: list[str], value: Any) -> Any:
+    """A copy with one field changed; a number in the path is a place in a list."""
+    name, rest = path[0], path[1:]
+    if isinstance(data, list) and name.isdigit() and int(name) < len(data):
+        at = int(name)
+        return [*data[:at], _with_value(data[at], rest, value) if rest else value, *data[at + 1 :]]
+    known = data if isinstance(data, dict) else {}
+    return {**known, name: _with_value(known.get(name), rest, value) if rest else value}
+
+
+def _check_name(loaded: Loaded) -> None:
+    folder, name = loaded.path.resolve().parent.name, loaded.scenario.metadata.name
+    if name and folder[:1].isdigit() and folder.lstrip("0123456789").removeprefix("-") != name:
+        where = loaded.locate("metadata", "name")
+        raise ScenarioError(f'{where}: metadata.name: "{name}" is not the name of its folder, {folder}')
+
+
+def _check_scheduler(loaded: Loaded) -> None:
+    try:
+        scheduler_of(loaded.scenario, loaded.folder, loaded.consent)
+    except ConfigurationError as error:
+        where = loaded.locate("spec", "cluster", "schedulerConfig")
+        raise ScenarioError(f"{where}: cluster.schedulerConfig: {error}") from None
+
+
+def _check_time(loaded: Loaded, index: int, step: Step) -> None:
+    if step.at is None:
+        return
+    before = [earlier.at for earlier in loaded.scenario.spec.steps[:index] if earlier.at is not None]
+    where = f"{loaded.locate('spec', 'steps', index, 'at')}: steps.{index}.at"
+    if before and step.at < before[-1]:
+        raise ScenarioError(f"{where}: steps stand in order of time, and one before is later")
+    if step.at > loaded.scenario.spec.until:
+        raise ScenarioError(f"{where}: the run ends before that, at until")
+
+
+def _check_etcd(loaded: Loaded, index: int, step: Step) -> None:
+    if step.etcd is None:
+        return
+    where = f"{loaded.locate('spec', 'steps', index, 'etcd')}: steps.{index}.etcd"
+    if loaded.scenario.spec.cluster.etcd_members == 1:
+        raise ScenarioError(f"{where}: only an etcd of several members (cluster.etcdMembers: 3)")
+    if step.etcd != "save" and not any(each.etcd == "save" for each in loaded.scenario.spec.steps[:index]):
+        raise ScenarioError(f"{where}: there is no snapshot to restore; save one in a step before")
+
+
+def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
+    """A kubectl command that stands at a path of the spec, and the manifests that it names."""
+    where, field = loaded.locate("spec", *path), ".".join(map(str, path))
+    try:
+        command = parse_command(line)
+        Kubectl.check(command)
+        # With -R, what is wrong with the files is reported by the step, which may expect that.
+        with suppress(KubectlError, ManifestError) if command.switch("recursive") else nullcontext():
+            step_manifests(command, StepTerminal(loaded.folder, None, loaded.consent))
+    except KubectlError as error:
+        raise ScenarioError(f'{where}: {field}: "{line}": {error}') from None
+    except ManifestError as error:
+        raise ScenarioError(f"{where}: {field}: {error}") from None
+
+
+def _check_target(loaded: Loaded, index: int, verb: str, name: str) -> None:
+    known = targets(loaded.scenario)
+    if name not in known:
+        where = loaded.locate("spec", "steps", index, "fault", verb)
+        raise ScenarioError(
+            f"{where}: steps.{index}.fault.{verb}: {unknown(f'node or component {name!r}', name, known)}"
+        )
+
+
+def _check_deadline(loaded: Loaded, index: int, expectation: Expectation) -> None:
+    if expectation.by is not None and expectation.by > loaded.scenario.spec.until:
+        where = loaded.locate("spec", "expect", index, "by")
+        raise ScenarioError(f"{where}: expect.{index}.by: the run ends before that, at until")
+
+
+def check_check(loaded: Loaded, schema: Schema, check: Check, *path: str | int) -> None:
+    """A check that stands at a path of the file: its kind, its selector, its fields."""
+    where, field = loaded.locate(*path), ".".join(map(str, path[1:]))
+    try:
+        parsed = parse_check(check)
+    except CheckError as error:
+        raise ScenarioError(f"{where}: {field}: {error}") from None
+    problems = []
+    for text, wanted in check.where.items():
+        problem = problem_with(text, wanted, parsed.resource, schema)
+        if problem:
+            problems.append(f"{loaded.locate(*path, 'where', text)}: {field}.where: {text}: {problem}")
+    if problems:
+        raise ScenarioError("\n".join(problems))

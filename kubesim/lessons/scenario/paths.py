@@ -1,0 +1,78 @@
+"""Paths into objects, as checks write them: `status.conditions[Ready].status`.
+
+A path that names no field can never match, and a `never` about it would always hold. So paths are held against
+the schema before a run.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from kubesim.api.resources import Resource
+from kubesim.api.schema import Schema
+from kubesim.api.schema.node import ANY, BOOL, INT32, INT64, LIST, MAP, OBJECT, SCHEMA_OR_OTHER, STRING
+from kubesim.kubectl.command import unknown
+from kubesim.lessons.scenario.comparisons import ANY_OF, QUANTIFIERS, STEP, is_reference, target_of
+
+PART = r"[^.\[\]]+(?:\[[^\[\]]+\])*"
+PATH = re.compile(rf"{PART}(?:\.{PART})*")
+
+
+def problem_with(path: str, wanted: Any, resource: Resource, schema: Schema) -> str:
+    """What is wrong with a path or the value that is wanted there, or "".
+
+    A custom kind's fields are not known and not checked.
+    """
+    if path == ANY_OF:
+        problems = (problem_with(str(key), each[key], resource, schema) for each in wanted for key in each)
+        return next(filter(None, problems), "")
+    return _problem_with_path(path, wanted, resource, schema) or _problem_inside(path, wanted, resource, schema)
+
+
+def _problem_inside(path: str, wanted: Any, resource: Resource, schema: Schema) -> str:
+    """The paths within tests: those into the elements of a list, and those of other fields."""
+    if is_reference(wanted):
+        other = target_of(wanted["get"])[0] if "get" in wanted else resource
+        return _problem_with_path(wanted["field"], None, other, schema)
+    problems = []
+    for name, operand in wanted.items() if isinstance(wanted, dict) else ():
+        if name in QUANTIFIERS:
+            for where in (operand, *operand.get(ANY_OF, ())):
+                paths = (key for key in where if key != ANY_OF)
+                problems += [problem_with(f"{path}[0].{key}", where[key], resource, schema) for key in paths]
+        else:
+            problems.append(_problem_inside(path, operand, resource, schema))
+    return next(filter(None, problems), "")
+
+
+def _problem_with_path(path: str, wanted: Any, resource: Resource, schema: Schema) -> str:
+    if PATH.fullmatch(path) is None:
+        return "expected a path such as status.conditions[Ready].status"
+    node = schema.kind(resource.api_version, resource.kind)
+    for name, chosen in STEP.findall(path):
+        if node is None or node.kind in (ANY, SCHEMA_OR_OTHER):
+            return ""
+        if node.kind not in (OBJECT, LIST, MAP):
+            return f"there is nothing inside a {node.go_type}"
+        if node.kind == LIST and name:
+            return f"[…] says which element of the list is meant, before .{name}"
+        inner = node.item if node.kind in (LIST, MAP) else node.child(name or chosen)
+        if inner is None:
+            return unknown(f'field "{name or chosen}"', name or chosen, sorted(node.fields))
+        node = inner
+    value = wanted.get("not") if isinstance(wanted, dict) else wanted
+    return "" if node is None else _problem_with_value(value, node.kind)
+
+
+def _problem_with_value(value: Any, kind: str) -> str:
+    """A value of another type than the field's never matches. YAML makes a boolean of False, and text of "False"."""
+    if isinstance(value, bool) and kind == STRING:
+        return f'this field holds text, and {value} without quotes is none; write "{value}"'
+    if isinstance(value, int | float) and kind == STRING:
+        return f'this field holds text, and {value} without quotes is a number; write "{value}"'
+    if isinstance(value, str) and kind == BOOL:
+        return f'this field is true or false, and "{value}" in quotes is text; leave out the quotes'
+    if isinstance(value, str) and kind in (INT32, INT64):
+        return f'this field holds a number, and "{value}" in quotes is text'
+    return ""

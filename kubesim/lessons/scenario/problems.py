@@ -1,0 +1,102 @@
+"""What is wrong with a value that a user wrote, in our own words: those of pydantic change with its releases."""
+
+from __future__ import annotations
+
+import difflib
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any, get_args
+
+if TYPE_CHECKING:
+    from pydantic import BaseModel, ValidationError
+    from pydantic_core import ErrorDetails
+
+    from kubesim.kubectl import Manifest
+
+WORDS: Mapping[str, str] = {
+    "bool_parsing": "expected true or false",
+    "bool_type": "expected true or false",
+    "dict_type": "expected a mapping",
+    "extra_forbidden": "there is no such field",
+    "finite_number": "expected a number that is not infinite",
+    "float_parsing": "expected a number",
+    "float_type": "expected a number",
+    "greater_than": "expected more than {gt}",
+    "greater_than_equal": "expected at least {ge}",
+    "int_from_float": "expected a whole number",
+    "int_parsing": "expected a whole number",
+    "int_type": "expected a whole number",
+    "less_than": "expected less than {lt}",
+    "less_than_equal": "expected at most {le}",
+    "list_type": "expected a list",
+    "literal_error": "expected {expected}",
+    "missing": "this field is required",
+    "model_attributes_type": "expected a mapping",
+    "model_type": "expected a mapping",
+    "string_type": "expected text",
+    "too_long": "expected at most {max_length}",
+    "too_short": "expected at least {min_length}",
+    "tuple_type": "expected a list",
+}
+ALIKE = 0.65  # Of 1: `sya` is like `say`, `colour` is not like `cluster`.
+WITHOUT_VALUE = ("extra_forbidden", "missing", "value_error")
+
+
+def words_of(problem: ErrorDetails) -> str:
+    """One problem, with the value that was found; a validator's own sentence as it is."""
+    kind = problem["type"]
+    if kind in WORDS:
+        words = WORDS[kind].format(**problem.get("ctx", {}))
+    else:
+        words = problem["msg"].removeprefix("Value error, ")
+        words = words[:1].lower() + words[1:]
+    found = problem.get("input")
+    if isinstance(found, str | int | float | bool) and kind not in WITHOUT_VALUE:
+        words += f", found {found!r}"
+    return words
+
+
+def problems_of(error: ValidationError, document: Manifest, model: type[BaseModel]) -> list[str]:
+    """Everything that is wrong in a document, in the order of its lines: a sentence each, with file, line and field.
+
+    Of several complaints about one value the deepest counts: the others are of types that it was not meant to have.
+    """
+    found = sorted(error.errors(), key=lambda each: (document.line_of(field_of(each)), -len(each["loc"])))
+    told: dict[str, str] = {}
+    for problem in found:
+        field = field_of(problem)
+        if not any(known == field or known.startswith(f"{field}.") for known in told):
+            near = _near(problem, model) if problem["type"] == "extra_forbidden" else ""
+            where = document.locate(field)
+            told[field] = f"{where}: {field or 'the document'}: {words_of(problem)}{near}"
+    return list(told.values())
+
+
+def field_of(problem: ErrorDetails) -> str:
+    """Where a problem is, as a reader knows it: without the branches of unions, which pydantic names in its paths."""
+    return ".".join(str(part) for part in problem["loc"] if not _is_branch(part))
+
+
+def _is_branch(part: str | int) -> bool:
+    return isinstance(part, str) and (part in ("int", "Count", "str", "float") or "[" in part)
+
+
+def _near(problem: ErrorDetails, model: type[BaseModel]) -> str:
+    """The known field whose name is most like an unknown one."""
+    *path, name = problem["loc"]
+    models = [model]
+    for part in path:
+        fields = [field for each in models for key, field in _fields(each) if key == part]
+        models = [inner for field in fields for inner in _models(field.annotation)] or models
+    near = difflib.get_close_matches(str(name), [key for each in models for key, _ in _fields(each)], 1, ALIKE)
+    return f'; did you mean "{near[0]}"?' if near else ""
+
+
+def _fields(model: type[BaseModel]) -> Iterator[tuple[str, Any]]:
+    for name, field in model.model_fields.items():
+        yield field.alias or name, field
+
+
+def _models(annotation: Any) -> list[type[BaseModel]]:
+    """The models inside a type such as `list[Step] | None`."""
+    inner = [found for each in get_args(annotation) for found in _models(each)]
+    return [annotation, *inner] if hasattr(annotation, "model_fields") else inner

@@ -1,0 +1,92 @@
+"""Questions in a lesson: what is asked, and what is said to an answer. Pure.
+
+A question changes nothing in a run. It is a line of the narration; a terminal or a page that shows it waits.
+"""
+
+from __future__ import annotations
+
+import re
+from string import ascii_lowercase
+from typing import Annotated, Any, NamedTuple, Self
+
+from pydantic import BeforeValidator, ConfigDict, Field, model_validator
+
+from kubesim.lessons.scenario.model import Model
+from kubesim.lessons.scenario.values import Lines, Seconds, as_list
+
+
+class Choice(Model):
+    """One answer to choose. A plain text stands for `{text: …}`."""
+
+    model_config = ConfigDict(coerce_numbers_to_str=True)
+
+    text: str = Field(min_length=1, description="The answer.")
+    right: bool = Field(False, description="Whether it is right. If no choice is, the question is a poll.")
+    say: str = Field("", description="What is said to a student who chooses it.")
+
+    @model_validator(mode="before")
+    @classmethod
+    def _from_text(cls, value: Any) -> Any:
+        return value if isinstance(value, dict | list | Choice) else {"text": value}
+
+
+class Reply(NamedTuple):
+    """What is said to an answer. `right` is None if there was no answer, or nothing to judge it by."""
+
+    right: bool | None
+    text: str
+
+
+class Question(Model):
+    """A question to the student. A plain text stands for `{question: …}`."""
+
+    model_config = ConfigDict(coerce_numbers_to_str=True)
+
+    question: str = Field(min_length=1, description="What is asked.")
+    after: Seconds = Field(
+        0, description="Asked this long after its step began; absent: after the step's `say`, before it acts."
+    )
+    choices: list[Choice] = Field(default=[], max_length=9, description="Absent: the answer is free text.")
+    accept: Lines = Field(
+        default=[], description="Free text is right if it has one of these words, in upper or lower case."
+    )
+    answer: str = Field("", description="What is said after any answer.")
+
+    @model_validator(mode="before")
+    @classmethod
+    def _from_text(cls, value: Any) -> Any:
+        return {"question": value} if isinstance(value, str) else value
+
+    @model_validator(mode="after")
+    def _one_kind(self) -> Self:
+        if self.choices and self.accept:
+            raise ValueError("a question has choices, or words to accept in free text, not both")
+        if len(self.choices) == 1:
+            raise ValueError("a question has at least two choices, or none")
+        return self
+
+    @property
+    def lettered(self) -> dict[str, Choice]:
+        """The choices by their letters: a, b, c."""
+        return dict(zip(ascii_lowercase, self.choices, strict=False))
+
+    def reply(self, given: str) -> Reply:
+        """The reply to a choice's letter, to free text, or to nothing."""
+        chosen = self.lettered.get(given.lower())
+        best = next((choice for choice in self.choices if choice.right), None)
+        right = None
+        if chosen is not None and best is not None:
+            right = chosen.right
+        elif self.accept and given.strip():
+            right = any(re.search(rf"(?<!\w){re.escape(word)}(?!\w)", given, re.IGNORECASE) for word in self.accept)
+        parts = [chosen.say] if chosen is not None else []
+        if best is not None and not right:
+            parts += [f"The answer: {best.text.rstrip('.')}.", best.say]
+        return Reply(right, " ".join(part.strip() for part in (*parts, self.answer) if part))
+
+    def as_data(self) -> dict[str, Any]:
+        """The question as lines, recordings and pages have it."""
+        return self.model_dump(exclude_defaults=True, exclude={"after"})
+
+
+Questions = Annotated[list[Question], BeforeValidator(as_list)]

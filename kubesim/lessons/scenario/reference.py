@@ -1,0 +1,165 @@
+"""The field reference of scenario files, made from the models that read them.
+
+python -m kubesim.lessons.scenario.reference > docs/reference/scenarios.md
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any, Literal, get_args, get_origin
+
+from pydantic import BaseModel
+from pydantic_core import PydanticUndefined
+
+from kubesim.lessons.scenario.schema import Scenario
+
+INTRODUCTION = """\
+# Scenario files
+
+A scenario is a folder with a `scenario.yaml`, the manifests that it applies, and a `lesson.md`. The file describes the
+cluster, the steps with their times, and the expected results. `kubesim new scenario FOLDER` creates a small working
+one, `kubesim run FOLDER` plays it, and `kubesim scenarios show node-failure` shows one from the library.
+
+- Durations are written as for kubectl: `90`, `90s`, `1m30s`, `2h`, `250ms`. Times count from the end of the cluster's
+  boot.
+- `kubectl` in a step is [the built-in one](kubectl.md), whose page says which commands wait.
+  File paths are relative to the scenario's folder.
+- A *check* is a condition on objects of the cluster, in an expectation or in a step's `when`.
+- `--set FIELD=VALUE` changes a field below `spec` for one run: `--set cluster.nodes=5`, `--set steps.1.at=30s`.
+- Unknown fields are errors, and so are checks that can never hold: a condition's status is text, so write `"False"`
+  with quotes. All mistakes of a file are reported at once, each with its line.
+
+This page is generated: `make reference`.
+
+## Questions and chapters
+
+```yaml
+- at: 1m
+  say: The power of node-2 fails.
+  ask:
+    question: When do its Pods run elsewhere?
+    choices:
+      - {text: Within seconds, say: A dead machine cannot report its death.}
+      - {text: After about six minutes, right: true}
+    answer: 50 s until the node counts as lost, and 300 s for which its Pods tolerate that.
+  fault: {crash: node-2}
+```
+
+In a terminal and on a page the run stands still at a question. Without a terminal, or with `--no-ask`, questions are
+left out. Answers change neither the run nor its exit code.
+
+Each `say` begins a chapter. `kubesim run` folds the routine: of "created, bound, pulled, running" only the last is
+told. `unfold` names actors that a lesson is about, and `--tell story` folds nothing.
+
+## Parameters and loops
+
+```yaml
+spec:
+  parameters: {NODES: 3}            # kubesim run FOLDER --set parameters.NODES=5
+  cluster: {nodes: "${NODES}"}
+  steps:
+    - forEach: {NODE: nodes}        # or a list: {ZONE: [a, b]}
+      steps:
+        - {after: 10s, kubectl: "drain ${NODE} --ignore-daemonsets"}
+        - {fault: {restart: "${NODE}"}}
+        - {after: 30s, kubectl: "uncordon ${NODE}"}
+    - fault: [{crash: node-1}, {crash: node-2}]
+```
+
+`${NAME}` is replaced everywhere below `spec`, but not in manifests. A name that is not declared stays, for a shell. A
+loop may have a time and a `say` of its own. Messages and recordings number the steps as they are written out, with one
+step for each fault.
+
+## Scenarios that you did not write
+
+A scenario or exercise can contain Python code for its [scheduler](scheduling.md#your-own-plugins), and read manifests
+outside of its directory, also through a symbolic link. With `run --speed`, a scenario can call the `url` of a webhook.
+Every command that loads one asks before it allows any of this, once for each directory. Without a terminal it prints a
+warning and continues; `kubesim run --untrusted` and `kubesim sweep --untrusted` refuse. `kubesim scenarios show` runs
+nothing. A step never writes a file, and the files of `-k`, `--from-file` and similar flags must be in the directory.
+"""
+WORDS = {"float": "number", "int": "whole number", "str": "text", "bool": "true or false", "Any": "anything"}
+NAMES = {
+    "Lines": "text or list of texts",
+    "Parts": "text, [Value](#value), or a list of them",
+    "Questions": "[Question](#question), or a list of them",
+    "Share": "share",
+    "Quantity": "quantity",
+    "RegistryActions": "list of [RegistryAction](#registryaction)",
+    "Seconds": "duration",
+    "Sentence": "text",
+}
+PLAIN = re.compile(r"[\w.]+")
+
+
+def reference() -> str:
+    """The whole page."""
+    return "\n".join([INTRODUCTION, *(section(model) for model in reachable(Scenario))])
+
+
+def reachable(model: type[BaseModel], seen: set[type[BaseModel]] | None = None) -> Iterator[type[BaseModel]]:
+    """A model and every model that its fields speak of, in the order in which a reader meets them."""
+    seen = set() if seen is None else seen
+    if model in seen:
+        return
+    seen.add(model)
+    yield model
+    for field in model.model_fields.values():
+        for inner in models_in(field.annotation):
+            yield from reachable(inner, seen)
+
+
+def models_in(annotation: Any) -> list[type[BaseModel]]:
+    """The models in a type such as `int | list[NodeSpec]`."""
+    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
+        return [annotation]
+    return [model for part in get_args(annotation) for model in models_in(part)]
+
+
+def section(model: type[BaseModel]) -> str:
+    """The heading and the table of one model."""
+    rows = [
+        f"| `{field.alias or name}` | {type_words(model, name)} | {default_words(field)} | {field.description or ''} |"
+        for name, field in model.model_fields.items()
+    ]
+    about = " ".join((model.__doc__ or "").split())
+    return "\n".join(
+        [f"## {model.__name__}\n", f"{about}\n", "| field | type | default | |", "|---|---|---|---|", *rows, ""]
+    )
+
+
+def type_words(model: type[BaseModel], name: str) -> str:
+    """A field's type, as it is written in the model, in words; models are links."""
+    annotation = model.model_fields[name].annotation
+    for part in (annotation, *get_args(annotation)):  # Itself, or beside None.
+        if get_origin(part) is Literal:
+            return " or ".join(f"`{word}`" for word in get_args(part))
+    written = next(each.__annotations__[name] for each in model.__mro__ if name in each.__annotations__)
+    text = re.sub(r"\bNone\b", "", str(written)).strip(" |")
+    text = re.sub(r"tuple\[str, str\]", "list of two texts", text)
+    text = re.sub(r"dict\[str, (\w+)\]", r"map to \1", text)
+    text = re.sub(r"list\[(\w+)\]", r"list of \1", text)
+    linked = {found.__name__ for found in models_in(annotation)}
+    words = [NAMES.get(word) or WORDS.get(word) or linked_word(word, linked) for word in PLAIN.findall(text)]
+    joined = iter(words)
+    return PLAIN.sub(lambda _: next(joined), text).replace(" | ", " or ")
+
+
+def linked_word(word: str, models: set[str]) -> str:
+    """A link to the section of a model."""
+    return f"[{word}](#{word.lower()})" if word in models else word
+
+
+def default_words(field: Any) -> str:
+    """What holds if the field is absent."""
+    if field.is_required():
+        return "required"
+    default = field.default
+    if default in (None, "", [], {}, PydanticUndefined):
+        return ""
+    return f"`{str(default).lower() if isinstance(default, bool) else default}`"
+
+
+if __name__ == "__main__":
+    print(reference(), end="")

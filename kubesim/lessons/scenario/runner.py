@@ -1,0 +1,447 @@
+"""Runs a scenario: boots its cluster, takes its steps at their times, judges its expectations.
+
+Times in a scenario count from the moment at which the cluster has booted. The runner acts as a user with
+kubectl would, and as the fate that breaks machines; it never reaches into a component.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from functools import partial
+from typing import Protocol
+
+import msgspec
+
+from kubesim.api.consent import CALLS_URL
+from kubesim.api.errors import ApiError, BadRequestError, TransportError
+from kubesim.api.stored import Object
+from kubesim.client.client import Client
+from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.etcd.balancer import Balancer
+from kubesim.etcd.snapshot import StoreState
+from kubesim.history.narration.events import Line, What
+from kubesim.history.narration.narrator import Narrator
+from kubesim.history.recording import ATTEMPT, Change, Lines, Observer, RecordingWriter
+from kubesim.history.recording.moments import follow
+from kubesim.kubectl import Kubectl, KubectlError, ManifestError
+from kubesim.lessons.scenario.check import parse_check
+from kubesim.lessons.scenario.expectations import Counted, Judged, Verdict, judged
+from kubesim.lessons.scenario.faults import inject_in_step
+from kubesim.lessons.scenario.load import Loaded, ScenarioError
+from kubesim.lessons.scenario.nodes import cluster_of
+from kubesim.lessons.scenario.packets import PacketStep, send
+from kubesim.lessons.scenario.questions import Question
+from kubesim.lessons.scenario.registries import RegistryAction, act
+from kubesim.lessons.scenario.schema import Check, Fault, Step
+from kubesim.lessons.scenario.traffic import Load, counted
+from kubesim.sim import Record, Simulation, Tasks, because
+
+LAST_EVENTS = 5
+NO_SEED = -1  # Of a run in which chance is not ours.
+ADDONS_SECONDS = 30  # They start before a scenario's own time begins.
+REVISIONS_BUMPED = 1_000_000_000  # What etcd's manual recommends: more than can have been written since the snapshot.
+
+
+class RunResult(msgspec.Struct):
+    """What came of a run."""
+
+    name: str
+    seed: int
+    seconds: float  # Virtual time from the start of the run to its end.
+    judged: list[Judged | Counted]
+    last_lines: list[Line]  # The last lines told before the first failure, or before the end.
+
+    @property
+    def ok(self) -> bool:
+        """Whether every expectation holds."""
+        return all(entry.verdict is Verdict.MET for entry in self.judged)
+
+
+class WaitedInVainError(NotReachedError):
+    """A step waited for its `when` until the run was over. `result` has the verdicts all the same."""
+
+    def __init__(self, message: str, result: RunResult) -> None:
+        super().__init__(message)
+        self.result = result
+
+
+async def run_scenario(
+    loaded: Loaded,
+    tell: Callable[[Line], None],
+    *,
+    seed: int | None = None,
+    trace_to: Lines | None = None,
+    everything: bool = False,
+    on_cluster: Callable[[SimCluster], None] | None = None,
+) -> RunResult:
+    """Runs a scenario on the running SimLoop; lines go to `tell`, the recording (if wanted) to `trace_to`."""
+    run = ScenarioRun(loaded, tell, seed=seed, trace_to=trace_to, everything=everything)
+    if on_cluster is not None:
+        on_cluster(run.cluster)
+    async with run.cluster:
+        return await run.play()
+
+
+class Stage(Protocol):
+    """What a scenario is played on: a simulated cluster, or a real one."""
+
+    sim: Simulation
+    client: Client
+    observer: Observer
+
+    async def run_until(self, holds: Callable[[], bool], *, timeout_seconds: float, what: str) -> None:
+        """Lets time pass until `holds()`; NotReachedError after `timeout_seconds`."""
+        ...
+
+
+class StagedRun:
+    """One run of one scenario on a cluster that runs already. `inject` makes a fault."""
+
+    server = "v1.36.2"
+
+    def __init__(
+        self,
+        loaded: Loaded,
+        tell: Callable[[Line], None],
+        stage: Stage,
+        inject: Callable[[Fault], Awaitable[None]],
+        *,
+        seed: int = NO_SEED,
+        trace_to: Lines | None = None,
+        everything: bool = False,
+    ) -> None:
+        self.loaded = loaded
+        self.scenario = loaded.scenario
+        self.seed = seed
+        self.stage = stage
+        self._inject = inject
+        self._kubectl = Kubectl(stage.client, loaded.folder, consent=loaded.consent)
+        self.judged = judged(self.scenario.spec.expect, self.scenario.spec.until, stage.sim.clock)
+        self.narrator = Narrator(self._told, "everything" if everything else "story")
+        self.narrator.go_live(stage.sim)
+        self._tell = tell
+        self._trace_to = trace_to
+        self._writer: RecordingWriter | None = None
+        self._lines: list[Line] = []
+        self._lines_at_failure: list[Line] | None = None
+        self._origin_ns = 0
+        self._judging = False
+        self._counted: list[Counted] = []
+        self._ticked: set[int] = set()  # Expectations that were told as met.
+        self.wait_for_answer: Callable[[Question], Awaitable[None]] | None = None
+
+    async def play(self) -> RunResult:
+        """Takes all steps and returns the verdicts."""
+        cluster = self.stage
+        waited_for = [parse_check(step.when) for step in self.scenario.spec.steps if step.when is not None]
+        checks = (*(one.check for one in self.judged), *waited_for)
+        await cluster.observer.follow_all(resource for check in checks for resource in check.resources)
+        self._origin_ns = cluster.sim.clock.now_ns()
+        self._start_recording()
+        self.narrator.start(self._origin_ns)
+        looking_on = [
+            follow(cluster.observer, self.narrator.hear),
+            cluster.observer.listen(self._changed),
+        ]
+        self._schedule_judging()
+        loads = self._loads()
+        try:
+            async with Tasks("traffic") as tasks:
+                for load in loads:
+                    tasks.spawn(load.run(), load.traffic.name)
+                in_vain = await self._take_steps(tasks)
+            cluster.observer.flush()
+            self._judge()
+            self._tell_last_verdicts()
+            self._count(loads)
+        finally:
+            for look_away in looking_on:
+                look_away()
+            self.narrator.end()
+        if self._writer is not None:
+            self._writer.line(self._since(cluster.sim.clock.now_ns()), {"end": True})
+        lines = self._lines_at_failure if self._lines_at_failure is not None else self._lines
+        verdicts: list[Judged | Counted] = [*self.judged, *self._counted]
+        result = RunResult(self.scenario.metadata.name, self.seed, self.now, verdicts, lines[-LAST_EVENTS:])
+        if in_vain:
+            raise WaitedInVainError(in_vain, result)
+        return result
+
+    @property
+    def now(self) -> float:
+        """Seconds since the start of the run."""
+        return self._since(self.stage.sim.clock.now_ns()) / 1e9
+
+    # -- steps ----------------------------------------------------------------------------------------
+
+    async def _take_steps(self, tasks: Tasks) -> str:
+        """All of them at their times, then the rest of the run. Returns what a step waited for in vain, if one did."""
+        started, until = 0.0, self.scenario.spec.until
+        for number, step in enumerate(self.scenario.spec.steps):
+            if step.when is None:
+                due = step.at if step.at is not None else started + (step.after or 0)
+                await asyncio.sleep(max(0.0, due - self.now))
+            elif step.timeout is not None and self.now + step.timeout <= until:
+                if missing := await self._wait_for(step.when, step.timeout):
+                    self.narrator.say("", f"goes on after waiting {step.timeout:g} s for {missing}", "warning")
+            elif missing := await self._wait_for(step.when, until - self.now):
+                in_vain = f"a step waited until the end of the run for {missing}"
+                self.narrator.say("", f"✘ {in_vain}", "failed")
+                return f"{self.loaded.locate('spec', 'steps', number, 'when')}: steps.{number}.when: {in_vain}"
+            started = self.now
+            await self._take(number, step, tasks)
+        await asyncio.sleep(max(0.0, until - self.now))
+        return ""
+
+    async def _wait_for(self, when: Check, seconds: float) -> str:
+        """Waits until it holds. If it does not in time, returns what was wanted and what there is."""
+        check, observer = parse_check(when, self.stage.sim.clock), self.stage.observer
+        whole = math.floor(seconds) if check.is_timed else 0  # An age is reached without any change to wake us.
+        for limit in (*[1.0] * whole, seconds - whole):
+            with suppress(NotReachedError):
+                await self.stage.run_until(lambda: check.holds(observer.latest), timeout_seconds=limit, what=check.text)
+                return ""
+        return f"{check.text} ({check.seen(observer.latest)})"
+
+    async def _ask(self, question: Question) -> None:
+        if question.after:
+            await asyncio.sleep(question.after)
+        self.narrator.flush()
+        self._told(Line(self.now, "", question.question, style="ask", ask=question.as_data(), type=What.QUESTION))
+        if self.wait_for_answer is not None:
+            await self.wait_for_answer(question)
+
+    async def _take(self, number: int, step: Step, tasks: Tasks) -> None:
+        if self._writer is not None:
+            shown = step.model_dump(exclude_defaults=True, by_alias=True, exclude={"ask"})
+            self._writer.line(self._since(self.stage.sim.clock.now_ns()), {"step": shown, "n": number})
+        if step.say:
+            self.narrator.say("", step.say, "say")
+        for question in step.ask:
+            if question.after:
+                tasks.spawn(self._ask(question), "question")
+            else:
+                await self._ask(question)
+        for line in step.kubectl:
+            self.narrator.say("you", f"kubectl {line}", "step")
+            with because(f"kubectl {line}"):
+                await self._command(number, step, line)
+        for action in step.registry:
+            self.narrator.say("registry", self._act_on_registry(action), "fault")
+        if step.fault is not None:
+            await self._inject(step.fault)
+        if step.etcd is not None:
+            await self._act_on_etcd(step.etcd)
+        if step.packet is not None:
+            self.narrator.say("packet", await self._send(number, step.packet), "output")
+
+    def _act_on_registry(self, action: RegistryAction) -> str:
+        """Registries are simulated with a cluster; a real one has its own."""
+        return f"is not ours, so nothing is done to it ({', '.join(action.model_dump(exclude_defaults=True))})"
+
+    async def _act_on_etcd(self, action: str) -> None:
+        """The etcd of a real cluster is left alone."""
+        self.narrator.say("etcd", f"is not ours, so nothing is done to it ({action})", "fault")
+
+    async def _send(self, _: int, packet: PacketStep) -> str:
+        """The rules and routes of a real cluster cannot be read."""
+        return f"{packet.from_} → {packet.to}: not sent, since this cluster is not ours"
+
+    async def _command(self, number: int, step: Step, line: str) -> None:
+        where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))
+        printed: list[str] = []
+
+        def show(text: str) -> None:
+            printed.append(text)
+            self.narrator.say("", text, "output")
+
+        try:
+            await self._kubectl.run(line, show)
+        except (ApiError, KubectlError, ManifestError, TransportError) as error:
+            self.stage.observer.flush()
+            if step.refused and any(step.refused in text for text in (str(error), *printed)):
+                told = str(error).replace(f"{self.loaded.folder}/", "")  # A recording is the same on every machine.
+                self.narrator.say("", f"refused, as expected: {told}", "output")
+                return
+            how = f'was refused, but not with "{step.refused}"' if step.refused else "was refused"
+            raise ScenarioError(f'{where}: steps.{number}.kubectl: "kubectl {line}" {how}: {error}') from error
+        if step.refused:
+            raise ScenarioError(f'{where}: steps.{number}.refused: "kubectl {line}" was accepted, not refused')
+
+    # -- traffic ----------------------------------------------------------------------------------------
+
+    def _loads(self) -> list[Load]:
+        """The loads of the scenario; a real cluster has none."""
+        return []
+
+    def _count(self, loads: list[Load]) -> None:
+        """The end: what became of all requests."""
+        for load in loads:
+            self.narrator.say(load.actor, load.report.words(), "output")
+            if self._writer is not None:
+                time_ns = self._since(self.stage.sim.clock.now_ns())
+                self._writer.line(time_ns, {"traffic": load.report.summary()})
+            for entry in counted(load, self.now):
+                self._counted.append(entry)
+                met = entry.verdict is Verdict.MET
+                if not met and self._lines_at_failure is None:
+                    self._lines_at_failure = list(self._lines)
+                share = f" ({entry.seen})" if entry.written else ""
+                self.narrator.verdict(f"{'✔' if met else '✘'} {entry.text}{share}", "met" if met else "failed")
+
+    # -- looking on -----------------------------------------------------------------------------------
+
+    def _changed(self, change: Change) -> None:
+        if self._writer is not None:
+            self._writer.change(msgspec.structs.replace(change, time_ns=self._since(change.time_ns)))
+        if not self._judging and any(each.kind == change.kind for one in self.judged for each in one.check.resources):
+            self._judging = True
+            loop = self.stage.sim.loop
+            loop.call_at_ns(loop.now_ns, self._judge)
+
+    def _judge(self) -> None:
+        """Once per instant at most, after everything of the instant has been published."""
+        self._judging = False
+        for entry in self.judged:
+            self._decide(entry)
+
+    def _schedule_judging(self) -> None:
+        """Time passes without changes, too: looks when the window of an expectation opens and when it closes."""
+        times = {time for entry in self.judged for time in (entry.from_seconds, entry.by_seconds)}
+        if any(entry.check.is_timed for entry in self.judged):
+            times.update(range(int(self.scenario.spec.until)))  # Timestamps have whole seconds.
+        for seconds in sorted(times):
+            self.stage.sim.loop.call_at_ns(self._origin_ns + round(seconds * 1e9), self._judge)
+
+    def _decide(self, entry: Judged) -> None:
+        before = entry.verdict
+        entry.judge(self.now, self.stage.observer.latest)
+        if entry.verdict is not before and not entry.is_of_the_end:
+            self._tell_verdict(entry)
+
+    def _tell_verdict(self, entry: Judged) -> None:
+        kind, was_ticked = entry.check.resource.kind, entry.index in self._ticked
+        if entry.verdict is Verdict.MET and not was_ticked:
+            self._ticked.add(entry.index)
+            self.narrator.verdict(f"✔ {entry.text}", "met", kind)
+        elif entry.verdict is Verdict.FAILED:
+            if self._lines_at_failure is None:
+                self.narrator.flush()
+                self._lines_at_failure = list(self._lines)
+            self.narrator.verdict(f"✘ {'no longer: ' if was_ticked else ''}{entry.text}", "failed", kind)
+
+    def _tell_last_verdicts(self) -> None:
+        """What only the end decides, and what holds only because a name is misspelt."""
+        for entry in self.judged:
+            if entry.is_of_the_end:
+                self._tell_verdict(entry)
+            check = self.scenario.spec.expect[entry.index].check
+            is_named = bool(entry.check.name or check.selector)
+            if entry.verdict is Verdict.MET and check.where and is_named and not entry.has_subject:
+                what = f"{check.get} with {check.selector}" if check.selector else check.get
+                self.narrator.say("", f'"{entry.text}" proves nothing: there was no {what} in the whole run', "warning")
+
+    def _told(self, line: Line) -> None:
+        if line.ask is None:
+            self._lines = [*self._lines[-50:], line]
+        if self._writer is not None:
+            self._writer.narrated(self._since(self.stage.sim.clock.now_ns()), line.as_row())
+        self._tell(line)
+
+    def _start_recording(self) -> None:
+        if self._trace_to is None:
+            return
+        spec = self.scenario.spec
+        about = {"name": self.scenario.metadata.name, "about": spec.title, "until": spec.until}
+        meta = {"scenario": about, "server": self.server, "seed": self.seed, "start": self.stage.sim.clock.timestamp()}
+        self._writer = RecordingWriter(self._trace_to, self.stage.sim.trace, meta)
+        for known in self.stage.observer.initial():
+            self._writer.change(known)
+        self.stage.sim.trace.details.add(ATTEMPT)
+        self.stage.sim.trace.subscribe(self._noted)
+
+    def _noted(self, record: Record) -> None:
+        if self._writer is not None and record.event == ATTEMPT:
+            self._writer.attempt(self._since(record.time_ns), record.fields)
+
+    def _since(self, time_ns: int) -> int:
+        return time_ns - self._origin_ns
+
+
+class ScenarioRun(StagedRun):
+    """One run of one scenario, on the simulated cluster that it describes or on one that runs already."""
+
+    def __init__(
+        self,
+        loaded: Loaded,
+        tell: Callable[[Line], None],
+        *,
+        seed: int | None = None,
+        trace_to: Lines | None = None,
+        everything: bool = False,
+        cluster: SimCluster | None = None,
+    ) -> None:
+        chosen = loaded.scenario.spec.seed if seed is None else seed
+        self.cluster = cluster or cluster_of(loaded.scenario, chosen, loaded.folder)
+        if cluster is None:
+            self.cluster.sim.network.host_call_refusal = self._host_call_refusal
+        self._snapshot: StoreState | None = None
+        super().__init__(
+            loaded, tell, self.cluster, partial(inject_in_step, self.cluster), seed=chosen, trace_to=trace_to,
+            everything=everything,
+        )  # fmt: skip
+
+    async def play(self) -> RunResult:
+        """Takes all steps and returns the verdicts. The cluster has booted."""
+        await self._enable_addons()
+        return await super().play()
+
+    def _host_call_refusal(self, webhook: Object) -> str:
+        """Only a run with --speed gets this far: in virtual time no URL is called."""
+        try:
+            self.loaded.consent.ask(CALLS_URL, webhook["clientConfig"]["url"])
+        except ScenarioError as error:
+            return str(error)
+        return ""
+
+    def _loads(self) -> list[Load]:
+        spec = self.scenario.spec
+        return [Load(self.cluster, each, spec.until, lambda: self.now, self.narrator.say) for each in spec.traffic]
+
+    def _act_on_registry(self, action: RegistryAction) -> str:
+        return act(self.cluster.registries, action)
+
+    async def _act_on_etcd(self, action: str) -> None:
+        etcd = self.cluster.etcd
+        if not isinstance(etcd, Balancer):
+            raise ScenarioError("a snapshot of etcd needs a cluster with etcdMembers: 3")
+        if action == "save":
+            self._snapshot = etcd.cluster.take_snapshot()
+        else:
+            assert self._snapshot is not None, "the file was checked: there is a snapshot to restore"
+            await etcd.cluster.restore(self._snapshot, 0 if action == "restore" else REVISIONS_BUMPED)
+
+    async def _send(self, number: int, packet: PacketStep) -> str:
+        try:
+            return await send(self.cluster, packet)
+        except ValueError as error:
+            where = self.loaded.locate("spec", "steps", number, "packet")
+            raise ScenarioError(f"{where}: steps.{number}.packet: {error}") from None
+
+    async def _enable_addons(self) -> None:
+        """Those that the scenario asks for, before its time begins."""
+        names = self.scenario.spec.cluster.addons
+        if not names:
+            return
+        from kubesim.addons import Addons  # Most scenarios have none.
+
+        addons = Addons(self.cluster)
+        for name in names:
+            try:
+                await addons.enable(name)
+            except BadRequestError as error:
+                raise ScenarioError(f"{self.loaded.locate('spec', 'cluster', 'addons')}: {error}") from None
+        await self.cluster.run_for(ADDONS_SECONDS)

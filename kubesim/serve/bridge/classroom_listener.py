@@ -1,0 +1,124 @@
+"""Hears a classroom, in wall time: from a broker, which is called again if it goes away, or from posts."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+from aiohttp import web
+
+from kubesim.serve.bridge.address import BrokerAddress
+from kubesim.serve.bridge.roster import Roster
+from kubesim.sim.clock import wall_seconds
+
+if TYPE_CHECKING:
+    import aiomqtt
+
+POST_BYTES_MAX = 4 << 20  # Some 10,000 Pods.
+OnProblem = Callable[[str], None]
+
+
+class Post(msgspec.Struct, frozen=True):
+    """What a cluster posts: its retained messages, by their topics below its own."""
+
+    cluster: str
+    states: dict[str, dict[str, Any]]
+
+
+async def listen(address: BrokerAddress, roster: Roster, on_problem: OnProblem) -> None:
+    """Feeds a roster until cancelled; `on_problem` gets the reason when nothing can be heard, "" when it can again."""
+    await (take_posts if address.is_teacher else subscribe)(address, roster, on_problem)
+
+
+async def take_posts(address: BrokerAddress, roster: Roster, on_problem: OnProblem) -> None:
+    """Listens at the address. It gives nothing away: the page has a port of its own, on the loopback interface."""
+    runner = web.AppRunner(letterbox(address.prefix, roster), access_log=None, shutdown_timeout=1)
+    await runner.setup()
+    try:
+        await web.TCPSite(runner, address.host, address.port).start()
+        on_problem("")
+        while True:
+            await asyncio.sleep(1)
+            roster.miss_the_silent(wall_seconds())
+    except OSError as error:
+        on_problem(str(error))
+    finally:
+        await runner.cleanup()
+
+
+def letterbox(prefix: str, roster: Roster) -> web.Application:
+    """Takes the posts for one room."""
+
+    async def take(request: web.Request) -> web.Response:
+        if request.match_info["room"] != prefix:
+            return web.Response(status=404, text="there is no such room; compare the URL with the teacher's")
+        if request.method == "GET":
+            return web.Response(status=204)
+        if request.content_type != "application/json":  # Which a strange page cannot send without asking.
+            return web.Response(status=415, text="a post is application/json")
+        try:
+            post = msgspec.json.decode(await request.read(), type=Post)
+        except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
+            return web.Response(status=400, text=str(error))
+        refused = roster.hear_all(post.cluster, post.states, wall_seconds())
+        return web.Response(status=409, text=refused) if refused else web.Response(status=204)
+
+    app = web.Application(client_max_size=POST_BYTES_MAX)
+    app.add_routes([web.post("/{room:.*}", take), web.get("/{room:.*}", take)])
+    return app
+
+
+async def subscribe(address: BrokerAddress, roster: Roster, on_problem: OnProblem) -> None:
+    """Listens to a broker."""
+    from kubesim.serve.bridge.mqtt import BACK_OFF_SECONDS, BACK_OFF_SECONDS_MAX, Failures  # aiomqtt is an extra.
+
+    back_off = BACK_OFF_SECONDS
+    while True:
+        try:
+            async with client_of(address) as client:
+                for topic in roster.topics:
+                    await client.subscribe(topic, qos=0)
+                on_problem("")
+                back_off = BACK_OFF_SECONDS
+                async for message in client.messages:
+                    if isinstance(message.payload, bytes):
+                        roster.hear(str(message.topic), message.payload)
+        except Failures as error:
+            on_problem(str(error) or type(error).__name__)
+        await asyncio.sleep(back_off)
+        back_off = min(2 * back_off, BACK_OFF_SECONDS_MAX)
+
+
+async def remove_gone(address: BrokerAddress | None, roster: Roster) -> str:
+    """Removes the clusters that are off, also from a broker, which would bring them back. Returns what went wrong."""
+    topics = roster.forget_gone()
+    if address is None or address.is_teacher or not topics:
+        return ""
+    from kubesim.serve.bridge.mqtt import Failures
+
+    try:
+        async with client_of(address) as client:
+            for topic in topics:
+                await client.publish(topic, b"", qos=1, retain=True)
+    except Failures as error:
+        return f"the broker {address} still has them: {error}"
+    return ""
+
+
+def client_of(address: BrokerAddress) -> aiomqtt.Client:
+    """The teacher's client."""
+    import aiomqtt
+
+    from kubesim.serve.bridge.mqtt import SILENT
+
+    return aiomqtt.Client(
+        address.host,
+        address.port,
+        username=address.username,
+        password=address.password,
+        protocol=aiomqtt.ProtocolVersion.V311,
+        tls_context=address.tls_context(),
+        logger=SILENT,
+    )

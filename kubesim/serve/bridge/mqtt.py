@@ -1,0 +1,384 @@
+"""The connection to a broker: a thread with a loop of its own, in wall time.
+
+A simulated cluster's time may run fast, slowly or not at all, while a broker wants its keep-alive every few real
+seconds; and a broker that is slow must not slow the cluster. So the two share nothing but the outbox. A broker that
+goes away is called again with a back-off of 1 second that doubles up to 30; then everything retained is said again, and
+the trace goes on where it was, with what was not acknowledged once more (at least once: `serial` identifies repeats).
+
+A command that the broker has kept was meant for another moment and is not carried out.
+MQTT 3.1.1, which every broker speaks; the client is aiomqtt (once called asyncio-mqtt).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import logging
+import os
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from importlib import metadata
+from threading import Thread
+from typing import Any
+
+import aiomqtt
+
+from kubesim.serve.bridge.address import BrokerAddress
+from kubesim.serve.bridge.publisher import Outbox
+from kubesim.serve.bridge.topics import Message, Topics, encoded
+from kubesim.sim.clock import wall_now
+
+BACK_OFF_SECONDS = 1.0
+BACK_OFF_SECONDS_MAX = 30.0
+KEEP_ALIVE_SECONDS = 15
+ANSWER_SECONDS_MAX = 20.0
+IN_FLIGHT = 64
+TICK_SECONDS = 1.0
+SILENT = logging.getLogger("kubesim.serve.bridge")
+SILENT.addHandler(logging.NullHandler())
+SILENT.propagate = False
+SILENT.setLevel(logging.CRITICAL)
+
+Log = Callable[..., None]
+Failures = (aiomqtt.MqttError, OSError, TimeoutError)
+
+
+class NameTakenError(Exception):
+    """Another cluster is on the bus under this name."""
+
+
+class Connection:
+    """Sends what is in its `outbox` to a broker, and receives commands.
+
+    `on_command(what, payload)` and `on_tick()` are called in this connection's thread, `log(event, **fields)` too.
+    """
+
+    def __init__(
+        self,
+        address: BrokerAddress,
+        topics: Topics,
+        *,
+        takes_commands: bool = False,
+        on_command: Callable[[str, bytes], None] = lambda *_: None,
+        on_tick: Callable[[], None] = lambda: None,
+        log: Log = lambda *_, **__: None,
+    ) -> None:
+        self._address = address
+        self._topics = topics
+        self.outbox = Outbox(self._wake)
+        self._takes_commands = takes_commands
+        self._on_command = on_command
+        self._on_tick = on_tick
+        self._log = log
+        self._instance = f"{os.getpid()}-{wall_now():%Y%m%d%H%M%S%f}"
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._news: asyncio.Event | None = None
+        self._main: asyncio.Task[None] | None = None
+        self._closing = False
+        self._told_dropped = 0
+        self._limit = PacketLimit()
+        self._last_failure = ""
+        self._thread = Thread(target=self._run, name="mqtt", daemon=True)
+
+    def start(self) -> None:
+        """Begins to connect; returns at once."""
+        self._thread.start()
+
+    def close(self, drain_seconds: float) -> int:
+        """Sends what waits, for `drain_seconds` at most, says goodbye; the result is how many messages are left."""
+        self._closing = True
+        self._wake()
+        self._thread.join(drain_seconds)
+        if self._thread.is_alive() and self._loop is not None and self._main is not None:
+            with suppress(RuntimeError):  # It has ended meanwhile.
+                self._loop.call_soon_threadsafe(self._main.cancel)
+            self._thread.join(BACK_OFF_SECONDS)
+        return len(self.outbox)
+
+    @property
+    def last_failure(self) -> str:
+        """Why the broker is not reached at present; "" if it is."""
+        return self._last_failure
+
+    # -- the thread -----------------------------------------------------------------------------------
+
+    def _run(self) -> None:
+        with asyncio.Runner() as runner, suppress(asyncio.CancelledError):
+            runner.run(self._stay_connected())
+
+    async def _stay_connected(self) -> None:
+        self._loop, self._main = asyncio.get_running_loop(), asyncio.current_task()
+        self._news = asyncio.Event()
+        back_off = BACK_OFF_SECONDS
+        while True:
+            try:
+                async with self._client() as client:
+                    if await is_taken(client, self._topics, self._instance):
+                        raise NameTakenError(f'another cluster is on the bus as "{self._topics.cluster}"')
+                    back_off = BACK_OFF_SECONDS
+                    self._note_connected()
+                    await self._serve(client)
+                    return
+            except (*Failures, NameTakenError) as error:
+                self._note_failure(error, back_off)
+            if self._closing:
+                return
+            with suppress(TimeoutError):
+                async with asyncio.timeout(back_off):
+                    await self._closed()
+            back_off = min(2 * back_off, BACK_OFF_SECONDS_MAX)
+
+    def _client(self) -> aiomqtt.Client:
+        address = self._address
+        return aiomqtt.Client(
+            address.host,
+            address.port,
+            username=address.username,
+            password=address.password,
+            identifier=client_identifier(self._instance),
+            protocol=aiomqtt.ProtocolVersion.V311,
+            tls_context=address.tls_context(),
+            keepalive=KEEP_ALIVE_SECONDS,
+            timeout=ANSWER_SECONDS_MAX,
+            will=aiomqtt.Will(self._topics.bridge, self._standing("offline"), 1, True),
+            logger=SILENT,
+        )
+
+    async def _serve(self, client: aiomqtt.Client) -> None:
+        """One connection, until it breaks (one of `Failures`) or everything is said and we are closing."""
+        await sweep(client, self._topics, self.outbox)
+        await client.subscribe(self._topics.commands, qos=1)
+        self.outbox.say_again()
+        helpers = [asyncio.create_task(self._hear(client)), asyncio.create_task(self._tick())]
+        helpers[0].add_done_callback(lambda _: self._wake())
+        try:
+            await self._say(client, "online")
+            await self._send(client, helpers[0])
+            await self._say(client, "offline")
+        finally:
+            for helper in helpers:
+                helper.cancel()
+                with suppress(asyncio.CancelledError, *Failures):
+                    await helper
+
+    async def _send(self, client: aiomqtt.Client, hearing: asyncio.Task[None]) -> None:
+        assert self._news is not None, "made before the first connection"
+        while True:
+            if hearing.done():
+                hearing.result()
+            batch = self.outbox.take(IN_FLIGHT)
+            if batch:
+                await self._publish(client, [message for message in batch if self._may_send(message)], hearing)
+            elif self._closing:
+                return
+            else:
+                try:
+                    async with asyncio.timeout(QUIET_SECONDS):
+                        await self._news.wait()
+                except TimeoutError:
+                    await self._say(client, "online")
+            self._news.clear()
+            if self.outbox.dropped != self._told_dropped:
+                await self._say(client, "online")
+
+    def _may_send(self, message: Message) -> bool:
+        """Drops what is larger than the broker takes."""
+        if self._limit.allows(message):
+            return True
+        self.outbox.drop(message)
+        self._log("bus_message_too_large", topic=message.topic, bytes=len(message.payload))
+        return False
+
+    async def _publish(self, client: aiomqtt.Client, batch: list[Message], hearing: asyncio.Task[None]) -> None:
+        """Sends some messages in order; what the broker has not taken goes back. `hearing` ends with the connection."""
+        sending = [
+            asyncio.create_task(client.publish(topic, payload, qos=qos, retain=retain))
+            for topic, payload, qos, retain in batch
+        ]
+
+        def stop(_: object) -> None:
+            for each in sending:
+                each.cancel()
+
+        hearing.add_done_callback(stop)
+        try:
+            results = await asyncio.gather(*sending, return_exceptions=True)
+        except asyncio.CancelledError:
+            self.outbox.give_back(batch)
+            raise
+        finally:
+            hearing.remove_done_callback(stop)
+        failed = next((place for place, result in enumerate(results) if isinstance(result, BaseException)), None)
+        if failed is None:
+            self._limit.note_taken()
+            return
+        self.outbox.give_back(batch[failed:])
+        if hearing.done():
+            self._limit.note_hung_up(batch[failed:])
+            hearing.result()
+        error = results[failed]
+        assert isinstance(error, BaseException), "it was found as one"
+        raise error
+
+    async def _hear(self, client: aiomqtt.Client) -> None:
+        try:
+            async for message in client.messages:
+                topic, payload = str(message.topic), message.payload
+                if not self._topics.is_command(topic) or not isinstance(payload, bytes):
+                    continue
+                if message.retain:
+                    self._log("bus_command_ignored", topic=topic, why="it is retained, so it may be old")
+                else:
+                    self._on_command(self._topics.command(topic), payload)
+        except aiomqtt.MqttError as error:
+            raise ConnectionResetError("the broker has ended the connection") from error
+
+    async def _tick(self) -> None:
+        while True:
+            await asyncio.sleep(TICK_SECONDS)
+            self._on_tick()
+
+    async def _say(self, client: aiomqtt.Client, state: str) -> None:
+        self._told_dropped = self.outbox.dropped
+        await client.publish(self._topics.bridge, self._standing(state), qos=1, retain=True)
+
+    def _standing(self, state: str) -> bytes:
+        fields: dict[str, Any] = {
+            "state": state,
+            "cluster": self._topics.cluster,
+            "kubesim": metadata.version("kubesim"),
+            "instance": self._instance,
+            "commands": self._takes_commands,
+            "dropped": self.outbox.dropped,
+        }
+        return encoded(fields)
+
+    # -- what is said about it --------------------------------------------------------------------------
+
+    def _note_connected(self) -> None:
+        self._last_failure = ""
+        self._log("bus_connected", broker=str(self._address), waiting=len(self.outbox), dropped=self.outbox.dropped)
+
+    def _note_failure(self, error: BaseException, back_off: float) -> None:
+        text = str(error) or type(error).__name__
+        if text != self._last_failure:
+            self._last_failure = text
+            fields = {"broker": str(self._address), "error": text, "retry_in_seconds": back_off}
+            self._log("bus_not_connected", **fields, waiting=len(self.outbox), dropped=self.outbox.dropped)
+
+    def _wake(self) -> None:
+        if self._loop is not None and self._news is not None:
+            with suppress(RuntimeError):  # The thread has ended.
+                self._loop.call_soon_threadsafe(self._news.set)
+
+    async def _closed(self) -> None:
+        assert self._news is not None, "made before the first connection"
+        while not self._closing:
+            await self._news.wait()
+            self._news.clear()
+
+
+# How large a message the broker takes. MQTT 3.1.1 has no word for it: the broker hangs up, every time. Pure.
+
+BYTES_SAFE = 16 << 10  # Every broker takes that much. What is smaller is not why it hung up.
+ATTEMPTS_MAX = 3
+
+
+class PacketLimit:
+    """Finds the message that ends one connection after the other; nothing of that size is sent any more."""
+
+    def __init__(self) -> None:
+        self._refused_bytes: int | None = None
+        self._suspect: Message | None = None
+        self._attempts = 0
+
+    def allows(self, message: Message) -> bool:
+        """Whether the broker may take it."""
+        return self._refused_bytes is None or len(message.payload) < self._refused_bytes
+
+    def note_hung_up(self, waiting: Sequence[Message]) -> None:
+        """The broker ended the connection before it acknowledged these: the largest may be the reason."""
+        largest = max(waiting, key=lambda message: len(message.payload))
+        if len(largest.payload) < BYTES_SAFE:
+            return
+        self._attempts = self._attempts + 1 if largest == self._suspect else 1
+        self._suspect = largest
+        if self._attempts == ATTEMPTS_MAX:
+            self._refused_bytes = len(largest.payload)
+
+    def note_taken(self) -> None:
+        """All that was sent has arrived."""
+        self._suspect = None
+
+
+# What a broker has kept of a cluster: its states, and whether it is online. All of it may be old.
+
+SILENT_SECONDS = 0.3  # How long a broker may be silent after its last retained message.
+QUIET_SECONDS = 3.0  # After so long without messages a cluster publishes that it is online.
+DEAD_SECONDS = 3 * QUIET_SECONDS
+
+
+async def retained(client: aiomqtt.Client, topics: tuple[str, ...]) -> list[tuple[str, bytes]]:
+    """Topics and payloads of the messages that the broker has kept."""
+    for topic in topics:
+        await client.subscribe(topic, qos=0)  # Of higher ones mosquitto queues 1000 and drops the rest.
+    found = []
+    messages = aiter(client.messages)
+    while True:
+        try:
+            async with asyncio.timeout(SILENT_SECONDS):
+                message = await anext(messages)
+        except TimeoutError:
+            break
+        wanted = any(message.topic.matches(topic) for topic in topics)  # Some brokers send others, too.
+        if wanted and isinstance(message.payload, bytes):
+            found.append((str(message.topic), message.payload))
+    for topic in topics:
+        await client.unsubscribe(topic)
+    return found
+
+
+async def sweep(client: aiomqtt.Client, topics: Topics, outbox: Outbox) -> None:
+    """Clears what an earlier life of this cluster left behind: Pods that are no more.
+
+    A broker may hand out a part at a time, so it looks until it finds nothing, or again what it may not clear.
+    """
+    cleared: list[str] = []
+    while True:
+        found = await retained(client, topics.states)
+        old = [topic for topic, payload in found if payload and not outbox.knows(topic)]
+        if not old or old == cleared:
+            return
+        for topic in old:
+            await client.publish(topic, b"", qos=1, retain=True)
+        cleared = old
+
+
+async def is_taken(client: aiomqtt.Client, topics: Topics, instance: str) -> bool:
+    """Whether another cluster than `instance` is on the bus under our name."""
+    for _, payload in await retained(client, (topics.bridge,)):
+        if b'"state":"online"' in payload and instance.encode() not in payload:
+            return await gives_signs_of_life(client, topics)
+    return False
+
+
+async def gives_signs_of_life(client: aiomqtt.Client, topics: Topics) -> bool:
+    """Whether the cluster of that name still publishes. A broker that lost its power has sent no last will."""
+    everything = f"{topics.base}#"
+    await client.subscribe(everything, qos=0)
+    messages = aiter(client.messages)
+    try:
+        async with asyncio.timeout(DEAD_SECONDS):
+            while True:
+                message = await anext(messages)
+                if not message.retain and not topics.is_command(str(message.topic)):
+                    return b'"state":"offline"' not in bytes(message.payload or b"")
+    except TimeoutError:
+        return False
+    finally:
+        await client.unsubscribe(everything)
+
+
+def client_identifier(instance: str) -> str:
+    """23 letters and digits: the most that every broker must accept (MQTT 3.1.1, 3.1.3.1)."""
+    return f"kubesim{hashlib.sha256(instance.encode()).hexdigest()[:16]}"

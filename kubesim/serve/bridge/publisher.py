@@ -1,0 +1,196 @@
+"""Turns what happens in a cluster into messages: runs in the cluster's thread, and never waits.
+
+It reads what the recorder and the narrator read: changes come from the cluster's observer, the other facts from its
+trace. What it publishes of the trace are the recording's own lines, so a run watched over the bus and its `--trace`
+file tell the same story.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from threading import Lock
+
+import orjson
+
+from kubesim.cluster import SimCluster
+from kubesim.history.recording import Change
+from kubesim.serve.bridge.topics import QOS_CLOCK, QOS_STATE, Fields, Message, Topics, encoded
+from kubesim.sim import Mode, Record, SimLoop
+
+
+class Publisher:
+    """Publishes one cluster. Its `write` takes the lines of a recording, as a file would."""
+
+    def __init__(self, cluster: SimCluster, topics: Topics, outbox: Outbox) -> None:
+        self._cluster = cluster
+        self._topics = topics
+        self._outbox = outbox
+        self._lines = 0
+        self._components: dict[str, bytes] = {}  # Topic -> what was last said.
+        self._clock = b""
+        self._since_ns = 0
+
+    def start(self) -> None:
+        """Publishes the present state, and every change from here on. The cluster has booted."""
+        self._since_ns = self._cluster.sim.clock.now_ns()
+        for change in self._cluster.observer.initial():
+            self._state(change)
+        self._cluster.observer.listen(self._state)
+        self._cluster.sim.trace.subscribe(self._record)
+        self.tick()
+
+    def tick(self) -> None:
+        """Publishes what makes no change in the API: the clock, and which processes run. Called periodically."""
+        self._say_components()
+        self._say_clock()
+
+    def write(self, line: bytes) -> int:
+        """One line of the recording."""
+        self._lines += 1
+        self._outbox.put(self._topics.trace(line, self._lines))
+        return len(line)
+
+    def _state(self, change: Change) -> None:
+        message = self._topics.state(change)
+        if message is not None:
+            self._outbox.put(message)
+
+    def _record(self, record: Record) -> None:
+        seconds = round((record.time_ns - self._since_ns) / 1e9, 6)
+        self.write(orjson.dumps({"t": seconds, "record": {"event": record.event, **record.fields}}, default=str))
+        if record.event == "fault":  # The record comes before the change.
+            self._cluster.sim.loop.call_soon(self.tick)
+
+    def _say_components(self) -> None:
+        hosts = self._cluster.faults.hosts.values()
+        messages = [self._topics.component(name, host) for host in hosts for name in host.processes]
+        present = {message.topic for message in messages}
+        for topic in [topic for topic in self._components if topic not in present]:
+            del self._components[topic]  # A node was taken away.
+            self._outbox.put(Message(topic, b"", QOS_STATE, True))
+        for message in messages:
+            if self._components.get(message.topic) != message.payload:
+                self._components[message.topic] = message.payload
+                self._outbox.put(message)
+
+    def _say_clock(self) -> None:
+        payload = encoded(self.clock())
+        if payload != self._clock:
+            self._clock = payload
+            self._outbox.put(Message(self._topics.clock, payload, QOS_CLOCK, True))
+
+    def clock(self) -> Fields:
+        """The clock as it is published."""
+        clock, loop = self._cluster.sim.clock, self._cluster.sim.loop
+        assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
+        return {
+            "mode": "paused" if loop.mode is Mode.PAUSED else "running",
+            "speed": loop.speed,
+            "date": clock.timestamp(),
+            "seconds": round(clock.now(), 3),
+        }
+
+
+def from_thread(cluster: SimCluster, call: Callable[..., object], *args: object) -> None:
+    """Calls something in the cluster's thread, soon; nothing happens if its loop is closed already."""
+    try:
+        cluster.sim.loop.call_soon_threadsafe(call, *args)
+    except RuntimeError:
+        return
+
+
+# What waits to be published: bounded, and shared by two threads.
+#
+# The cluster's thread puts in and never waits; the connection's thread takes out. Of a retained topic only the latest
+# message waits, and what the broker should hold is kept, to be sent again to a broker that lost it. Of the trace at
+# most `records_max` lines wait: beyond that the oldest are dropped and counted.
+
+RECORDS_MAX = 20_000
+
+
+class Outbox:
+    """Messages on their way to the broker. `wake` is called when a message comes into an empty outbox."""
+
+    def __init__(self, wake: Callable[[], None] = lambda: None, records_max: int = RECORDS_MAX) -> None:
+        self.dropped = 0  # Messages that did not reach the broker, and never will.
+        self._wake = wake
+        self._records_max = records_max
+        self._lock = Lock()
+        self._records: deque[Message] = deque()
+        self._states: dict[str, Message] = {}  # Topic -> the latest message that was not sent yet.
+        self._known: dict[str, Message] = {}  # Topic -> what the broker should hold.
+
+    def put(self, message: Message) -> None:
+        """Adds a message; never waits."""
+        with self._lock:
+            was_empty = not (self._records or self._states)
+            if message.retain:
+                self._remember(message)
+            else:
+                self._records.append(message)
+                if len(self._records) > self._records_max:
+                    self._records.popleft()
+                    self.dropped += 1
+        if was_empty:
+            self._wake()
+
+    def take(self, count: int) -> list[Message]:
+        """Up to `count` messages: states first, then the trace in its order."""
+        with self._lock:
+            taken = [self._states.pop(topic) for topic in list(self._states)[:count]]
+            while self._records and len(taken) < count:
+                taken.append(self._records.popleft())
+        return taken
+
+    def take_all_states(self) -> list[Message]:
+        """Every state that holds now, changed or not."""
+        with self._lock:
+            self._states.clear()
+            return list(self._known.values())
+
+    def give_back(self, messages: list[Message]) -> None:
+        """What was taken and perhaps not delivered; it goes out again, in its old order."""
+        with self._lock:
+            for message in messages:
+                if message.retain:
+                    self._states.setdefault(message.topic, message)  # Unless something newer waits.
+            records = [message for message in messages if not message.retain]
+            self._records.extendleft(reversed(records))
+            while len(self._records) > self._records_max:
+                self._records.popleft()
+                self.dropped += 1
+
+    def drop(self, message: Message) -> None:
+        """A message that was taken, and that the broker never takes."""
+        with self._lock:
+            self.dropped += 1
+            if self._known.get(message.topic) == message:
+                del self._known[message.topic]
+
+    def say_again(self) -> None:
+        """Sends all retained messages again: a restarted broker may have lost them."""
+        with self._lock:
+            self._states = {**self._known, **self._states}
+
+    def knows(self, topic: str) -> bool:
+        """Whether a retained topic is one of ours at present."""
+        with self._lock:
+            return topic in self._known
+
+    def is_empty(self) -> bool:
+        """Whether nothing waits."""
+        with self._lock:
+            return not (self._records or self._states)
+
+    def __len__(self) -> int:
+        with self._lock:
+            return len(self._records) + len(self._states)
+
+    def _remember(self, message: Message) -> None:
+        self._states.pop(message.topic, None)  # The newer one stands at the end.
+        self._states[message.topic] = message
+        if message.payload:
+            self._known[message.topic] = message
+        else:
+            self._known.pop(message.topic, None)

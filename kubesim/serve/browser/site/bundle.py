@@ -1,0 +1,80 @@
+"""All Python of a tab as one file: the standard library, the dependencies, kubesim, and its lessons and exercises.
+
+Byte code loads several times as fast as source, and compresses to twice the size. So a tab is tried once, in Node;
+what it imports goes in as byte code, the rest as source. The file is a line of JSON with the path and length of each
+part, and then the parts (page/python.js reads it).
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from io import BytesIO
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from zipfile import ZipFile
+
+from kubesim.serve.browser.build import STAMP, build_id, own_files
+from kubesim.serve.browser.site.fetching import PYTHON, WHEELS, Files, Progress, call, npm_package, wheel
+
+HERE = Path(__file__).parent
+STANDARD = f"lib/python{PYTHON}"
+# What only serves sockets, processes, other people's clusters, tests and debugging.
+LEFT_OUT = re.compile(
+    r"(kubesim/(serve/(bridge|submissions)|serve/browser/(page|site)|cli/(coverage|top)|etcd/grpc"
+    r"|interop/(importing|what_if)|history/web/page|testing)"
+    r"|pydantic/(v1|mypy)|_?yaml/_yaml|_yaml|rich/(__main__|_win\w+|layout|markdown|progress|prompt|syntax|traceback)"
+    r"|_pyrepl|_pydatetime|_pyio|bdb|doctest|ftplib|imaplib|mailbox|multiprocessing|optparse|pdb|pickletools|plistlib"
+    r"|poplib|profile|pstats|pydoc|smtplib|sqlite3|trace|unittest|wave|xml|xmlrpc"
+    r"|encodings/(cp(?!437)|mac|iso|koi|euc|shift)\w*)[/.].*"
+    r"|.*(__pycache__/.*|\.dist-info/.*|\.pyi|\.zi|narration\.txt)"
+)
+
+
+def bundle(progress: Progress) -> bytes:
+    """The file, not compressed yet."""
+    pyodide = npm_package("pyodide", progress)
+    with ZipFile(BytesIO(pyodide["python_stdlib.zip"])) as archive:
+        files = {each.filename: archive.read(each) for each in archive.infolist() if not each.is_dir()}
+    for name in WHEELS:
+        files |= wheel(name, progress)
+    files |= own_files() | {"orjson.py": (HERE / "orjson_on_msgspec.py").read_bytes()}
+    files[STAMP] = build_id().encode()
+    files = {f"/{STANDARD}/{name}": content for name, content in files.items() if not LEFT_OUT.fullmatch(name)}
+    progress("compiling kubesim for the browser")
+    for name, code in in_node(joined(files), (HERE / "compiling.py").read_text("utf-8")).items():
+        del files[f"/{name.removesuffix('c')}"]
+        files[f"/{name}"] = code
+    return joined(files)
+
+
+def joined(files: Files) -> bytes:
+    """Files of one type stand together, which compresses better."""
+    names = sorted(files, key=lambda name: (Path(name).suffix, name))
+    index = json.dumps([(name, len(files[name])) for name in names]).encode()
+    return b"".join([index, b"\n", *(files[name] for name in names)])
+
+
+def in_node(bundled: bytes, program: str) -> Files:
+    """Runs a Python program as a tab would, but in Node. The result is what it writes into /out."""
+    scripts = {"python.mjs": HERE.parent / "page" / "python.js", "in_node.mjs": HERE / "in_node.mjs"}
+    given = npm_package("pyodide") | {name: path.read_bytes() for name, path in scripts.items()}
+    with TemporaryDirectory() as name:
+        folder = Path(name)
+        write(folder, given | {"bundle": bundled, "program.py": program.encode(), "python_stdlib.zip": empty_zip()})
+        (out := folder / "out").mkdir()
+        call(["node", "in_node.mjs"], folder, "kubesim does not run in Pyodide")
+        return {path.relative_to(out).as_posix(): path.read_bytes() for path in out.rglob("*") if path.is_file()}
+
+
+def empty_zip() -> bytes:
+    """Stands for the standard library that Pyodide insists on loading."""
+    ZipFile(content := BytesIO(), "w").close()
+    return content.getvalue()
+
+
+def write(folder: Path, files: Files) -> None:
+    """Writes files, with the folders that they need."""
+    for name, content in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_bytes(content)

@@ -1,0 +1,222 @@
+"""The static files of a site, and a server to try them with.
+
+    index.html, offline.js      the only names that links and browsers know
+    kubesim-HASH/               all else; another content is another name, so a browser keeps these for good
+        *.js, dashboard.html    the dashboard, as `kubesim dashboard` serves it but for server.js
+        film-NAME.html          a recorded lesson
+        lesson-NAME.json        its title and text
+        tab/                    the page around them (kubesim/serve/browser/page)
+        others/                 Pyodide, xterm.js, and the decoder of xz
+
+The two large files are compressed with xz and unpacked by the page, since a plain server compresses nothing.
+"""
+
+from __future__ import annotations
+
+import gzip
+import json
+import lzma
+import os
+import re
+import shutil
+from contextlib import suppress
+from functools import partial
+from hashlib import sha256
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from io import BytesIO
+from pathlib import Path
+
+import msgspec
+
+from kubesim.history.recording import decode_lines
+from kubesim.history.web import data_of, live_page
+from kubesim.history.web.report import joined
+from kubesim.lessons.exercise.course import Learned, overview, title_in
+from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.lessons.scenario.library import library
+from kubesim.serve.browser.build import own_files
+from kubesim.serve.browser.site.bundle import bundle, empty_zip, write
+from kubesim.serve.browser.site.fetching import (
+    NPM,
+    PYODIDE,
+    WHEELS,
+    Files,
+    Progress,
+    SiteError,
+    cache_folder,
+    npm_package,
+    wheel,
+)
+from kubesim.sim import run
+from kubesim.sim.blocking_work import process_pool
+
+CDN = f"https://cdn.jsdelivr.net/pyodide/v{PYODIDE}/full/"
+FOLDER = re.compile(r"kubesim-[0-9a-f]{12}")
+BUILDS_KEPT = 3
+WORKERS_MAX = 8
+# By their name in others/. Some servers do not know that .mjs is JavaScript.
+OTHERS = {
+    "xterm.js": ("@xterm/xterm", "lib/xterm.mjs"),
+    "xterm.css": ("@xterm/xterm", "css/xterm.css"),
+    "fit.js": ("@xterm/addon-fit", "lib/addon-fit.mjs"),
+    "xz.js": ("xz-decompress", "dist/package/xz-decompress.js"),
+    "pyodide.js": ("pyodide", "pyodide.mjs"),
+    "pyodide.asm.js": ("pyodide", "pyodide.asm.mjs"),
+}
+
+
+class Made(msgspec.Struct, frozen=True):
+    """What takes a minute to make: the large files with their lengths when unpacked, and the data of each film."""
+
+    packed: dict[str, tuple[bytes, int]]
+    films: dict[str, bytes]
+    recordings: dict[str, str]  # The SHA-256 of the run that each film shows.
+
+
+def build_site(folder: Path, progress: Progress = lambda _: None, cdn: str = "") -> int:
+    """Writes a site, over an earlier one; the result is its bytes. `cdn` is where Pyodide is, if not in the site."""
+    index = folder / "index.html"
+    try:
+        if index.exists() and not FOLDER.search(index.read_text("utf-8", "replace")):
+            raise SiteError(f"{index} is another page, and stays as it is; name a new folder")
+        folder.mkdir(parents=True, exist_ok=True)
+        site = site_files(made(progress), cdn)
+        write(folder, site)
+        for old in folder.iterdir():
+            if FOLDER.fullmatch(old.name) and f"{old.name}/site.json" not in site:
+                shutil.rmtree(old)
+    except OSError as error:
+        raise SiteError(f"{error.filename or folder} cannot be written ({error.strerror})") from None
+    return sum(map(len, site.values()))
+
+
+def made(progress: Progress = lambda _: None) -> Made:
+    """From the cache, unless kubesim or its library has changed."""
+    for name in NPM:
+        npm_package(name, progress)
+    sources = {name: content for name, content in own_files().items() if "/page/" not in name}
+    kept = cache_folder() / f"made-{hash_of(sources)}"
+    with suppress(OSError, msgspec.MsgspecError):
+        return msgspec.msgpack.decode(kept.read_bytes(), type=Made)
+    large = {"kubesim.xz": bundle(progress), "others/pyodide.wasm.xz": npm_package("pyodide")["pyodide.asm.wasm"]}
+    found, lessons = Made({}, {}, {}), library()
+    with process_pool(min(os.cpu_count() or 1, WORKERS_MAX)) as pool:
+        packing = {name: pool.submit(compressed, each) for name, each in large.items()}
+        progress("compressing")
+        for name, film in zip(lessons, pool.map(filmed, lessons.values()), strict=True):
+            found.films[name], found.recordings[name] = film
+            progress(f"filming the lessons: {len(found.films)} of {len(lessons)}")
+        found.packed.update({name: (each.result(), len(large[name])) for name, each in packing.items()})
+    kept.write_bytes(msgspec.msgpack.encode(found))
+    for old in sorted(kept.parent.glob("made-*"), key=os.path.getmtime)[:-BUILDS_KEPT]:
+        old.unlink(missing_ok=True)
+    return found
+
+
+def compressed(content: bytes) -> bytes:
+    """As xz, with a checksum that the page's decoder knows; neither kind of code is aligned to words (`pb`)."""
+    return lzma.compress(
+        content, check=lzma.CHECK_CRC32, filters=[{"id": lzma.FILTER_LZMA2, "preset": 6, "pb": 0, "lc": 4}]
+    )
+
+
+def filmed(path: Path) -> tuple[bytes, str]:
+    """Plays a lesson as `kubesim run --report` does: the data of its page, and the hash of its recording."""
+    loaded, recording = load_scenario(path), BytesIO()
+    run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording))
+    data = data_of(decode_lines(recording.getvalue().splitlines()))
+    return msgspec.json.encode(data), sha256(recording.getvalue()).hexdigest()
+
+
+def site_files(slow: Made, cdn: str) -> Files:
+    """Every file by its path."""
+    own, packages = own_files(), {name: npm_package(name) for name in NPM}
+    page = {f"tab/{name}": content for name, content in below(own, "kubesim/serve/browser/page/").items()}
+    index, offline = page.pop("tab/index.html").decode(), page.pop("tab/offline.js")
+    page |= {
+        name: content for name, content in below(own, "kubesim/history/web/page/").items() if not name.endswith(".html")
+    }
+    page |= {f"others/{name}": packages[package][path] for name, (package, path) in OTHERS.items()}
+    page |= {
+        "server.js": b'export * from "./tab/server.js";\n',
+        "dashboard.html": live_page("Cluster").encode(),
+        "film.js": joined("main.js").encode(),
+        "library.json": json.dumps(overview(Learned())).encode(),
+        "others/empty.zip": empty_zip(),
+    }
+    packed = dict(slow.packed)
+    if cdn:
+        del page["others/pyodide.js"], page["others/pyodide.asm.js"], packed["others/pyodide.wasm.xz"]
+    large = [{"name": name, "bytes": len(content), "length": length} for name, (content, length) in packed.items()]
+    page["site.json"] = json.dumps({"cdn": cdn, "large": large, "offline": [*page, "site.json"]}).encode()
+    page |= {name: content for name, (content, _) in packed.items()} | step_files(slow.films)
+    page["others/licences.txt"] = licences(packages | {name: wheel(name) for name in WHEELS})
+    folder = f"kubesim-{hash_of(page)}"
+    top = {".nojekyll": b"", "offline.js": offline, "index.html": index.replace("{{folder}}", folder).encode()}
+    return {f"{folder}/{name}": content for name, content in page.items()} | top
+
+
+def step_files(films: Files) -> Files:
+    """What the page shows of a lesson before any Python runs."""
+    found = {}
+    for name, path in library().items():
+        title, text = title_in(path), path.with_name("lesson.md").read_text("utf-8")
+        found[f"lesson-{name}.json"] = json.dumps({"title": title, "text": text}).encode()
+        found[f"film-{name}.html"] = live_page(title, module="film.js", data=json.loads(films[name])).encode()
+    return found
+
+
+def licences(packages: dict[str, Files]) -> bytes:
+    """A published site hands on the work of others, under their terms."""
+    parts = [b"Pyodide holds CPython, under the Python Software Foundation License Version 2."]
+    for name, package in packages.items():
+        said = json.loads(package.get("package.json", b"{}"))
+        parts.append(
+            f"== {name} {(NPM | WHEELS)[name][0]} {said.get('license', '')} {said.get('homepage', '')}".encode()
+        )
+        parts += [content for path, content in package.items() if re.search(r"(^|/)(LICENSE|NOTICE)", path)]
+    return b"\n\n".join(parts)
+
+
+def below(found: Files, folder: str) -> Files:
+    """The files in a folder, by their path from there."""
+    return {name.removeprefix(folder): content for name, content in found.items() if name.startswith(folder)}
+
+
+def hash_of(found: Files) -> str:
+    """Twelve digits that change with any name or content."""
+    return sha256(msgspec.msgpack.encode(found, order="sorted")).hexdigest()[:12]
+
+
+class SiteHandler(SimpleHTTPRequestHandler):
+    """Serves a folder without a log; what never changes it compresses and lets browsers keep, as public hosts do."""
+
+    def do_GET(self) -> None:
+        """Answers one request."""
+        path = Path(self.translate_path(self.path))
+        takes_gzip = "gzip" in self.headers.get("Accept-Encoding", "")
+        with suppress(ConnectionError):  # The browser has gone on to another page.
+            if not (takes_gzip and FOLDER.search(str(path)) and path.suffix != ".xz" and path.is_file()):
+                super().do_GET()
+                return
+            content = gzip.compress(path.read_bytes(), 6)
+            self.send_response(200)
+            self.send_header("Content-Type", self.guess_type(path))
+            self.send_header("Content-Encoding", "gzip")
+            self.send_header("Content-Length", str(len(content)))
+            self.send_header("Cache-Control", "max-age=31536000, immutable")
+            self.end_headers()
+            self.wfile.write(content)
+
+    def log_message(self, *_: object, **__: object) -> None:
+        """Says nothing."""
+
+
+def server_of(folder: Path, port: int, handler: type[SimpleHTTPRequestHandler] = SiteHandler) -> ThreadingHTTPServer:
+    """A server on loopback that is not started yet."""
+    try:
+        server = ThreadingHTTPServer(("127.0.0.1", port), partial(handler, directory=str(folder)))
+    except OSError as error:
+        raise SiteError(f"port {port} cannot be opened ({error.strerror}); choose another with --port") from None
+    server.socket.listen(128)  # A page asks for all its modules at once.
+    return server

@@ -1,0 +1,220 @@
+"""One tab: answers the page, gives the cluster its turns, and says what there is to show and to keep.
+
+page/worker.js calls `turn` with the page's requests, {"number", "path", "body"}, whenever there is one or a timer is
+due. Requests that only look are answered here; all others are inputs of the journal (`TabCluster.take`).
+"""
+
+from __future__ import annotations
+
+import gc
+from base64 import b64encode
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from inspect import isawaitable
+from pathlib import Path
+from tempfile import mkdtemp
+from typing import Any
+
+import msgspec
+
+from kubesim.api.stored import Object
+from kubesim.api.traffic import ANSWERED, CONNECTED, Connection, Reply
+from kubesim.history.recording import Change
+from kubesim.serve.browser.build import build_id
+from kubesim.serve.browser.desk import Post, in_words
+from kubesim.serve.browser.journal import Journal, Kept, Leg, OpeningError, Snapshot, Start
+from kubesim.serve.browser.problems import problems_in
+from kubesim.serve.browser.tab_cluster import TabCluster
+from kubesim.serve.service.dashboard_feed import News, Place
+from kubesim.sim.simulation import ALLOCATIONS_BETWEEN_COLLECTIONS
+
+REPLAYED_REVISIONS_MAX = 10_000  # Two hours of a small cluster, which are played again in some seconds.
+WAIT_SECONDS_MAX = 1.0
+PASSED_SECONDS_MAX = 2.0  # Of one turn: the time of a hidden tab is slow, and that of a sleeping laptop stands still.
+SHOWN_LETTERS_MAX = 200_000  # Of one turn; the terminal would scroll the rest away.
+REQUESTS_MAX = 8  # Drawn of one turn.
+SHEET_SECONDS = 5
+RESTARTED = (
+    "The cluster was restarted from its snapshot: objects and your files are as they were, containers start anew."
+)
+
+
+class Tab:
+    """Goes on with what `kept` returned in an earlier visit, or begins at `start`. `folder` is for its own use."""
+
+    def __init__(self, start: Start, folder: Path, kept: bytes = b"") -> None:
+        self._folder = folder
+        self._messages: list[Object] = []
+        self._journal = Journal(1, start, [Leg()])
+        self.running = self._resume(kept) if kept else self._boot(None)
+        self.running.desk.is_live = True
+        self._news = News(self.running.cluster, "tab")
+        self._place: Place | None = None  # How far the dashboard has read.
+        self._pace: object = None
+        self._sheet: tuple[float, Object] | None = None  # The exercise's last answer, and until when it is good.
+        self._requests: list[Object] = []
+        self.running.cluster.observer.listen(self._changed)
+        self.running.cluster.pod_network.on_reply.append(self._replied)
+        self._looks: dict[str, Callable[..., Any]] = {
+            "about": self._about,
+            "cluster": self._news.everything,
+            "follow": self._follow,
+            "scenario.zip": self._scenario,
+            "journal": lambda: msgspec.json.encode(self.journal()).decode(),
+            "do/lesson": self.running.control.player.sheet,
+            "files": self.running.desk.shell.paths,
+            "read": self.running.desk.text_of,
+            "problems": problems_in,
+            "resize": lambda columns: setattr(self.running.desk, "columns", columns),
+        }
+
+    def turn(self, requests: str, passed_seconds: float) -> str:
+        """From JSON to JSON: {"messages": for the page, "wait": the seconds until the next turn}."""
+        loop = self.running.loop
+        wait = loop.turn(min(passed_seconds, PASSED_SECONDS_MAX))
+        for request in msgspec.json.decode(requests):
+            self._take(request["path"], request["body"], partial(self._reply, request["number"]))
+            wait = loop.turn(0)
+        self._tell_news()
+        out = "".join(each["out"] for each in self._messages if "out" in each)[-SHOWN_LETTERS_MAX:]
+        together = [{name: value} for name, value in (("out", out), ("requests", self._requests)) if value]
+        messages = together + [each for each in self._messages if "out" not in each]
+        self._messages.clear()
+        self._requests = []
+        return msgspec.json.encode({"messages": messages, "wait": min(wait, WAIT_SECONDS_MAX)}).decode()
+
+    def journal(self) -> Journal:
+        """The journal up to now."""
+        leg = self.running.leg
+        leg.end_ns = self.running.loop.now_ns
+        leg.digest = self.running.digest()
+        leg.build = build_id()
+        return self._journal
+
+    def kept(self) -> bytes:
+        """What the browser stores."""
+        return msgspec.msgpack.encode(Kept(self.journal(), self.running.first, self.running.snapshot()))
+
+    def close(self) -> None:
+        """Ends the cluster."""
+        self._news.stop()
+        self.running.close()
+
+    # -- beginning ------------------------------------------------------------------------------------
+
+    def _boot(self, first: Snapshot | None) -> TabCluster:
+        folder = Path(mkdtemp(dir=self._folder))
+        return TabCluster(self._journal.start, folder, self._messages.append, self._journal.legs[-1], first)
+
+    def _resume(self, stored: bytes) -> TabCluster:
+        try:
+            kept = msgspec.msgpack.decode(stored, type=Kept)
+        except msgspec.MsgspecError:
+            raise OpeningError('what this browser has kept cannot be read; "Start again" begins anew') from None
+        self._journal = kept.journal
+        if kept.last.etcd.revision - (kept.first.etcd.revision if kept.first else 0) <= REPLAYED_REVISIONS_MAX:
+            again = self._boot(kept.first)
+            if again.digest() == again.leg.digest and again.desk.shell.save() == kept.last.shell:
+                return again
+            again.close()
+        self._messages[:] = [{"out": f"{RESTARTED}\r\n"}]
+        self._journal.legs.append(Leg())
+        return self._boot(kept.last)
+
+    # -- requests -------------------------------------------------------------------------------------
+
+    def _take(self, path: str, body: Object, reply: Post) -> None:
+        loop = self.running.loop
+        if path in self._looks:
+            loop.create_task(self._look(path, body, reply), name="look")
+            loop.run_to(loop.now_ns)
+        elif path != "do/exercise":
+            self._sheet = self._sheet if path == "keys" and "\r" not in body["text"] else None
+            self.running.take(path, body, reply)
+        elif self._sheet is not None and loop.time() < self._sheet[0]:
+            reply(self._sheet[1])  # The page asks every second, and a goal may send a packet: each check is an input.
+        else:
+            self.running.take(path, body, partial(self._note_sheet, reply))
+
+    async def _look(self, path: str, body: Object, reply: Post) -> None:
+        try:
+            found = self._looks[path](**body)
+            reply({"answer": msgspec.to_builtins(await found if isawaitable(found) else found)})
+        except Exception as error:  # One request fails, and the cluster goes on.
+            reply({"error": in_words(error)})
+
+    def _reply(self, number: int, message: Object) -> None:
+        self._messages.append({"number": number, **message})
+
+    def _note_sheet(self, reply: Post, message: Object) -> None:
+        self._sheet = self.running.loop.time() + SHEET_SECONDS, message
+        reply(message)
+
+    def _about(self) -> Object:
+        """Name and title, a lesson's text, and the programs that an exercise needs."""
+        loaded, exercise = self.running.described.scenario, self.running.described.exercise
+        if loaded is None:
+            return {}
+        about = {"name": loaded.scenario.metadata.name, "title": loaded.scenario.spec.title, "text": ""}
+        if exercise is not None:
+            return {**about, "needs": exercise.needs()}
+        with suppress(OSError):
+            about["text"] = (loaded.folder / "lesson.md").read_text("utf-8")
+        return about
+
+    async def _scenario(self) -> str:
+        from kubesim.serve.service.saved_scenario import zipped
+
+        saved = await self.running.ask("POST", "scenario", {})
+        return b64encode(zipped(saved["files"], saved["name"])).decode()
+
+    # -- news -----------------------------------------------------------------------------------------
+
+    def _follow(self, place: str) -> None:
+        self._place = Place.of(place)
+
+    def _tell_news(self) -> None:
+        if self._place is None:
+            return
+        found, clock = self._news.feed().after(self._place), self._news.clock()
+        pace = {**clock, "seconds": int(clock["seconds"])}  # The page's own clock runs ahead of a slow cluster's.
+        if found is None:
+            self._place = None
+            self._messages.append({"news": None})
+        elif (found[0], pace) != (self._place, self._pace):
+            self._place, self._pace = found[0], pace
+            self._messages.append({"news": {**found[1], "clock": clock}})
+
+    def _changed(self, change: Change) -> None:
+        if change.kind != "Lease":
+            self._sheet = None
+
+    def _replied(self, connection: Connection, reply: Reply) -> None:
+        """Notes a request for the picture, by the keys that the dashboard has for its ends."""
+        if len(self._requests) < REQUESTS_MAX:
+            to = f"Pod {reply.namespace}/{reply.pod}" if reply.pod else self._key_at(reply.address)
+            is_good = reply.outcome in (ANSWERED, CONNECTED) and reply.code < 500
+            self._requests.append({"from": self._key_at(connection.source), "to": to, "isGood": is_good})
+
+    def _key_at(self, address: str) -> str:
+        cluster = self.running.cluster
+        for node in cluster.nodes:
+            if node.internal_ip() == address:
+                return f"Node {node.name}"
+        for kind, part, field in (("Pod", "status", "podIP"), ("Service", "spec", "clusterIP")):
+            for key, stored in cluster.observer.latest.get(kind, {}).items():
+                if stored.object[part].get(field) == address:
+                    return f"{kind} {key}"
+        return ""
+
+
+def open_tab(start: str, kept: Any) -> Tab | str:
+    """For the worker: the tab of a link (a `Start` as JSON) with the bytes that were kept, or why there is none."""
+    gc.freeze()  # As `sim.run` does: a cluster keeps its past, and hardly anything dies.
+    gc.set_threshold(ALLOCATIONS_BETWEEN_COLLECTIONS, 50, 100)
+    gc.enable()
+    try:
+        return Tab(msgspec.json.decode(start, type=Start), Path(mkdtemp()), kept.to_bytes())
+    except OpeningError as error:
+        return str(error)

@@ -1,0 +1,254 @@
+"""The cluster of a tab, for one leg of its journal: boots it, and carries out what the student does.
+
+It is a served cluster without the server: the same settings, control endpoint and exercise, on a loop in turns. Its
+dates and its seed are those of `kubesim run`, so that a lesson goes on as its film did.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from contextlib import suppress
+from datetime import timedelta
+from functools import partial
+from hashlib import sha256
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from kubesim.addons import Addons
+from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.stored import Object
+from kubesim.apiserver.auth.users import MASTERS, User
+from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.etcd.balancer import current_state, load_state
+from kubesim.lessons.exercise.course import file_of
+from kubesim.lessons.scenario import Loaded, ScenarioError
+from kubesim.lessons.scenario.load import load_scenario, node_names
+from kubesim.lessons.scenario.runner import ADDONS_SECONDS
+from kubesim.serve.browser.desk import Desk, Post, in_words
+from kubesim.serve.browser.generated_values import GeneratedValues
+from kubesim.serve.browser.journal import Input, Leg, OpeningError, Snapshot, Start
+from kubesim.serve.browser.links import unpack
+from kubesim.serve.service.control.control import PREFIX, Control
+from kubesim.serve.service.description import TAKE_OVER_SECONDS, Description
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.exercise import read_exercise
+from kubesim.serve.service.exercise_cluster import settings_of
+from kubesim.serve.service.hints import give_hint, hints_given
+from kubesim.serve.service.history_limit import keep_history_short
+from kubesim.serve.service.log import Log
+from kubesim.serve.service.profile import NEW_ADDONS, Profile, Settings
+from kubesim.serve.service.saved_nodes import keep_machines
+from kubesim.serve.service.supervisor import Supervisor
+from kubesim.sim import NANOSECONDS_PER_SECOND, Mode, Tasks
+from kubesim.sim.clock import UNIX_EPOCH, VIRTUAL_EPOCH
+from kubesim.sim.turns import TurnLoop
+
+STUDENT = User("student", groups=(MASTERS,))
+HISTORY_BYTES_MAX = 24 * 10**6  # WebAssembly's memory never shrinks.
+PLAIN = Settings(addons=NEW_ADDONS, strict_images=True, lifelike_images=True, control_plane_pods=True)
+
+
+class TabCluster:
+    """Booted when it is made, from `first` if there is one. `folder` is an empty one for its own use.
+
+    `post` gets what is to be shown: output, an editor, a notice. What `leg` holds already is played again.
+    For a teacher's replay, `file` is the exercise to use in place of `start`, and `values` adapts the inputs.
+    """
+
+    def __init__(
+        self,
+        start: Start,
+        folder: Path,
+        post: Post,
+        leg: Leg,
+        first: Snapshot | None = None,
+        *,
+        file: Path | None = None,
+        values: GeneratedValues | None = None,
+    ) -> None:
+        self._values = values
+        self.leg = leg
+        self.first = first
+        self._post = post
+        self._profile = Profile(folder)
+        self._begins_ns = 0
+        self.loop = TurnLoop()
+        self._life = self.loop.create_task(self._live(start, file), name="tab")
+        self._life.add_done_callback(lambda _: self.loop.pause())
+        self.loop.run_forever()  # Until its time is no longer virtual.
+        if self._life.done():
+            self.loop.close()
+            try:
+                self._life.result()
+            except (ServiceError, ScenarioError, NotReachedError) as error:
+                raise OpeningError(str(error).replace(f"{folder}/shared/", "")) from None
+        self.loop.run_to(self._begins_ns)
+        self.control.player.is_watched = lambda: True  # The film has asked the questions up to here.
+        for each in leg.inputs:
+            self.loop.run_to(each.time_ns)
+            self._carry_out(each, lambda _: None)
+        self.loop.run_to(leg.end_ns)
+
+    def take(self, path: str, body: Object, reply: Post) -> None:
+        """Notes an input and carries it out; `reply` gets {"answer"} or {"error"}, in this turn or a later one."""
+        self.leg.inputs.append(Input(self.loop.now_ns, path, body))
+        self._carry_out(self.leg.inputs[-1], reply)
+
+    def digest(self) -> str:
+        """Of every key, value and revision in etcd."""
+        store = self.cluster.etcd.store
+        return sha256(msgspec.msgpack.encode((store.revision, store.living()))).hexdigest()
+
+    def snapshot(self) -> Snapshot:
+        """What a restart needs."""
+        return Snapshot(
+            current_state(self.cluster.etcd),
+            self.cluster.sim.clock.unix_ns(),
+            msgspec.structs.replace(self._settings, speed=self.loop.speed),
+            self.desk.shell.save(),
+            hints_given(self._profile),
+            is_paused=self.loop.mode is Mode.PAUSED,
+        )
+
+    def fast_forward(self) -> None:
+        """Resumes a paused cluster. From now on time passes as fast as possible, and not in turns."""
+        self._carry_out(Input(self.loop.now_ns, "do/resume", {}), lambda _: None)
+        self.loop.virtual()
+
+    def close(self) -> None:
+        """Ends the cluster and its loop."""
+        self.loop.virtual()
+        with asyncio.Runner(loop_factory=lambda: self.loop) as runner:  # It cancels the tasks that are left.
+            runner.run(self.cluster.stop())
+
+    async def ask(self, method: str, path: str, body: Object) -> Object:
+        """Asks the control endpoint; raises ApiError."""
+        if path.startswith("dashboard"):  # It would open a port, on a teacher's machine too.
+            raise NotFoundError("the dashboard is on this page")
+        return await self.control.handle(STUDENT, method, PREFIX + path, body)
+
+    # -- inputs ---------------------------------------------------------------------------------------
+
+    def _carry_out(self, given: Input, reply: Post) -> None:
+        self.loop.call_soon(self._tasks.spawn, self._answer(given, reply), "input")
+        self.loop.run_to(given.time_ns)
+
+    async def _answer(self, given: Input, reply: Post) -> None:
+        try:
+            if given.path.startswith("do/"):
+                reply({"answer": await self.ask("POST", given.path.removeprefix("do/"), given.body)})
+            else:
+                reply({"answer": self.desk.take(given.path, given.body)})
+        except (ApiError, TransportError, OSError) as error:
+            reply({"error": str(error)})
+        except Exception as error:  # One request fails, and the cluster goes on.
+            reply({"error": in_words(error)})
+
+    # -- boot -----------------------------------------------------------------------------------------
+
+    async def _live(self, start: Start, file: Path | None) -> None:
+        self._settings = settings_for(file or file_for(start, self._profile.home), self._profile.home, self.first)
+        self._profile.save(self._settings)
+        self.described = described = Description(self._settings, self._profile)
+        self.cluster = cluster = self._make_cluster()
+        self.loop.set_exception_handler(partial(self._note_failure, Supervisor(cluster.sim, Log(sys.stderr))))
+        self.desk = Desk(cluster, self.ask, self._post, self.leg.attempts, given_files(described), self._values)
+        await self._boot()
+        if self._values is not None:
+            self._values.follow(cluster)
+        async with Tasks("tab") as self._tasks:
+            self._tasks.spawn(self.desk.run(), "desk")
+            self._tasks.spawn(keep_history_short(cluster, HISTORY_BYTES_MAX), "history")
+            self.loop.pace(self._settings.speed)
+            if self.first is not None and self.first.is_paused:
+                await self.ask("POST", "pause", {})
+            if self.first is None and described.scenario is not None and described.exercise is None:
+                await self._play(described.scenario, start.seconds)
+            await self.loop.create_future()
+
+    def _make_cluster(self) -> SimCluster:
+        loaded, first = self.described.scenario, self.first
+        seed, epoch = loaded.scenario.spec.seed if loaded is not None else 1, VIRTUAL_EPOCH
+        if first is not None:
+            seed = first.unix_ns // NANOSECONDS_PER_SECOND + 1  # Another one, or names and uids would come again.
+            epoch = UNIX_EPOCH + timedelta(seconds=seed)
+        return self.described.cluster(seed, epoch=epoch, writes_policy=not self._settings.scenario)
+
+    async def _boot(self) -> None:
+        cluster, exercise = self.cluster, self.described.exercise
+        if self.first is not None:
+            await self._restart(self.first)
+        else:
+            await cluster.start()
+            if exercise is not None:
+                await exercise.play_start(cluster)
+        keep_machines(cluster, self.described.nodes, self._keep)
+        cluster.registries.subscribe(lambda new: self._keep(registry_changes=(*self._settings.registry_changes, new)))
+        addons = Addons(cluster, lambda names: self._keep(addons=names))
+        if self.first is not None or not self._settings.scenario:  # A lesson switches them on itself.
+            await addons.restore(self._settings.addons, as_they_are=bool(exercise and exercise.start))
+        if exercise is not None:
+            await exercise.begin(cluster, self.desk.text_of)
+        self.control = Control(
+            cluster, addons=addons, name="tab", exercise=exercise, control_plane=self.described.control_plane,
+            made_of=lambda: self.described.made_of(self._settings),
+        )  # fmt: skip
+
+    async def _restart(self, snapshot: Snapshot) -> None:
+        load_state(self.cluster.etcd, snapshot.etcd)
+        self.desk.restore(snapshot.shell)
+        for _ in range(snapshot.hints):
+            give_hint(self._profile, snapshot.hints)
+        with suppress(NotReachedError):  # The student may have broken a node.
+            await self.cluster.start(off=self._settings.off)
+        await asyncio.sleep(TAKE_OVER_SECONDS - self.loop.time())
+
+    async def _play(self, lesson: Loaded, from_seconds: float) -> None:
+        spec = lesson.scenario.spec
+        seconds = min(max(from_seconds, 0), spec.until) + (ADDONS_SECONDS if spec.cluster.addons else 0)
+        self._begins_ns = self.loop.now_ns + round(seconds * NANOSECONDS_PER_SECOND)
+        await self.control.player.play_first(lesson)
+
+    def _note_failure(self, supervisor: Supervisor, loop: asyncio.AbstractEventLoop, context: Object) -> None:
+        supervisor.note(loop, context)
+        self._post({"trouble": f"A part of the cluster has failed: {in_words(context.get('exception'))}"})
+
+    def _keep(self, **changes: Any) -> None:
+        self._settings = msgspec.structs.replace(self._settings, **changes)
+
+
+def file_for(start: Start, folder: Path) -> Path | None:
+    """The scenario or exercise of a link; None for three empty nodes."""
+    if start.shared:
+        return unpack(start.shared, folder / "shared")
+    return file_of(start.step) if start.step else None
+
+
+def settings_for(file: Path | None, folder: Path, first: Snapshot | None) -> Settings:
+    """What the cluster of a link is made of; after a restart with the machines and addons that it had."""
+    settings = PLAIN
+    if file is not None:
+        settings = lesson_settings(file) if file.name == "scenario.yaml" else settings_of(read_exercise(file), folder)
+    if first is None:
+        return settings
+    return msgspec.structs.replace(first.settings, scenario=settings.scenario, exercise=settings.exercise)
+
+
+def lesson_settings(file: Path) -> Settings:
+    """The machines and addons that a lesson begins with."""
+    scenario = load_scenario(file).scenario
+    return Settings(nodes=tuple(node_names(scenario)), addons=tuple(scenario.spec.cluster.addons), scenario=str(file))
+
+
+def given_files(described: Description) -> dict[str, str]:
+    """What the student's home begins with: what an exercise gives, or a lesson's manifests."""
+    if described.exercise is not None:
+        return described.exercise.given_files()
+    if described.scenario is None:
+        return {}
+    folder = described.scenario.folder
+    paths = [path for path in sorted(folder.rglob("*.y*ml")) if path != described.scenario.path]
+    return {path.relative_to(folder).as_posix(): path.read_text("utf-8") for path in paths}

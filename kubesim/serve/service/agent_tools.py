@@ -1,0 +1,108 @@
+"""What an AI agent may do with a served cluster: the tools of `kubesim mcp`. Their docstrings are what it reads.
+
+`kubectl` and `bash` take one command line, as the tools that agents for Kubernetes are used to. They run in the
+student's shell, so whatever an agent types stays in the simulation.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import sys
+from collections.abc import Sequence
+from contextlib import suppress
+from importlib.util import find_spec
+from typing import Any, Literal
+
+from kubesim.api.session import STDIN, Frame, session_pair
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.profile import Profile
+
+TOOLS = ("kubectl", "bash", "wait", "why", "clock", "fault", "check")
+OF_A_CANDIDATE = ("kubectl", "bash", "wait")  # The others tell the cause or the goals, or undo a fault.
+OUTPUT_BYTES_MAX = 100_000
+SECONDS_MAX = 600
+
+
+def need_mcp() -> None:
+    """ServiceError unless the extra is installed."""
+    if find_spec("mcp") is None:
+        raise ServiceError("this needs the extra `mcp`: pip install 'kubesim[mcp]'")
+
+
+def chosen(names: str) -> list[str]:
+    """The tools of `kubectl,why`."""
+    for name in names.split(","):
+        if name not in TOOLS:
+            raise ServiceError(f'there is no tool "{name}"; there is {", ".join(TOOLS)}')
+    return list(dict.fromkeys(names.split(",")))
+
+
+def client_settings(profile: Profile, tools: Sequence[str]) -> str:
+    """The JSON from which a client of MCP starts the server of a profile."""
+    words = ["-m", "kubesim.cli.main", "mcp", "-p", profile.name, "--data-dir", str(profile.home.absolute())]
+    server = {"command": sys.executable, "args": [*words, "--tools", ",".join(tools)]}
+    return json.dumps({"mcpServers": {"kubesim": server}}, indent=2)
+
+
+class AgentTools:
+    """The tools for one cluster. One that cannot work raises ServiceError."""
+
+    def __init__(self, profile: Profile) -> None:
+        from kubesim.serve.service.desk import Desk
+
+        self._profile = profile
+        self._desk = Desk(profile, ["ssh"])
+
+    async def kubectl(self, command: str, timeout_seconds: float = 60) -> dict[str, Any]:
+        """Run kubectl on the cluster, for instance `kubectl get pods -A`. Pipes and here-documents work."""
+        is_whole = "kubectl" in command.split()
+        return await self.bash(command if is_whole else f"kubectl {command}", timeout_seconds)
+
+    async def bash(self, command: str, timeout_seconds: float = 60) -> dict[str, Any]:
+        """Run a script in a simulated bash with kubectl, grep, sed, awk and the like, without jq and internet.
+
+        Each call begins in the home folder, where the files of a task are; files stay. Exit code 124: it timed out.
+        `kubesim ssh NODE COMMAND` runs a command on a node.
+        """
+        printed, (ours, theirs), code = {1: bytearray(), 2: bytearray()}, session_pair(), 124
+
+        def keep(frame: Frame | None) -> None:
+            if frame is not None and len(printed[frame.channel]) <= OUTPUT_BYTES_MAX:
+                printed[frame.channel] += frame.data
+
+        ours.incoming.listen(keep)
+        ours.end_channel(STDIN)
+        with suppress(TimeoutError):
+            async with asyncio.timeout(min(timeout_seconds, SECONDS_MAX)):
+                code = await self._desk.shell.attach(theirs, command, tty=False)
+        self._desk.hand_in()
+        out, err = (
+            data[:OUTPUT_BYTES_MAX].decode(errors="replace") + "\n[the rest is cut]" * (len(data) > OUTPUT_BYTES_MAX)
+            for data in printed.values()
+        )
+        return {"stdout": out, "stderr": err, "exit_code": code}
+
+    async def wait(self, seconds: float) -> dict[str, Any]:
+        """Let so many seconds pass in the cluster, at once. Use it instead of `sleep`."""
+        return ask(self._profile, "POST", "skip", {"seconds": seconds}, patient=True)
+
+    async def why(self, name: str, namespace: str = "default") -> dict[str, Any]:
+        """Explain why an object (`pod/web-0`, `deployment/web`, `node/node-2`) is as it is, and what it waits for."""
+        answer = ask(self._profile, "POST", "why", {"object": name, "namespace": namespace})
+        steps = [f"{line['date']} {line['actor']}: {line['text']}" for line in answer["lines"]]
+        return {"now": answer["now"], "because": answer["said"], "awaited": answer["awaited"], "history": steps}
+
+    async def clock(self, action: Literal["read", "pause", "resume"] = "read") -> dict[str, Any]:
+        """Read, pause or resume the cluster's clock. While it is paused, only `wait` lets time pass."""
+        return ask(self._profile, "GET", "clock") if action == "read" else ask(self._profile, "POST", action)
+
+    async def fault(self, fault: dict[str, Any]) -> dict[str, Any]:
+        """Break or repair something: {"crash": "node-2"}, {"restart": "node-2"}, {"stop": "scheduler"}."""
+        return ask(self._profile, "POST", "fault", fault)
+
+    async def check(self) -> dict[str, Any]:
+        """Show the question of the cluster's exercise, and which of its goals hold."""
+        sheet = ask(self._profile, "GET", "exercise")
+        return {key: sheet[key] for key in ("title", "question", "goals", "solved")}

@@ -1,0 +1,71 @@
+"""Talks to a running service's control endpoint, as its administrator.
+
+Plain `http.client`: a command that asks one question imports nothing that takes longer than the answer.
+"""
+
+from __future__ import annotations
+
+import http.client
+import json
+import ssl
+from collections.abc import Callable
+from contextvars import ContextVar
+from typing import Any
+
+from kubesim.serve.service.errors import ServiceError, StoppedError
+from kubesim.serve.service.profile import Profile
+
+ANSWER_SECONDS_MAX = 60.0
+PREFIX = "/kubesim/v1/"
+# In a browser tab: what answers (method, path, body) in place of a service.
+IN_PROCESS: ContextVar[Callable[[str, str, Any], dict[str, Any]] | None] = ContextVar("in_process", default=None)
+
+
+def ask(
+    profile: Profile, method: str, path: str, body: dict[str, object] | None = None, *, patient: bool = False
+) -> dict[str, Any]:
+    """Sends one request to the service of a profile; ServiceError if it refuses, or if none runs.
+
+    `path` is of the control endpoint, or with a leading "/" of the Kubernetes API.
+    `patient`: the answer may take however long it takes.
+    """
+    if (answer_here := IN_PROCESS.get()) is not None:
+        return answer_here(method, path, body or {})
+    if profile.pid() is None:
+        raise StoppedError(f'profile "{profile.name}" is not running; `kubesim start -p {profile.name}` starts it')
+    try:
+        context = admin_context(profile)
+        settings = profile.settings()
+        port = settings.port if path.startswith("/") else settings.control_port or settings.port
+        connection = http.client.HTTPSConnection(
+            "127.0.0.1", port, timeout=None if patient else ANSWER_SECONDS_MAX, context=context
+        )
+        try:
+            content = json.dumps(body or {}) if method != "GET" else None
+            address = path if path.startswith("/") else PREFIX + path
+            connection.request(method, address, content, {"Content-Type": "application/json"})
+            response = connection.getresponse()
+            answer: dict[str, Any] = json.loads(response.read())
+        finally:
+            connection.close()
+    except (OSError, http.client.HTTPException, ValueError) as error:
+        if path.startswith("/") and isinstance(error, ConnectionRefusedError):
+            raise ServiceError(
+                f'the apiserver of profile "{profile.name}" does not run; '
+                f"`kubesim component start apiserver -p {profile.name}` starts it"
+            ) from None
+        raise ServiceError(
+            f'the service of profile "{profile.name}" does not answer ({error}); `kubesim logs -p {profile.name}` '
+            "may say why"
+        ) from None
+    if response.status >= 400:
+        raise ServiceError(str(answer.get("message", f"the service answered {response.status}")))
+    return answer
+
+
+def admin_context(profile: Profile) -> ssl.SSLContext:
+    """TLS as the administrator of a profile's cluster."""
+    folder = profile.folder
+    context = ssl.create_default_context(cafile=str(folder / "ca.crt"))
+    context.load_cert_chain(folder / "admin.crt", folder / "admin.key")
+    return context

@@ -1,0 +1,42 @@
+"""The control endpoint's part about faults, written as in a scenario's step.
+
+POST fault {"crash": "scheduler"}
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from pydantic import ValidationError
+
+from kubesim.api.errors import BadRequestError, NotFoundError
+from kubesim.cluster import SimCluster
+from kubesim.lessons.scenario.faults import inject
+from kubesim.lessons.scenario.problems import words_of
+from kubesim.lessons.scenario.schema import Fault
+from kubesim.sim import UnknownTargetError
+
+Body = Mapping[str, Any]
+
+
+async def cause_fault(cluster: SimCluster, body: Body) -> dict[str, Any]:
+    """Injects the fault that a body describes."""
+    try:
+        await inject(cluster, fault_of(body))
+    except UnknownTargetError as error:
+        raise NotFoundError(str(error)) from None
+    return {"fault": dict(body)}
+
+
+def fault_of(given: Body) -> Fault:
+    """The fault that a body describes; BadRequestError names the field that is wrong."""
+    try:
+        return Fault.model_validate(given)
+    except ValidationError as error:
+        first = error.errors()[0]
+        where = ".".join(str(part) for part in first["loc"])
+        if first["type"] == "extra_forbidden":
+            raise BadRequestError(f'a fault has no "{where}"; it is written as in a scenario\'s step') from None
+        what = words_of(first)
+        raise BadRequestError(f"{where}: {what}" if where else what) from None

@@ -1,0 +1,63 @@
+"""The control endpoint's part about images: what a user does to the registries and the nodes of a cluster.
+
+Changes are kept in the profile's settings and done again at the next start.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from kubesim.api.errors import BadRequestError
+from kubesim.api.image_names import is_valid_image
+from kubesim.cluster import SimCluster
+from kubesim.runtime.image_service import ImageService
+from kubesim.runtime.layers import library_manifest
+from kubesim.runtime.registry import Refusal
+
+REGISTRY = "registry_changed"  # A record of the trace.
+
+
+def list_images(cluster: SimCluster) -> dict[str, Any]:
+    """Every image that a node has, by name, and the nodes that have it."""
+    found: dict[str, dict[str, Any]] = {}
+    for node in cluster.nodes:
+        for image in cluster.runtimes[node.name].list_images():
+            entry = found.setdefault(image.name, {"name": image.name, "bytes": image.size_bytes, "nodes": []})
+            entry["nodes"].append(node.name)
+    return {"images": [found[name] for name in sorted(found)]}
+
+
+def load_image(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
+    """Puts an image on every node, as `ctr images import` does: what was published, or what the library knows."""
+    name = str(body.get("name") or "")
+    if not is_valid_image(name):
+        raise BadRequestError(f'"{name}" is no image name')
+    try:
+        manifest = cluster.registries.look_up(name)
+    except Refusal:
+        manifest = library_manifest(name)
+    for node in cluster.nodes:
+        runtime = cluster.runtimes[node.name]
+        assert isinstance(runtime, ImageService), "simulated runtimes keep images"
+        runtime.images.add(manifest)
+    return {"name": manifest.name, "nodes": [node.name for node in cluster.nodes]}
+
+
+def change_registry(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
+    """One change, with the fields that a scenario has for it: {"publish": "example.com/app:2"}."""
+    from pydantic import ValidationError
+
+    from kubesim.lessons.scenario.problems import words_of
+    from kubesim.lessons.scenario.registries import RegistryAction, act
+
+    try:
+        action = RegistryAction.model_validate(dict(body))
+    except ValidationError as error:
+        first = error.errors()[0]
+        where = ".".join(str(part) for part in first["loc"])
+        words = words_of(first)
+        raise BadRequestError(f"{where}: {words}" if where else words) from None
+    done = act(cluster.registries, action)
+    cluster.sim.trace.emit(REGISTRY, change=dict(body))
+    return {"done": done}

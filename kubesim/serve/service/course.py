@@ -1,0 +1,87 @@
+"""Where a student is in a course (HOME/course.txt), and the control commands by which the page leads on.
+
+POST course {}                                      all courses and topics, and which step this cluster is
+POST course/go {"course": "ckad", "step": "…"}      replaces this cluster by that of another step
+"""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+from pathlib import Path
+
+import msgspec
+
+from kubesim.api.errors import BadRequestError, ConflictError
+from kubesim.api.stored import Object
+from kubesim.lessons.exercise import load_exercise
+from kubesim.lessons.exercise.course import Learned, file_of, overview, step_in
+from kubesim.lessons.exercise.files import give
+from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.lessons.scenario.nodes import nodes_of
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.exercise_cluster import settings_of
+from kubesim.serve.service.hints import forget_hints
+from kubesim.serve.service.home import steps_done, tick, words_in
+from kubesim.serve.service.profile import Profile, Settings, write_atomically
+
+LESSON_SECONDS = 75  # Real ones, in which the page plays a lesson: as long as the film of a report.
+
+
+def learned_in(home: Path) -> Learned:
+    """What the student of this home has done, and where the student is."""
+    at, course, *_ = (*words_in(home / "course.txt"), "", "")
+    return Learned(steps_done(home), course, at)
+
+
+def keep_place(home: Path, learned: Learned) -> None:
+    """Remembers where the student is."""
+    try:
+        home.mkdir(parents=True, exist_ok=True)
+        write_atomically(home / "course.txt", f"{learned.at}\n{learned.course}\n".encode())
+    except OSError as error:
+        raise ServiceError(f"{home} cannot be written ({error.strerror}); choose another with --data-dir") from None
+
+
+def loaded_step(profile: Profile) -> str:
+    """The step that the cluster of a profile was made for; "" if none."""
+    settings = profile.settings()
+    return step_in(Path(settings.exercise or settings.scenario))
+
+
+def look(profile: Profile, _: Object) -> Object:
+    """The overview for a page. Only a cluster that was made for exercises may be replaced."""
+    found = overview(learned_in(profile.home))
+    return {**found, "loaded": loaded_step(profile), "canGo": profile.exercise_file.exists()}
+
+
+def go(profile: Profile, body: Object) -> Object:
+    """Lets this service begin anew with another step, as soon as it has answered."""
+    if not profile.exercise_file.exists():
+        raise ConflictError("this cluster is your own, and stays as it is; `kubesim course start NAME` makes another")
+    try:
+        learned = learned_in(profile.home).going(str(body.get("course") or ""), str(body.get("step") or ""))
+        profile.save_exercise(settings_for(learned.at, profile.settings()))
+        keep_place(profile.home, learned)
+    except (ScenarioError, ServiceError, OSError) as error:
+        raise BadRequestError(str(error)) from None
+    if (left := loaded_step(profile)).startswith("lesson/"):
+        tick(profile.home, left)
+    forget_hints(profile)
+    asyncio.get_running_loop().call_soon(signal.raise_signal, signal.SIGHUP)
+    return look(profile, body)
+
+
+def settings_for(step: str, before: Settings) -> Settings:
+    """What the cluster of a step is made of. The student's folder, kubeconfig and class stay."""
+    path = file_of(step)
+    if step.startswith("lesson/"):
+        scenario = load_scenario(path).scenario
+        nodes = tuple(node.name for node in nodes_of(scenario))
+        speed = max(1, round(scenario.spec.until / LESSON_SECONDS))
+        made = Settings(nodes=nodes, scenario=str(path), seed=scenario.spec.seed, speed=speed)
+    else:
+        exercise = load_exercise(path)
+        give(exercise.spec.gives, Path(before.exercise_files))
+        made = settings_of(exercise, Path(before.exercise_files))
+    return msgspec.structs.replace(made, exercise_files=before.exercise_files, kubeconfig=before.kubeconfig)

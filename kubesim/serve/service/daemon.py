@@ -1,0 +1,150 @@
+"""Starts the service as a background process, and ends it.
+
+The process inherits the profile's lock, so there is no moment in which two could begin, and reports through a pipe
+until it serves. Meanwhile the command that started it makes the certificates: the two work side by side.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+import sys
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from threading import Event
+from typing import Any
+
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.profile import STARTING, Profile, write_pid
+
+STOP_SECONDS_MAX = 20.0
+START_SECONDS_MAX = 300.0
+POLL_SECONDS = 0.02
+LOG_LINES_SHOWN = 5
+LOG_BYTES_SHOWN = 16384
+LARGE_BYTES = 1_000_000
+
+
+def launch(
+    profile: Profile, lock: int, prepare: Callable[[], object], progress: Callable[[str], None]
+) -> dict[str, Any]:
+    """Starts the service and waits until it serves; the result says where. `prepare` runs meanwhile."""
+    reports, report = os.pipe()
+    with open(profile.log_file, "ab") as log, os.fdopen(reports) as reader:
+        process = subprocess.Popen(
+            # -P: a file `random.py` in the folder that the user stands in is not Python's.
+            [sys.executable, "-P", "-m", "kubesim.serve.service.serve", str(profile.home), profile.name, str(report)],
+            stdin=subprocess.PIPE,
+            stdout=log,
+            stderr=log,
+            env=environment(os.environ),
+            pass_fds=(lock, report),
+            start_new_session=True,  # The terminal's Ctrl-C and hang-up are not meant for it.
+        )
+        write_pid(lock, process.pid, STARTING)
+        os.close(report)
+        os.close(lock)
+        try:
+            prepare()
+            go(process)
+            for line in reader:
+                message = json.loads(line)
+                if "ready" in message:
+                    ready: dict[str, Any] = message["ready"]
+                    process.returncode = 0  # It lives on: no warning that it was not waited for.
+                    return ready
+                if "error" in message:
+                    raise ServiceError(message["error"])
+                progress(message["progress"])
+        except BaseException:
+            process.terminate()
+            process.wait()
+            raise
+        code = process.wait()
+        said = last_lines(profile.log_file)
+        raise ServiceError(f"the service ended at once (exit code {code}); {profile.log_file} says:\n{said}")
+
+
+def environment(ours: Mapping[str, str]) -> dict[str, str]:
+    """The environment of the service, in which glibc returns large free blocks to the system.
+
+    Otherwise the memory for a hundred large lists at once is never returned.
+    """
+    return {"MALLOC_MMAP_THRESHOLD_": str(LARGE_BYTES), **ours}
+
+
+def go(process: subprocess.Popen[bytes]) -> None:
+    """Signals the process that its certificates are ready."""
+    assert process.stdin is not None, "it was made with a pipe"
+    try:
+        process.stdin.write(b"go\n")
+        process.stdin.close()
+    except BrokenPipeError:
+        return  # The process has ended already, which the reports show.
+
+
+def stop(profile: Profile) -> bool:
+    """Ends the service of a profile in good order, or by force if it does not; whether one ran."""
+    pid = profile.pid()
+    if not pid:
+        return False
+    for number in (signal.SIGTERM, signal.SIGKILL):
+        try:
+            os.kill(pid, number)
+        except ProcessLookupError:
+            return True
+        except PermissionError:
+            raise ServiceError(f"process {pid} of profile {profile.name} belongs to another user") from None
+        if wait_until_gone(profile):
+            return True
+    raise ServiceError(f"process {pid} of profile {profile.name} does not end")
+
+
+def begin_anew(profile: Profile) -> bool:
+    """Lets the service of an exercise replace its cluster by the beginning, and waits until it serves again.
+
+    It stays in its process, so this takes a fraction of a second. False if none runs, or if it does not come back.
+    """
+    pid = profile.pid()
+    if not pid or profile.is_ending():
+        return False
+    profile.mark_ending(pid)  # The service takes that back once it serves.
+    os.kill(pid, signal.SIGHUP)
+    for _ in range(int(STOP_SECONDS_MAX / POLL_SECONDS)):
+        if not profile.is_ending():
+            return profile.pid() is not None
+        Event().wait(POLL_SECONDS)
+    return False
+
+
+def wait_until_serving(profile: Profile) -> int:
+    """The process id of the service that another command starts or has started; ServiceError if that fails."""
+    for _ in range(int(START_SECONDS_MAX / POLL_SECONDS)):
+        if not profile.is_starting():
+            if pid := profile.pid():
+                return pid
+            break
+        Event().wait(POLL_SECONDS)
+    raise ServiceError(
+        f'another command was starting profile "{profile.name}", and it has not come up; '
+        f"`kubesim logs -p {profile.name}` may say why"
+    )
+
+
+def wait_until_gone(profile: Profile) -> bool:
+    """Whether the profile's lock is released within the time given for an end."""
+    for _ in range(int(STOP_SECONDS_MAX / POLL_SECONDS)):
+        if profile.pid() is None:
+            return True
+        Event().wait(POLL_SECONDS)
+    return False
+
+
+def last_lines(path: Path, count: int = LOG_LINES_SHOWN) -> str:
+    """The end of a text file."""
+    with path.open("rb") as file:
+        size = file.seek(0, os.SEEK_END)
+        file.seek(max(0, size - LOG_BYTES_SHOWN))
+        return "\n".join(file.read().decode(errors="replace").splitlines()[-count:])

@@ -1,0 +1,181 @@
+"""The dashboard of a served cluster: a page on loopback that shows the cluster as it goes, and may break it.
+
+    GET  /?token=…     the address that `kubesim dashboard` opens: a cookie, and on to /
+    GET  /, /NAME.js   the page
+    GET  /cluster      everything that it begins with
+    GET  /events       what happens from there on, as server-sent events; a lost connection goes on where it was
+    GET  /scenario.zip what was done to the cluster, as a scenario
+    POST /do/…         the control endpoint, as far as the page has buttons for it
+
+It is no part of the Kubernetes API, whose certificate browsers do not trust: it has a port of its own, which opens
+when the command is first called.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import orjson
+from aiohttp import web
+
+from kubesim.api.errors import ApiError, NotFoundError
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.history.web import live_page, part_of
+from kubesim.serve.service.dashboard_feed import News, Place
+from kubesim.serve.service.dashboard_guard import HEADERS, Guard
+from kubesim.serve.service.loopback_server import LoopbackServer
+from kubesim.serve.service.profile import write_atomically
+from kubesim.serve.service.request_body import body_of, in_pieces
+from kubesim.sim import SimLoop
+
+ASKED = "course(/go)?|why|events|explain-schedule|trace-packet|lesson|logs|scale|terminal(/edited)?"
+ACTIONS = re.compile(rf"do/(pause|resume|step|speed|fault|nodes/[^/]+/(stop|start)|exercise(/hint)?|{ASKED})")
+BODY_BYTES_MAX = 4096
+TYPED_BYTES_MAX = 1 << 20  # A manifest that is pasted or edited.
+BATCH_SECONDS = 0.2  # What happens within such a moment is sent at once. Both of real time.
+QUIET_SECONDS = 15.0  # After so much silence something is sent, to learn whether the browser is still there.
+
+Act = Callable[[str, object], Awaitable[dict[str, Any]]]
+
+
+class Dashboard:
+    """Serves the pages of one cluster. `act` carries out what a button of the page asks for.
+
+    `earlier` is the end of the story of its earlier runs. `browsers` is the file that remembers the port and its
+    cookies, so that open pages go on when the cluster runs again.
+    """
+
+    def __init__(
+        self, cluster: SimCluster, name: str, act: Act, earlier: Sequence[Object] = (), browsers: Path | None = None
+    ) -> None:
+        loop = cluster.sim.loop
+        assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
+        self._name = name
+        self._act = act
+        self._browsers = browsers
+        self._server = LoopbackServer(loop, self._answer)
+        self.guard: Guard | None = None
+        self._news = News(cluster, name, self.wake, earlier)
+
+    async def address(self) -> str:
+        """An address that opens the page once; the first call opens the port."""
+        if self.guard is None:
+            self.guard = Guard(await self._server.start())
+        return f"http://{self.guard.hosts[0]}/?token={self.guard.token()}"
+
+    async def reopen(self) -> None:
+        """Opens the port of an earlier run again, for the browsers that know it; nothing if another program has it."""
+        assert self._browsers is not None, "an earlier run has remembered its browsers"
+        with suppress(OSError, ValueError, TypeError, KeyError):
+            known = orjson.loads(self._browsers.read_bytes())
+            self.guard = Guard(await self._server.start(known["port"]), known["sessions"])
+
+    async def stop(self) -> None:
+        """Hangs up on all browsers."""
+        self._news.stop()
+        await self._server.stop()
+
+    def wake(self) -> None:
+        """There may be news for the pages."""
+        self._server.wake()
+
+    # -- requests -------------------------------------------------------------------------------------
+
+    async def _answer(self, request: web.BaseRequest) -> web.StreamResponse:
+        guard = self.guard
+        assert guard is not None, "its port is open"
+        if not guard.is_own(request.method, request.headers):
+            return plain(403, "This page answers only itself.")
+        if request.method == "GET" and (token := request.query.get("token")):
+            cookie = guard.redeem(token)
+            if cookie is not None and self._browsers is not None:
+                with suppress(OSError):  # Then its page ends with this run.
+                    write_atomically(self._browsers, orjson.dumps({"port": guard.port, "sessions": guard.sessions}))
+            return welcome(cookie, is_known=guard.is_known(request.headers))
+        if not guard.is_known(request.headers):
+            return plain(401, "`kubesim dashboard` opens this page.")
+        try:
+            return await self._known(request)
+        except ApiError as error:
+            return as_json(error.status(), error.code)
+
+    async def _known(self, request: web.BaseRequest) -> web.StreamResponse:
+        path = request.path.removeprefix("/")
+        if request.method == "POST":
+            most = TYPED_BYTES_MAX if path.startswith("do/terminal") else BODY_BYTES_MAX
+            return as_json(await self._do(path, await body_of(request, most)))
+        if path == "":
+            return page_file(live_page(self._name), "text/html")
+        if path == "cluster":
+            return await in_pieces(request, await self._news.everything(), HEADERS)
+        if path == "events":
+            return await self._events(request)
+        if path == "scenario.zip":
+            return await self._scenario()
+        if (part := part_of(path)) is not None:
+            return page_file(*part)
+        raise NotFoundError(f"there is no /{path}")
+
+    async def _do(self, path: str, body: object) -> Any:
+        if not ACTIONS.fullmatch(path):
+            raise NotFoundError(f"the page has no button for /{path}")
+        return await self._act(path.removeprefix("do/"), body)
+
+    async def _scenario(self) -> web.Response:
+        from kubesim.serve.service.saved_scenario import zipped
+
+        files = (await self._act("scenario", {}))["files"]
+        headers = {**HEADERS, "Content-Disposition": f'attachment; filename="{self._name}.zip"'}
+        return web.Response(body=zipped(files, self._name), content_type="application/zip", headers=headers)
+
+    # -- news -----------------------------------------------------------------------------------------
+
+    async def news(self, after: str) -> Object:
+        """What has happened since the `place` of an earlier answer; everything if that is not known."""
+        return await self._news.since(after)
+
+    async def _events(self, request: web.BaseRequest) -> web.StreamResponse:
+        place = Place.of(request.headers.get("Last-Event-ID") or request.query.get("after", ""))
+        response = web.StreamResponse(headers={**HEADERS, "Content-Type": "text/event-stream"})
+        await response.prepare(request)
+        clock: Mapping[str, Any] = {}
+        while place is not None and (found := self._news.feed().after(place)) is not None:
+            next_, news = found
+            pace = {key: value for key, value in self._news.clock().items() if key != "seconds"}
+            if next_ != place or pace != clock:
+                content = orjson.dumps({**news, "clock": self._news.clock()})
+                await response.write(b"id: %s\ndata: %s\n\n" % (str(next_).encode(), content))
+                place, clock = next_, pace
+            elif not await self._server.news(QUIET_SECONDS):
+                await response.write(b":\n\n")
+            await self._server.real_seconds(BATCH_SECONDS)
+        await response.write(b"event: reset\ndata: {}\n\n")  # The page begins anew.
+        return response
+
+
+def welcome(cookie: str | None, *, is_known: bool) -> web.Response:
+    """The answer to a token."""
+    if cookie is None and not is_known:
+        return plain(401, "This address was used before, or is too old: call `kubesim dashboard` again.")
+    headers = {**HEADERS, "Location": "/"} | ({"Set-Cookie": cookie} if cookie is not None else {})
+    return web.Response(status=303, headers=headers)
+
+
+def plain(status: int, text: str) -> web.Response:
+    """A sentence for a person."""
+    return web.Response(status=status, text=f"{text}\n", headers=HEADERS)
+
+
+def as_json(answer: object, status: int = 200) -> web.Response:
+    """An answer for the page."""
+    return web.Response(status=status, body=orjson.dumps(answer), content_type="application/json", headers=HEADERS)
+
+
+def page_file(text: str, kind: str) -> web.Response:
+    """A file of the page."""
+    return web.Response(text=text, content_type=kind, charset="utf-8", headers=HEADERS)

@@ -1,0 +1,249 @@
+"""The feed of the dashboard's pages: the cluster's state, then its changes and the narrator's lines.
+
+All pages read from one bounded buffer, whatever their number and speed: a page that has fallen behind it loads
+everything anew. The cluster is only watched if a page has asked within the last half minute.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Callable, Iterable, Sequence
+from itertools import islice
+from typing import NamedTuple
+
+from kubesim.api.resources import LEASES
+from kubesim.api.stored import Object
+from kubesim.cluster import CONTROL_PLANE, SimCluster
+from kubesim.history.narration.events import Line
+from kubesim.history.narration.narrator import SILENT_AFTER_SECONDS, Narrator, looked_ns
+from kubesim.history.narration.words import date, time_of_day
+from kubesim.history.picture import POWER, Painter, show
+from kubesim.history.recording import RECORDED
+from kubesim.history.recording.moments import FAULT, Moment, Written, follow
+from kubesim.history.stored_past import StoredPast
+from kubesim.history.web import LEFT_OUT, Key, change_of
+from kubesim.serve.service.control.watch import CAUSES_REMEMBERED, FORGOTTEN_SECONDS
+from kubesim.sim import Mode, Record
+from kubesim.sim.blocking_work import off_loop
+from kubesim.sim.clock import wall_seconds
+
+CHANGES_MAX = 2000
+LINES_MAX = 300
+REMEMBERED_MAX = 800  # So many changes from before the first page are read, however old the cluster is.
+SHOWN = frozenset(row.kind for row in RECORDED) - {LEASES.kind, *LEFT_OUT}
+
+
+class Place(NamedTuple):
+    """How far a page has read: so many changes and lines."""
+
+    changes: int
+    lines: int
+
+    @classmethod
+    def of(cls, text: str) -> Place | None:
+        """From the id of an event; None if it is none of ours."""
+        parts = text.split("-")
+        is_place = len(parts) == 2 and all(part.isascii() and part.isdecimal() and len(part) < 16 for part in parts)
+        return cls(*map(int, parts)) if is_place else None
+
+    def __str__(self) -> str:
+        return f"{self.changes}-{self.lines}"
+
+
+class Feed:
+    """Listens to a cluster for all pages; wait for `remember` first. `wake` is called when there is news."""
+
+    def __init__(self, cluster: SimCluster, wake: Callable[[], None]) -> None:
+        self.is_over = False  # No page has asked for some time.
+        self._cluster = cluster
+        self._wake = wake
+        self._asked = wall_seconds()
+        past = StoredPast(cluster, changes_max=REMEMBERED_MAX)
+        self._began_ns, self._began, self._revision = past.began_unix_ns, past.begins_ns / 1e9, past.end
+        self._was_off = off_before(past.known_records, self._off())
+        self._painter = Painter(self._was_off)
+        self._narrator = Narrator(self._add_line, time_of=time_of_day(self._began_ns), remembered=CAUSES_REMEMBERED)
+        self._narrator.looked_ns = looked_ns(cluster.sim.trace)
+        self._objects: dict[Key, Object] = {}  # As they are.
+        self._first: dict[Key, Object] = {}  # As they were before the changes that are kept,
+        self._shown: dict[str, Object] = {}  # and the picture of then.
+        self._changes: deque[tuple[Object, Key, Object | None]] = deque()
+        self._lines: deque[Object] = deque()
+        self._showing: deque[Object] = deque()  # The rows of both that change the picture, in their turns.
+        self._forgotten = Place(0, 0)
+        # Until the past is told, a thread owns all of the above, and what happens meanwhile waits here.
+        self._meanwhile: list[Moment] | None = []
+        self._end = follow(cluster.observer, self._hear)
+        self._remembering = asyncio.get_running_loop().create_task(self._catch_up(past), name="dashboard's past")
+
+    async def remember(self) -> None:
+        """Returns once what happened before is narrated, which is done beside the loop."""
+        await asyncio.shield(self._remembering)
+
+    def everything(self) -> Object:
+        """For a page that opens: what was, what has happened since, and where to go on."""
+        place, changes = self._place(), [row for row, _, _ in self._changes]
+        return {
+            "seed": -1,
+            "unixSeconds": self._began_ns / 1e9,
+            "silentAfter": SILENT_AFTER_SECONDS,
+            "began": changes[0]["t"] if self._forgotten.changes else self._began,
+            "off": self._was_off,
+            "shown": dict(self._shown),
+            "lines": list(self._lines),
+            "changes": [initial(key, obj) for key, obj in self._first.items()] + changes,
+            "place": str(place),
+        }
+
+    def after(self, place: Place) -> tuple[Place, Object] | None:
+        """What has happened since, and how far that goes; None if that is no longer known."""
+        if self._meanwhile is not None:
+            return None
+        next_, first = self._place(), self._forgotten
+        if not (first.changes <= place.changes <= next_.changes and first.lines <= place.lines <= next_.lines):
+            return None
+        changes = [row for row, _, _ in islice(self._changes, place.changes - first.changes, None)]
+        return next_, {"lines": list(islice(self._lines, place.lines - first.lines, None)), "changes": changes}
+
+    def stop(self) -> None:
+        """Listens no longer."""
+        self.is_over = True
+        self._end()
+        if self._meanwhile is None:
+            self._narrator.end()
+
+    def _place(self) -> Place:
+        self._asked = wall_seconds()
+        if self._cluster.sim.loop.mode is Mode.PAUSED:
+            self._narrator.flush()  # While time stands still, lines held back for grouping would never be sent.
+        return Place(self._forgotten.changes + len(self._changes), self._forgotten.lines + len(self._lines))
+
+    async def _catch_up(self, past: StoredPast) -> None:
+        await off_loop(lambda: self._add(past))
+        self._add(self._meanwhile or ())
+        self._meanwhile = None
+        self._narrator.advance(self._cluster.sim.clock.now_ns())
+        self._narrator.go_live(self._cluster.sim)
+
+    def _hear(self, moment: Moment) -> None:
+        if isinstance(moment, Written) and moment.change.revision <= self._revision:
+            return  # The store had it before the observer.
+        if self._meanwhile is not None:
+            self._meanwhile.append(moment)
+        elif wall_seconds() - self._asked > FORGOTTEN_SECONDS:
+            self.stop()
+        else:
+            self._add([moment])
+
+    def _add(self, moments: Iterable[Moment]) -> None:
+        for moment in moments:
+            self._narrator.hear(moment)
+            if isinstance(moment, Written) and moment.change.kind in SHOWN:
+                self._add_change(moment)
+
+    def _add_change(self, written: Written) -> None:
+        change = written.change
+        key = change.kind, change.new.namespace, change.new.name
+        row = change_of(written, self._objects) | self._painter.change(change)
+        if change.initial:
+            self._first[key] = self._objects[key]
+            show(self._shown, row.get("shows", {}))
+            return
+        self._changes.append((self._added(row), key, self._objects.get(key)))
+        if len(self._changes) > CHANGES_MAX:
+            row, key, now = self._changes.popleft()
+            self._first.pop(key, None)
+            if now is not None:
+                self._first[key] = now
+            self._forget(row, Place(1, 0))
+
+    def _add_line(self, line: Line) -> None:
+        if line.seconds >= self._began:
+            row = self._painter.line(line.as_row() | {"date": date(self._began_ns, line.seconds)})
+            self._lines.append(self._added(row))
+        if len(self._lines) > LINES_MAX:
+            self._forget(self._lines.popleft(), Place(0, 1))
+
+    def _added(self, row: Object) -> Object:
+        if "shows" in row:
+            self._showing.append(row)
+        if self._meanwhile is None:
+            self._wake()
+        return row
+
+    def _forget(self, row: Object, how_many: Place) -> None:
+        self._forgotten = Place(self._forgotten.changes + how_many.changes, self._forgotten.lines + how_many.lines)
+        while "shows" in row:  # With those of earlier turns, which would else be painted over it.
+            show(self._shown, self._showing.popleft().pop("shows"))
+
+    def _off(self) -> list[str]:
+        """The nodes whose machine is off, and the parts of the control plane and container runtimes that do not run."""
+        network, hosts = self._cluster.sim.network, self._cluster.faults.hosts
+        machines = [node.name for node in self._cluster.nodes if network.is_down(node.name)]
+        processes = [
+            (name, process)
+            for host in (CONTROL_PLANE, *(node.name for node in self._cluster.nodes if node.name not in machines))
+            for name, process in hosts[host].processes.items()
+        ]
+        return machines + [name for name, process in processes if not process.is_running]
+
+
+class News:
+    """What a page is sent, over HTTP or from a browser's worker. `earlier` is the end of the story of earlier runs."""
+
+    def __init__(
+        self, cluster: SimCluster, title: str, wake: Callable[[], None] = lambda: None, earlier: Sequence[Object] = ()
+    ) -> None:
+        self._cluster = cluster
+        self._title = title
+        self._wake = wake
+        self._earlier = earlier
+        self._feed: Feed | None = None
+
+    async def everything(self) -> Object:
+        """What a page begins with."""
+        await (feed := self.feed()).remember()
+        return {"title": self._title, "earlier": self._earlier, **feed.everything(), "clock": self.clock()}
+
+    async def since(self, after: str) -> Object:
+        """What has happened since the `place` of an earlier answer; everything if that is not known."""
+        place = Place.of(after)
+        found = self.feed().after(place) if place is not None else None
+        if found is None:
+            return await self.everything()
+        next_, news = found
+        return {**news, "place": str(next_), "clock": self.clock()}
+
+    def feed(self) -> Feed:
+        """The feed; a new one if no page has asked for some time."""
+        if self._feed is None or self._feed.is_over:
+            self.stop()
+            self._feed = Feed(self._cluster, self._wake)
+        return self._feed
+
+    def clock(self) -> Object:
+        """What time it is, and how it passes."""
+        sim = self._cluster.sim
+        return {"isPaused": sim.loop.mode is Mode.PAUSED, "speed": sim.loop.speed, "seconds": sim.clock.now()}
+
+    def stop(self) -> None:
+        """Listens no longer."""
+        if self._feed is not None:
+            self._feed.stop()
+
+
+def initial(key: Key, obj: Object) -> Object:
+    """A change that says what was there before."""
+    kind, namespace, name = key
+    row = {"t": 0, "initial": True, "verb": "ADDED", "kind": kind, "namespace": namespace, "name": name}
+    return row | {"rev": int(obj["metadata"]["resourceVersion"]), "patch": obj}
+
+
+def off_before(records: Iterable[Record], off: Iterable[str]) -> list[str]:
+    """What was off before some records, from what is off now and the faults among them."""
+    was_off: dict[str, bool] = {}
+    for record in records:
+        if record.event == FAULT and record.fields["verb"] in POWER:
+            was_off.setdefault(record.fields["name"], POWER[record.fields["verb"]])
+    return sorted(name for name, is_so in (dict.fromkeys(off, True) | was_off).items() if is_so)

@@ -1,0 +1,108 @@
+"""What a profile's cluster is made of beyond its settings: a scenario, an exercise, the Pods of the control plane."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.scheduler import ConfigurationError, SchedulerConfiguration
+from kubesim.scheduler.config.file import read_configuration
+from kubesim.serve.service.control.images import change_registry
+from kubesim.serve.service.control.nodes import new_node
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.profile import Profile, Settings
+from kubesim.serve.service.saved_nodes import described_nodes, machines_of
+
+if TYPE_CHECKING:  # Most clusters have no scenario and start without reading these.
+    from kubesim.cluster.control_plane_pods import ControlPlanePods
+    from kubesim.lessons.scenario import Loaded
+    from kubesim.serve.service.exercise import ServedExercise
+
+TAKE_OVER_SECONDS = 30  # After a restart: until the old controllers' leases are over and the new ones lead.
+
+
+class Description:
+    """The files that settings name, read; and the cluster of them, for a service or a browser tab."""
+
+    def __init__(self, settings: Settings, profile: Profile) -> None:
+        self._settings = settings
+        self.exercise = served_exercise(settings.exercise, profile)
+        self.scenario = self.exercise.start if self.exercise else loaded_scenario(settings.scenario)
+        self.nodes = described_nodes(self.scenario)
+        self.control_plane = control_plane_pods(settings)
+        if self.control_plane is not None:
+            self.nodes = {self.control_plane.node.name: self.control_plane.node}
+
+    def cluster(self, seed: int, **chosen: Any) -> SimCluster:
+        """The cluster, not booted yet; `chosen` goes to SimCluster as it is."""
+        settings = self._settings
+        chosen |= {"nodes": machines_of(settings, self.nodes), "without": settings.without}
+        if settings.rate_limits:  # Otherwise a scenario decides.
+            chosen["rate_limits"] = True
+        if self.scenario is not None:
+            from kubesim.lessons.scenario.nodes import cluster_of
+
+            cluster = cluster_of(self.scenario.scenario, seed, self.scenario.folder, **chosen)
+        else:
+            chosen |= {name: getattr(settings, name) for name in ("behavior", "etcd_members", "apiservers")}
+            cluster = SimCluster(seed=seed, scheduler=scheduler_configuration(settings), **chosen)
+        cluster.registries.is_strict = settings.strict_images
+        cluster.registries.is_lifelike = settings.lifelike_images
+        for change in settings.registry_changes:
+            change_registry(cluster, change)
+        if self.control_plane is not None:
+            self.control_plane.follow(cluster)
+        return cluster
+
+    def made_of(self, now: Settings) -> tuple[Object, dict[str, str]]:
+        """What a saved scenario says of the cluster beside its nodes, and the files that this names."""
+        from kubesim.serve.service.saved_scenario import section_of
+
+        return section_of(now, self.scenario)
+
+
+def scheduler_configuration(settings: Settings) -> SchedulerConfiguration | None:
+    """How the scheduler of a cluster without a scenario is configured."""
+    found = None
+    if settings.scheduler_config:
+        try:
+            found = read_configuration(Path(settings.scheduler_config))
+        except ConfigurationError as error:
+            raise ServiceError(str(error)) from None
+    if settings.scheduler_annotations:
+        found = msgspec.structs.replace(found or SchedulerConfiguration(), annotates=True)
+    return found
+
+
+def control_plane_pods(settings: Settings) -> ControlPlanePods | None:
+    """The Pods that show the control plane, if this cluster has them."""
+    if not settings.control_plane_pods or not settings.nodes:
+        return None
+    from kubesim.cluster.control_plane_pods import ControlPlanePods
+
+    return ControlPlanePods(new_node(settings.nodes[0], (), settings.container_runtime, settings.size()))
+
+
+def loaded_scenario(name: str) -> Loaded | None:
+    """The scenario that a cluster is made for."""
+    if not name:
+        return None
+    from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
+
+    try:
+        return load_scenario(find_scenario(name))
+    except ScenarioError as error:
+        raise ServiceError(str(error)) from None
+
+
+def served_exercise(file: str, profile: Profile) -> ServedExercise | None:
+    """The exercise that a cluster is made for."""
+    if not file:
+        return None
+    from kubesim.serve.service.exercise import ServedExercise
+
+    return ServedExercise(Path(file), profile)

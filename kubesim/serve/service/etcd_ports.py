@@ -1,0 +1,49 @@
+"""The etcd of a served cluster, for etcdctl and other clients: each member at a port of its own.
+
+Like the etcd of kubeadm it holds all Secrets; unlike that it asks for no certificate, since it is there to be looked
+at. So it is served to this machine only, and only if the user asks for it.
+"""
+
+from __future__ import annotations
+
+from kubesim.etcd.balancer import Balancer, Etcd
+from kubesim.etcd.grpc.served_member import Group, Peer, Served
+from kubesim.etcd.grpc.server import LOOPBACK, EtcdServer
+from kubesim.etcd.member import Member
+from kubesim.serve.service.errors import ServiceError
+
+
+class EtcdPorts:
+    """Serves the members of one etcd."""
+
+    def __init__(self, etcd: Etcd) -> None:
+        self._etcd = etcd
+        self._servers: list[EtcdServer] = []
+
+    async def start(self, port: int) -> None:
+        """Listens at `port`, and for further members at the next ones; ServiceError if that is not possible."""
+        etcd = self._etcd
+        names = etcd.cluster.names if isinstance(etcd, Balancer) else (etcd.name,)
+        peers = [
+            Peer(name, f"http://{name}:2380", f"http://{LOOPBACK}:{port + number}") for number, name in enumerate(names)
+        ]
+        group = Group(self._member, peers, etcd.cluster if isinstance(etcd, Balancer) else None)
+        for number in range(len(peers)):
+            server = EtcdServer(Served(group, number))
+            try:
+                await server.start(LOOPBACK, port + number)
+            except (OSError, OverflowError):
+                await self.stop()
+                raise ServiceError(
+                    f"port {port + number} is in use by another program; choose another with --etcd-port, or 0 for none"
+                ) from None
+            self._servers.append(server)
+
+    async def stop(self) -> None:
+        """Hangs up."""
+        for server in self._servers:
+            await server.stop()
+
+    def _member(self, number: int) -> Member | None:
+        etcd = self._etcd
+        return etcd.cluster.replicas.get(etcd.cluster.names[number]) if isinstance(etcd, Balancer) else etcd

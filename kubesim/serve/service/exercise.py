@@ -1,0 +1,176 @@
+"""A served cluster that is an exercise: it is broken before the student gets it, and its goals are judged.
+
+The scripts of a task in another tool's format run outside, when a student asks for a check; here their results are
+only passed on.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from datetime import timedelta
+from pathlib import Path
+from typing import Any
+
+from kubesim.api.consent import TRUSTED, Consent
+from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.kubectl.shell import StudentShell
+from kubesim.lessons.exercise import Exercise, Progress, Result, Task, load_exercise, read_task
+from kubesim.lessons.exercise.course import step_in
+from kubesim.lessons.exercise.durability import DurabilityCheck
+from kubesim.lessons.exercise.files import Workspace
+from kubesim.lessons.exercise.schema import SHELL_BLOCK, Goal
+from kubesim.lessons.exercise.trial import play_start
+from kubesim.lessons.scenario import Loaded, ScenarioError
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.hints import addressed, give_hint, hints_given
+from kubesim.serve.service.home import tick
+from kubesim.serve.service.profile import Profile
+from kubesim.serve.service.task_run import Standing
+
+
+def read_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise | Task:
+    """An exercise in any format; ServiceError says what is wrong with it."""
+    try:
+        return read_task(path) or load_exercise(path, consent)
+    except ScenarioError as error:
+        raise ServiceError(str(error)) from None
+
+
+class ServedExercise:
+    """The exercise that the cluster of a profile is made for."""
+
+    def __init__(self, file: Path, profile: Profile) -> None:
+        self._exercise = read_exercise(file)
+        self._profile = profile
+        self._progress: Progress | None = None
+        self._durability: DurabilityCheck | None = None
+        self._began = ""
+        self._is_ticked = False
+        self._handed_in: dict[str, str] = {}  # By shells in other processes.
+
+    @property
+    def start(self) -> Loaded | None:
+        """The scenario that describes the cluster; None for a plain one."""
+        return None if isinstance(self._exercise, Task) else self._exercise.start
+
+    @property
+    def age(self) -> timedelta:
+        """The cluster's age when the student gets it."""
+        return timedelta(seconds=0 if isinstance(self._exercise, Task) else self._exercise.seconds)
+
+    def given_files(self) -> dict[str, str]:
+        """What it lays into the student's folder."""
+        return {} if isinstance(self._exercise, Task) else self._exercise.spec.gives
+
+    def goals(self) -> Sequence[Goal]:
+        """The goals as the exercise's file defines them; a task in another format has none."""
+        return () if isinstance(self._exercise, Task) else self._exercise.spec.expect
+
+    def needs(self) -> Sequence[str]:
+        """The programs that it needs beside kubectl."""
+        return () if isinstance(self._exercise, Task) else self._exercise.spec.needs
+
+    async def play_start(self, cluster: SimCluster) -> None:
+        """Breaks the cluster."""
+        if isinstance(self._exercise, Task):
+            return
+        try:
+            await play_start(cluster, self._exercise)
+        except (ScenarioError, NotReachedError) as error:
+            raise ServiceError(f"the exercise cannot be started: {error}") from None
+
+    async def begin(self, cluster: SimCluster, files: Workspace | None = None) -> None:
+        """Judges the goals from now on; `files` are the student's, by default those in the profile's settings."""
+        self._began = cluster.sim.clock.timestamp()
+        if isinstance(self._exercise, Exercise):
+            files = files or Path(self._profile.settings().exercise_files)
+            self._progress = Progress(cluster, self._exercise, files)
+            self._progress.other_files = self._handed_in.get
+            self._durability = DurabilityCheck(cluster, self._exercise)
+            await self._progress.begin()
+
+    async def sheet(self) -> dict[str, Any]:
+        """What a student may see: the question, the hints so far, and every goal as it stands."""
+        exercise = self._exercise
+        if isinstance(exercise, Task):
+            standing = Standing.of(self._profile)
+            goals: Sequence[Result] = standing.goals(exercise)
+            title, question = exercise.title, exercise.question(standing.step)
+        else:
+            assert self._progress is not None, "it has begun"
+            assert self._durability is not None, "it has begun"
+            goals = await self._durability.confirm(await self._progress.results())
+            title, question = exercise.spec.title, self._text(exercise.spec.question)
+        hints = self._hints()
+        given = hints_given(self._profile)
+        return {
+            "began": self._began,
+            "title": title,
+            "question": question,
+            "goals": [goal._asdict() for goal in goals],
+            "hints": hints[:given],
+            "hintsLeft": len(hints[given:]),
+            **self._ending(is_solved=all(goal.holds for goal in goals)),
+        }
+
+    def _ending(self, *, is_solved: bool) -> dict[str, Any]:
+        """What is told once all goals hold. A step of the library is ticked then."""
+        if isinstance(self._exercise, Task):
+            return {"solved": is_solved, "guided": False, "gives": [], "because": "", "ask": []}
+        if is_solved and not self._is_ticked:
+            self._is_ticked = True
+            tick(self._profile.home, step_in(self._exercise.start.path))
+        spec = self._exercise.spec
+        return {
+            "solved": is_solved,
+            "guided": spec.guided,
+            "gives": list(spec.gives),
+            "because": unwrapped(spec.because) if is_solved else "",
+            "ask": [question.as_data() for question in spec.ask if is_solved],
+        }
+
+    def _text(self, text: str) -> str:
+        """Prose with a line for each paragraph, blocks of commands as they are, and all commands for this cluster."""
+        parts = enumerate(SHELL_BLOCK.split(addressed(text, self._profile.name)))
+        return "\n\n".join(f"```sh\n{part}```" if number % 2 else unwrapped(part) for number, part in parts).strip()
+
+    def share_files(self, shell: StudentShell) -> None:
+        """The page's shell gets the files of the exercise, and an answer that is written there counts, too."""
+        if isinstance(self._exercise, Exercise) and self._progress is not None:
+            gives = self._exercise.spec.gives
+            for path, text in gives.items():
+                shell.write(path, text)
+
+            def written(path: str) -> str | None:
+                with suppress(OSError):
+                    if (text := shell.read(path)) != gives.get(path):
+                        return text
+                return self._handed_in.get(path)
+
+            self._progress.other_files = written
+
+    def take_files(self, body: dict[str, Any]) -> dict[str, str | None]:
+        """Keeps {"files": {PATH: TEXT}} as answers. Returns the files it gives, and with None those it asks for."""
+        if isinstance(self._exercise, Task):
+            return {}
+        spec, given = self._exercise.spec, body.get("files")
+        asked = [goal.file.path for goal in spec.expect if goal.file]
+        self._handed_in |= {path: str(given[path]) for path in asked if isinstance(given, dict) and path in given}
+        return {**dict.fromkeys(asked), **spec.gives}
+
+    async def give_hint(self) -> dict[str, Any]:
+        """The sheet with one more hint."""
+        give_hint(self._profile, len(self._hints()))
+        return await self.sheet()
+
+    def _hints(self) -> list[str]:
+        if isinstance(self._exercise, Task):
+            steps = self._exercise.open_steps(Standing.of(self._profile).step)
+            return [hint for step in steps for hint in step.hints]
+        return [self._text(hint) for hint in self._exercise.spec.hints]
+
+
+def unwrapped(text: str) -> str:
+    """Prose with a line for each paragraph."""
+    return "\n\n".join(" ".join(paragraph.split()) for paragraph in text.strip().split("\n\n"))

@@ -1,0 +1,69 @@
+"""Gives a profile the cluster of an exercise, at the same port and with the same certificates as before."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+from kubesim.lessons.exercise import Exercise, Task
+from kubesim.lessons.scenario.nodes import nodes_of
+from kubesim.serve.service import daemon
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.profile import NEW_ADDONS, Profile, Settings
+from kubesim.serve.service.task_run import TaskRun, task_run
+
+TASK_ADDONS = (*NEW_ADDONS, "dns", "metrics-server")  # Tasks in other formats expect the addons of their own clusters.
+
+
+def settings_of(exercise: Exercise | Task, files: Path, seed: int = 0) -> Settings:
+    """What its cluster is made of. `files` is the folder in which the student works."""
+    nodes: tuple[str, ...]
+    addons: tuple[str, ...]
+    if isinstance(exercise, Task):
+        nodes, addons, path = exercise.nodes, TASK_ADDONS, exercise.path
+    else:
+        nodes = tuple(node.name for node in nodes_of(exercise.start.scenario))
+        addons, path = tuple(exercise.spec.cluster.addons), exercise.start.path
+    return Settings(
+        nodes=nodes,
+        addons=addons,
+        strict_images=True,
+        lifelike_images=True,
+        exercise=str(path.absolute()),
+        exercise_files=str(files),
+        exercise_scripts=isinstance(exercise, Task),
+        control_plane_pods=isinstance(exercise, Exercise) and exercise.spec.control_plane_pods,
+        seed=seed,
+    )
+
+
+def renew(
+    profile: Profile, exercise: Exercise | Task, settings: Settings, progress: Callable[[str], None] = lambda _: None
+) -> list[str]:
+    """Replaces what the profile had by the exercise's beginning.
+
+    The result is what went wrong in the scripts that prepare a task, a sentence each.
+    """
+    if profile.pid() and profile.settings().exercise_scripts:
+        with suppress(ServiceError):  # The folder of the last task may be gone.
+            task_run(profile).clean_up()
+    profile.save_exercise(settings)
+    if not daemon.begin_anew(profile):
+        launch(profile, progress)
+    if not isinstance(exercise, Task):
+        return []
+    progress("the exercise is being prepared")
+    return TaskRun(profile, exercise, Path(settings.exercise_files)).begin()
+
+
+def launch(profile: Profile, progress: Callable[[str], None]) -> None:
+    """Starts a service for the exercise."""
+    from kubesim.serve.service import certificates  # A browser, which has no cryptography, imports `settings_of`.
+
+    daemon.stop(profile)
+    lock = profile.lock()
+    if lock is None:
+        raise ServiceError(f'profile "{profile.name}" is being started by another command')
+    profile.begin_exercise()
+    daemon.launch(profile, lock, lambda: certificates.ensure(profile.folder), progress)

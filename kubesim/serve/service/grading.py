@@ -1,0 +1,224 @@
+"""Grades the work of many students, or of agents: each try has a new cluster of its own, with a seed of its own.
+
+A student's files come with a `Solution`, which says what to run (see `kubesim.serve.submissions`).
+An agent is a command of the user's own. It gets the question on its standard input and works in an empty folder.
+Both work on a copy, so what was handed in stays as it is.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+import shutil
+from collections.abc import Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, NamedTuple
+from zlib import crc32
+
+from kubesim.lessons.exercise import Exercise, Result, Task
+from kubesim.lessons.exercise.files import give
+from kubesim.lessons.exercise.progress import points_of
+from kubesim.lessons.exercise.script import Place
+from kubesim.lessons.exercise.task import ANSWER
+from kubesim.serve.service import daemon
+from kubesim.serve.service.agent_tools import OF_A_CANDIDATE, chosen, client_settings, need_mcp
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.exercise_cluster import renew, settings_of
+from kubesim.serve.service.profile import Profile
+from kubesim.serve.service.script_place import hurry, make_place
+from kubesim.serve.service.task_run import Standing, task_run
+
+PLACE = "student"
+CONTEXT = "exercise"  # As for a student who works with `kubesim exercise`.
+WAIT_SECONDS = 10.0  # Virtual ones, between two looks at the goals …
+LOOKS_MAX = 18  # … of which there are so many at most.
+
+
+class Solution(NamedTuple):
+    """What to run of a student's files, by path. With neither scripts nor manifests, the files are only read."""
+
+    scripts: tuple[str, ...] = ()  # One for each step; "" for a step without a script.
+    manifests: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """Its files."""
+        return ", ".join(filter(None, (*self.scripts, *self.manifests)))
+
+
+class Try(NamedTuple):
+    """One student's or agent's try at one exercise. `command` is empty for a student."""
+
+    student: str
+    exercise: Exercise | Task
+    handed_in: Path | None = None
+    command: str = ""
+    number: int = 1
+    seconds_max: float = 60.0
+    solution: Solution = Solution()
+
+    @property
+    def seed(self) -> int:
+        """The same for the same try, and another one for each."""
+        return crc32(f"{self.student}/{self.exercise.name}/{self.number}".encode()) or 1
+
+
+class Grade(NamedTuple):
+    """What came of it. `problem` is why it could not be judged as it should, or how the work itself ended."""
+
+    student: str
+    exercise: str
+    number: int
+    seed: int
+    solved: bool
+    points: int
+    possible: int
+    seconds: float  # Of the cluster's time, until the student was done.
+    goals: list[dict[str, Any]]
+    problem: str = ""
+    notes: Sequence[str] = ()  # How it was graded, where that was not the usual way.
+    ignored: Sequence[dict[str, str]] = ()  # The `path` and `reason` of each submitted file that was not used.
+
+
+def grade(profile: Profile, each: Try) -> Grade:
+    """Gives a profile the cluster of an exercise, lets the student or agent work there, and judges the result."""
+    try:
+        return graded_work(profile, each)
+    except (ServiceError, OSError) as error:
+        stop(profile)  # The next try starts another service.
+        return not_graded(each, str(error))
+
+
+def not_graded(each: Try, problem: str) -> Grade:
+    """No points, and the reason."""
+    return graded(each, [goal._asdict() for goal in goals_of(each.exercise)], [problem])
+
+
+def graded_work(profile: Profile, each: Try) -> Grade:
+    """The grade of a try for which there is something to judge."""
+    with TemporaryDirectory(prefix="kubesim-") as name:
+        files = Path(name) / each.exercise.name
+        files.mkdir()
+        if isinstance(each.exercise, Exercise):
+            give(each.exercise.spec.gives, files)
+        problems = renew(profile, each.exercise, settings_of(each.exercise, files, each.seed))
+        if each.handed_in is not None:  # Only now: an answer that is there at the start would be no achievement.
+            shutil.copytree(each.handed_in, files, dirs_exist_ok=True)
+        place = make_place(profile, PLACE, [CONTEXT])
+        began = cluster_seconds(profile)
+        for step in range(steps_of(each.exercise)):
+            problems += work(profile, place, each, files, step)
+            done = cluster_seconds(profile)
+            goals = judged(profile, each.exercise)
+            if all(goal["holds"] for goal in goals) or Standing.of(profile).step <= step:
+                break
+    goals = [{**goal, "seen": goal["seen"].removesuffix(f" in {files}")} for goal in goals]  # That folder is gone.
+    return graded(each, goals, problems, done - began)
+
+
+def graded(each: Try, goals: list[dict[str, Any]], problems: list[str], seconds: float = 0) -> Grade:
+    """The grade for the goals as they were found."""
+    return Grade(
+        student=each.student,
+        exercise=each.exercise.name,
+        number=each.number,
+        seed=each.seed,
+        solved=all(goal["holds"] for goal in goals),
+        points=points_of([Result(**goal) for goal in goals]),
+        possible=sum(goal["points"] for goal in goals),
+        seconds=round(seconds, 1),
+        goals=goals,
+        problem="; ".join(problems),
+    )
+
+
+def goals_of(exercise: Exercise | Task) -> list[Result]:
+    """The goals, none of them reached."""
+    if isinstance(exercise, Task):
+        return Standing().goals(exercise)
+    return [Result(goal.say, holds=False, points=goal.points) for goal in exercise.spec.expect]
+
+
+def steps_of(exercise: Exercise | Task) -> int:
+    """How many steps follow each other."""
+    return len(exercise.steps) if isinstance(exercise, Task) and exercise.in_order else 1
+
+
+def cluster_seconds(profile: Profile) -> float:
+    """How old the cluster is, in its own time."""
+    seconds: float = ask(profile, "GET", "clock")["seconds"]
+    return seconds
+
+
+def work(profile: Profile, place: Place, each: Try, files: Path, step: int) -> list[str]:
+    """Lets the student or agent work on a step; what went wrong, a sentence each."""
+    if each.command:
+        question = each.exercise.question(step) if isinstance(each.exercise, Task) else each.exercise.spec.question
+        environment = {**os.environ, "KUBECONFIG": str(place.kubeconfig)}
+        ended = place.run_command(
+            [with_mcp(word, profile) for word in shlex.split(each.command)],
+            files,
+            each.seconds_max,
+            environment,
+            question,
+        )
+        if not (files / ANSWER).exists():
+            (files / ANSWER).write_text(ended.output, encoding="utf-8")
+        return [ended.problem(each.command)] if ended.code != 0 else []
+    script = each.solution.scripts[step] if each.solution.scripts else ""
+    manifests = () if step else each.solution.manifests
+    if not script and not manifests:
+        return []
+    with hurry(profile):
+        if script:
+            problems = [place.run(files / script, files, each.seconds_max).problem(script)]
+        else:
+            problems = apply_manifests(place, manifests, files, each.seconds_max)
+    return list(filter(None, problems))
+
+
+def apply_manifests(place: Place, manifests: Sequence[str], files: Path, seconds_max: float) -> list[str]:
+    """Applies them one by one; the problem of each, or ""."""
+    script = place.folder / "apply.sh"
+    problems = []
+    for name in manifests:
+        # kubectl would split a file name at its commas, and take some names for URLs.
+        script.write_text(f"kubectl apply -f - < {shlex.quote(name)} > /dev/null\n", encoding="utf-8")
+        ended = place.run(script, files, seconds_max)
+        problems.append(ended.problem(f"kubectl apply -f {name}"))
+        if ended.code is None:
+            break
+    return problems
+
+
+def with_mcp(word: str, profile: Profile) -> str:
+    """In an agent's command, `{mcp}` or `{mcp:kubectl,why}` becomes the file from which it starts our server."""
+    if (found := re.search(r"\{mcp(?::([^}]*))?\}", word)) is None:
+        return word
+    need_mcp()
+    path = profile.folder / "mcp.json"
+    path.write_text(client_settings(profile, chosen(found[1]) if found[1] else OF_A_CANDIDATE))
+    return word.replace(found[0], str(path))
+
+
+def judged(profile: Profile, exercise: Exercise | Task) -> list[dict[str, Any]]:
+    """The goals, after the cluster had some minutes to reach them."""
+    if isinstance(exercise, Task):
+        task_run(profile).check()
+        goals: list[dict[str, Any]] = ask(profile, "GET", "exercise")["goals"]
+        return goals
+    for _ in range(LOOKS_MAX):
+        goals = ask(profile, "GET", "exercise")["goals"]
+        if all(goal["holds"] or goal["lost"] for goal in goals):
+            break
+        ask(profile, "POST", "skip", {"seconds": WAIT_SECONDS})
+    return goals
+
+
+def stop(profile: Profile) -> None:
+    """Ends the work and the cluster of a profile."""
+    Place(profile.folder / PLACE).stop()
+    daemon.stop(profile)

@@ -1,0 +1,45 @@
+"""How many hints of an exercise a student has had, on the command line and on the page: HOME/PROFILE/hints.
+
+The commands that hints and questions name must reach that profile, so `addressed` adds it.
+"""
+
+from __future__ import annotations
+
+import re
+
+from kubesim.serve.service.profile import DEFAULT_NAME, Profile
+
+PROFILE = "exercise"  # Of `kubesim exercise` and `kubesim course`, unless -p names another.
+COMMAND = re.compile(
+    r"\bkubesim\s+(?:(?P<own>exercise\s+(?:check|hint|solution|reset|question)|course\s+next)"
+    r"|(?:node|component)\s+(?:stop|start)|compose\s+up|etcd\s+get|addons\s+(?:list|enable|disable)"
+    r"|dashboard|why|ssh|pause|resume|step|speed|trace-packet)\b"
+)
+
+
+def addressed(text: str, profile: str) -> str:
+    """The text with `-p PROFILE` in every kubesim command that would else go to another cluster."""
+    return COMMAND.sub(
+        lambda found: found[0] + ("" if profile == (PROFILE if found["own"] else DEFAULT_NAME) else f" -p {profile}"),
+        text,
+    )
+
+
+def hints_given(profile: Profile) -> int:
+    """How many; what cannot be read counts as none."""
+    try:
+        return max(0, int((profile.folder / "hints").read_text()))
+    except (OSError, ValueError):
+        return 0
+
+
+def give_hint(profile: Profile, known: int) -> int:
+    """Gives one more of the `known` hints; how many that makes."""
+    given = min(hints_given(profile) + 1, known)
+    (profile.folder / "hints").write_text(f"{given}\n")
+    return given
+
+
+def forget_hints(profile: Profile) -> None:
+    """The student begins with another exercise, or with another step."""
+    (profile.folder / "hints").unlink(missing_ok=True)

@@ -1,0 +1,109 @@
+"""The files with which a real kubelet and kube-proxy join a served cluster: what `kubeadm join` would write.
+
+The kubelet is the user `system:node:NAME`, so the Node authorizer holds for it. It serves with a certificate of the
+cluster's authority, and asks the apiserver whom it may answer. Upstream: cmd/kubeadm/app/phases/kubelet.
+"""
+
+from __future__ import annotations
+
+import shlex
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+from cryptography import x509
+from cryptography.exceptions import InvalidSignature
+from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+
+from kubesim.api.stored import Object
+from kubesim.serve.service import certificates
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.profile import NAME, Profile, write_atomically
+from kubesim.sim.clock import wall_now
+
+HOST = "127.0.0.1"  # The apiserver listens nowhere else, so its real kubelets are here, too.
+FIRST_NODE, KUBELET_PORT = "laptop", 10250
+CONFIGURATION = "kubelet.yaml"
+
+
+def folder_of(profile: Profile, node: str) -> Path:
+    """Where the files of a real node are."""
+    return profile.folder / "nodes" / node
+
+
+def write_files(profile: Profile, node: str, port: int | None = None) -> str:
+    """Writes the credentials and the configuration that the node lacks; returns how to use them."""
+    settings, files = profile.settings(), certificates.files_of(profile.folder)
+    if not NAME.fullmatch(node):
+        raise ServiceError(f'"{node}" cannot name a node: use at most 63 lower case letters, digits and "-"')
+    if node in settings.nodes:
+        raise ServiceError(f"{node} is a simulated node of this cluster; choose another name")
+    authority = certificates.load(files.authority, files.authority_key)
+    if authority is None or not settings.port:
+        raise ServiceError(f"the cluster has never run; `kubesim start -p {profile.name}` first")
+    folder, trusted = folder_of(profile, node).absolute(), str(files.authority.absolute())
+    folder.mkdir(parents=True, exist_ok=True)
+    kubelet = x509.Name(
+        [
+            x509.NameAttribute(NameOID.ORGANIZATION_NAME, "system:nodes"),
+            x509.NameAttribute(NameOID.COMMON_NAME, f"system:node:{node}"),
+        ]
+    )
+    _certify(folder / "serving", authority, kubelet, ExtendedKeyUsageOID.SERVER_AUTH, [x509.DNSName(node)])
+    proxy = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "system:kube-proxy")])
+    for program, user in (("kubelet", kubelet), ("kube-proxy", proxy)):
+        _certify(folder / program, authority, user, ExtendedKeyUsageOID.CLIENT_AUTH, [])
+        content = _kubeconfig(f"https://{HOST}:{settings.port}", trusted, folder / program)
+        write_atomically(folder / f"{program}.conf", msgspec.yaml.encode(content))
+    if port is not None or not (folder / CONFIGURATION).exists():  # Its user may have changed it.
+        write_atomically(
+            folder / CONFIGURATION, msgspec.yaml.encode(_configuration(folder, trusted, port or KUBELET_PORT))
+        )
+    return (
+        f"A real kubelet on this machine joins as {node}, with containerd and a CNI plugin:\n"
+        f"  cd {shlex.quote(str(folder))}\n"
+        f"  sudo kubelet --kubeconfig kubelet.conf --config {CONFIGURATION} --hostname-override {node}\n"
+        f"  sudo kube-proxy --kubeconfig kube-proxy.conf --hostname-override {node}\n"
+        "It lives in real time: at another speed than 1 its heartbeats and tokens do not fit the cluster's clock."
+    )
+
+
+def _certify(
+    stem: Path, authority: certificates.Pair, user: x509.Name, purpose: x509.ObjectIdentifier,
+    names: list[x509.GeneralName],
+) -> None:  # fmt: skip
+    """Keeps a certificate that is still good: a running kubelet would read the new key beside the old certificate."""
+    files, now = (stem.with_suffix(".crt"), stem.with_suffix(".key")), wall_now()
+    present = certificates.load(*files)
+    if present is not None and not certificates.needs_renewal(present, now):
+        with suppress(ValueError, TypeError, InvalidSignature):  # The authority is a new one.
+            present.certificate.verify_directly_issued_by(authority.certificate)
+            return
+    certificates.store(certificates.leaf(authority, user, now, purpose, names), *files)
+
+
+def _kubeconfig(server: str, trusted: str, stem: Path) -> Object:
+    return {
+        "apiVersion": "v1",
+        "kind": "Config",
+        "clusters": [{"name": "kubesim", "cluster": {"server": server, "certificate-authority": trusted}}],
+        "users": [{"name": stem.name, "user": {"client-certificate": f"{stem}.crt", "client-key": f"{stem}.key"}}],
+        "contexts": [{"name": "kubesim", "context": {"cluster": "kubesim", "user": stem.name}}],
+        "current-context": "kubesim",
+    }
+
+
+def _configuration(folder: Path, trusted: str, port: int) -> Object:
+    return {
+        "apiVersion": "kubelet.config.k8s.io/v1beta1",
+        "kind": "KubeletConfiguration",
+        "address": HOST,
+        "port": port,
+        "tlsCertFile": str(folder / "serving.crt"),
+        "tlsPrivateKeyFile": str(folder / "serving.key"),
+        "authentication": {"anonymous": {"enabled": False}, "x509": {"clientCAFile": trusted}},
+        "authorization": {"mode": "Webhook"},
+        "containerRuntimeEndpoint": "unix:///run/containerd/containerd.sock",
+        "clusterDomain": "cluster.local",
+        "failSwapOn": False,  # Laptops have swap.
+    }

@@ -1,0 +1,129 @@
+"""A cluster whose objects are in an etcd of the user's (`--etcd-servers`): the profile keeps none of them."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from collections.abc import Sequence
+from datetime import datetime
+from urllib.parse import urlsplit
+
+import msgspec
+
+from kubesim.cluster import SimCluster
+from kubesim.etcd import EtcdError, KeyValue, RangeRequest, prefix_end
+from kubesim.etcd.balancer import Etcd
+from kubesim.etcd.errors import RequestTimedOutError
+from kubesim.etcd.grpc.client import GrpcClient
+from kubesim.etcd.grpc.remote import RemoteMember
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.profile import Settings
+from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop, Simulation
+
+REACH_SECONDS_MAX = 10.0
+NAMESPACES = b"/registry/namespaces/"
+LEASES = b"/registry/leases/"
+PROTOBUF = b"k8s\0"  # What the values of a real apiserver begin with.
+
+
+class LeaseSpec(msgspec.Struct, frozen=True, rename="camel"):
+    """What matters of it here."""
+
+    renew_time: datetime | None = None
+
+
+class Lease(msgspec.Struct, frozen=True):
+    """What matters of it here."""
+
+    spec: LeaseSpec = LeaseSpec()
+
+
+class RemoteState:
+    """The counterpart of `kubesim.serve.service.state.State`; `reach` before anything else."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._urls = settings.etcd_servers
+        self._clients = [client_of(url, settings) for url in self._urls.split(",")]
+        self.is_new = False
+        self.unix_ns = 0  # The cluster's last time, judged by its heartbeats; 0 for a new one.
+        self.found: list[str] = []
+
+    async def reach(self) -> None:
+        """Looks whether there is a cluster; ServiceError if there is no answer, or if it is not a kubesim cluster."""
+        loop = asyncio.get_running_loop()
+        assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
+        loop.pace(1.0)
+        try:
+            await self._look()
+        except ServiceError:
+            self.close()
+            raise
+        loop.virtual()
+
+    async def _look(self) -> None:
+        some = await self._first(NAMESPACES, 1)
+        if some and some[0].value.startswith(PROTOBUF):
+            raise ServiceError(
+                f"the etcd at {self._urls} has the objects of a real apiserver, which kubesim would spoil; "
+                "name another one with --etcd-servers"
+            )
+        self.is_new = not some
+        self.unix_ns = max([renewed_ns(kv.value) for kv in await self._first(LEASES)], default=0)
+
+    async def _first(self, prefix: bytes, limit: int = 0) -> Sequence[KeyValue]:
+        """The first keys that begin so, from whichever member answers."""
+        why = ""
+        for client in self._clients:
+            try:
+                async with asyncio.timeout(REACH_SECONDS_MAX):
+                    return (await client.range(RangeRequest(prefix, prefix_end(prefix), limit=limit))).kvs
+            except RequestTimedOutError:
+                why = "there is no answer"
+            except (EtcdError, TimeoutError) as error:
+                why = str(error) or "no answer came"
+        raise ServiceError(
+            f"the etcd at {self._urls} cannot be used ({why}); start it, or name another one with --etcd-servers"
+        )
+
+    def close(self) -> None:
+        """Hangs up, if no cluster was made that does."""
+        for client in self._clients:
+            client.close()
+
+    def make_etcd(self, sim: Simulation, source: str) -> Etcd:
+        """What the apiservers of the cluster talk to, from the endpoint `source`."""
+        return RemoteMember(sim, self._clients, source)
+
+    async def install(self, etcd: Etcd, **_: object) -> None:
+        """Copies the objects. Their durability is up to that etcd."""
+        assert isinstance(etcd, RemoteMember), "made by this state"
+        await etcd.connect()
+
+    async def keep_log_short(self, etcd: Etcd) -> None:
+        """Does nothing: a remote etcd keeps its own log."""
+
+    async def end(self, cluster: SimCluster) -> None:
+        """Hangs up."""
+        await cluster.etcd.end()
+
+
+def renewed_ns(lease: bytes) -> int:
+    """When a Lease was renewed; 0 if that is not said."""
+    renewed = msgspec.json.decode(lease, type=Lease).spec.renew_time
+    return 0 if renewed is None else int(renewed.timestamp()) * NANOSECONDS_PER_SECOND
+
+
+def client_of(url: str, settings: Settings) -> GrpcClient:
+    """A client of one member; ServiceError if the files for TLS cannot be used."""
+    address = urlsplit(url)
+    context = None
+    if address.scheme == "https":
+        try:
+            context = ssl.create_default_context(cafile=settings.etcd_cafile or None)
+            if settings.etcd_certfile:
+                context.load_cert_chain(settings.etcd_certfile, settings.etcd_keyfile)
+        except OSError as error:  # An error of TLS is one, too.
+            files = ", ".join(filter(None, (settings.etcd_cafile, settings.etcd_certfile, settings.etcd_keyfile)))
+            raise ServiceError(f"these are no certificates for --etcd-servers: {files} ({error})") from None
+        context.set_alpn_protocols(["h2"])
+    return GrpcClient(address.hostname or "", address.port or 0, context)

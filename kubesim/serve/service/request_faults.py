@@ -1,0 +1,185 @@
+"""Faults that a program outside of this process asks for: `POST /kubesim/v1/faults`, or $KUBESIM_FAULTS at the start.
+
+    [{"do": "lose-answer", "verb": "create", "resource": "deployments"}, {"do": "crash", "name": "node-2"}]
+
+A fault of requests waits for the next ones that match. GET says how often each has struck, so that a test can tell that
+it has tested something; DELETE forgets them all. Only members of system:masters may ask.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from typing import Annotated, Literal, NoReturn
+
+import msgspec
+from aiohttp import web
+
+from kubesim.api.errors import (
+    ERRORS_BY_REASON,
+    ApiError,
+    BadRequestError,
+    ForbiddenError,
+    MethodNotSupportedError,
+    UnauthorizedError,
+)
+from kubesim.apiserver import Authenticator
+from kubesim.apiserver.http.api import read
+from kubesim.apiserver.http.credentials import credential_of
+from kubesim.apiserver.http.paths import parse_path, verb_of
+from kubesim.apiserver.http.patience import Handle
+from kubesim.cluster import SimCluster
+from kubesim.serve.service.errors import ServiceError
+from kubesim.sim.faults import UnknownTargetError
+
+PATH, VARIABLE = "/kubesim/v1/faults", "KUBESIM_FAULTS"
+FAULTS_MAX = 1000
+# Of two reasons with one code the later wins: 409 is Conflict.
+ERRORS_BY_CODE = {kind.code: kind for kind in ERRORS_BY_REASON.values()}
+Verb = Literal["", "get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"]
+
+
+class Asked(msgspec.Struct, frozen=True):
+    """What faults can tell requests by."""
+
+    verb: str
+    resource: str
+    namespace: str
+    name: str
+    user_agent: str
+
+
+class RequestFault(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
+    """One fault; a field that is empty matches every request. `struck` counts up to `times`."""
+
+    do: Literal["refuse", "delay", "lose-answer", "break-watches", "crash", "restart"]
+    verb: Verb = ""
+    resource: str = ""  # As in a Role: `pods`, `deployments/status`.
+    namespace: str = ""
+    name: str = ""  # Of the object in the path, or of what crashes.
+    user_agent: str = ""  # A part of it.
+    code: int = 500
+    seconds: Annotated[float, msgspec.Meta(ge=0, le=3600)] = 1.0
+    times: Annotated[int, msgspec.Meta(ge=1)] = 1
+    struck: int = 0
+
+    def matches(self, asked: Asked) -> bool:
+        """Whether a request is meant."""
+        fields = ("verb", "resource", "namespace", "name")
+        is_alike = all(getattr(self, field) in ("", getattr(asked, field)) for field in fields)
+        return is_alike and self.user_agent in asked.user_agent
+
+    def awaits(self, asked: Asked) -> bool:
+        """Whether it strikes this request. A watch is struck only if that verb is named."""
+        is_open = self.do in ("refuse", "delay", "lose-answer") and self.struck < self.times
+        return is_open and self.matches(asked) and (asked.verb != "watch" or bool(self.verb))
+
+
+class RequestFaults:
+    """Stands before an apiserver's HTTP: see `wrap`. ServiceError if $KUBESIM_FAULTS cannot be read."""
+
+    def __init__(self, cluster: SimCluster) -> None:
+        self._cluster = cluster
+        self._faults: list[RequestFault] = []
+        self._watches: dict[int, web.BaseRequest] = {}  # By identity: a request has no hash.
+        if text := os.environ.get(VARIABLE):
+            try:
+                self.add(text.encode(), f"${VARIABLE}")
+            except BadRequestError as error:
+                raise ServiceError(error.message) from None
+
+    def add(self, text: bytes, source: str = "the body") -> None:
+        """Takes one fault or a list of them, in JSON: all or none."""
+        try:
+            found = msgspec.json.decode(text, type=RequestFault | list[RequestFault])
+            faults: list[RequestFault] = found if isinstance(found, list) else [found]
+            for fault in faults:
+                self._check(fault)
+        except (msgspec.DecodeError, ValueError, UnknownTargetError) as error:
+            raise BadRequestError(f"{source} names no faults: {error}") from None
+        self._faults = [*self._faults, *faults][-FAULTS_MAX:]
+        for fault in faults:
+            if fault.do == "break-watches":
+                self._break_watches(fault)
+            elif fault.do in ("crash", "restart"):
+                getattr(self._cluster.faults, fault.do)(fault.name)
+                fault.struck = 1
+
+    def wrap(self, handle: Handle) -> Handle:
+        """The same handler, with faults and their path."""
+
+        async def disturbed(request: web.BaseRequest) -> web.StreamResponse:
+            try:
+                if request.path == PATH:
+                    return await self._answer(request)
+                if self._faults:
+                    await self._strike(request, handle)
+            except ApiError as error:
+                return web.json_response(error.status(), status=error.code)
+            if "watch" in request.raw_path:
+                self._watches[id(request)] = request
+            try:
+                return await handle(request)
+            finally:
+                self._watches.pop(id(request), None)
+
+        return disturbed
+
+    def _check(self, fault: RequestFault) -> None:
+        if fault.code not in ERRORS_BY_CODE:
+            raise ValueError(f"`code` is one of {', '.join(map(str, sorted(ERRORS_BY_CODE)))}")
+        if fault.do in ("crash", "restart"):
+            self._cluster.faults.find(fault.name)
+
+    async def _answer(self, request: web.BaseRequest) -> web.Response:
+        if (credential := credential_of(request)) is None:
+            raise UnauthorizedError("Unauthorized")
+        if "system:masters" not in Authenticator().authenticate(credential).groups:
+            raise ForbiddenError("only members of system:masters may ask for faults")
+        if request.method == "POST":
+            self.add(await read(request))
+        elif request.method == "DELETE":
+            self._faults = []
+        elif request.method != "GET":
+            raise MethodNotSupportedError(f"{PATH} takes GET, POST and DELETE")
+        return web.json_response({"faults": msgspec.to_builtins(self._faults)})
+
+    async def _strike(self, request: web.BaseRequest, handle: Handle) -> None:
+        """Returns if the request is still to be answered."""
+        asked = self._asked(request)
+        fault = next((each for each in self._faults if asked is not None and each.awaits(asked)), None)
+        if fault is None:
+            return
+        fault.struck += 1
+        if fault.do == "refuse":
+            await read(request)
+            raise ERRORS_BY_CODE[fault.code](f"refused by a fault of {PATH}")
+        if fault.do == "lose-answer":
+            if request.method != "GET":
+                await handle(request)
+            hang_up(request)
+        await asyncio.sleep(fault.seconds)
+
+    def _break_watches(self, fault: RequestFault) -> None:
+        for request in self._watches.values():
+            asked = self._asked(request)
+            if asked is not None and asked.verb == "watch" and fault.matches(asked) and request.transport is not None:
+                request.transport.abort()
+                fault.struck += 1
+
+    def _asked(self, request: web.BaseRequest) -> Asked | None:
+        """None for discovery and other pages."""
+        server = self._cluster.apiserver
+        target = parse_path(request.rel_url.raw_path, server.catalogue.find) if server is not None else None
+        if target is None:
+            return None
+        resource = f"{target.resource.plural}/{target.subresource}".rstrip("/")
+        verb = verb_of(request.method, target, request.query)
+        return Asked(verb, resource, target.namespace, target.name, request.headers.get("User-Agent", ""))
+
+
+def hang_up(request: web.BaseRequest) -> NoReturn:
+    """Breaks the connection instead of answering. The handler ends as it does when the client has hung up."""
+    if request.transport is not None:
+        request.transport.abort()
+    raise asyncio.CancelledError

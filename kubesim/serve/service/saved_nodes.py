@@ -1,0 +1,72 @@
+"""The machines of a profile's cluster: which there are and which are on, kept in its settings at every change.
+
+A node is mostly what its name and its number say; only what differs is written down, such as the size of a machine
+that cluster-autoscaler asked for.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from kubesim.cluster import SimCluster
+from kubesim.kubelet import NodeConfig
+from kubesim.serve.service.control.nodes import new_node
+from kubesim.serve.service.profile import Settings
+
+if TYPE_CHECKING:  # Only some clusters play scenarios.
+    from kubesim.lessons.scenario import Loaded
+
+Described = Mapping[str, NodeConfig]  # The nodes of a scenario's file, by name.
+
+
+def described_nodes(loaded: Loaded | None) -> Described:
+    """The machines that a scenario's file describes, by name."""
+    if loaded is None:
+        return {}
+    from kubesim.lessons.scenario.nodes import nodes_of
+
+    return {node.name: node for node in nodes_of(loaded.scenario, loaded.folder)}
+
+
+def machines_of(settings: Settings, described: Described) -> list[NodeConfig]:
+    """The machines that a profile has: as they were, as the scenario describes them, or plain ones."""
+    nodes: list[NodeConfig] = []
+    for name in settings.nodes:
+        if name in settings.machines:
+            nodes.append(msgspec.convert({"name": name, **settings.machines[name]}, NodeConfig))
+        else:
+            nodes.append(
+                described.get(name) or new_node(name, tuple(nodes), settings.container_runtime, settings.size())
+            )
+    return nodes
+
+
+def keep_machines(cluster: SimCluster, described: Described, keep: Callable[..., None]) -> None:
+    """Calls `keep` with the changed fields of `Settings` whenever a machine comes, goes, or is switched on or off."""
+
+    def note() -> None:
+        hosts = cluster.faults.hosts
+        keep(
+            nodes=tuple(node.name for node in cluster.nodes),
+            off=tuple(node.name for node in cluster.nodes if not hosts[node.name].is_on),
+            machines={node.name: peculiar for node in cluster.nodes if (peculiar := peculiarities(node, described))},
+        )
+
+    cluster.on_machines.append(note)
+
+
+def peculiarities(node: NodeConfig, described: Described) -> dict[str, Any]:
+    """What of a node its name or the scenario does not say."""
+    if node == described.get(node.name):
+        return {}
+    plain = fields(NodeConfig(name=node.name, runtime=node.runtime))
+    return {key: value for key, value in fields(node).items() if value != plain[key]}
+
+
+def fields(node: NodeConfig) -> dict[str, Any]:
+    """A node's fields as plain values."""
+    builtins: dict[str, Any] = msgspec.to_builtins(node, enc_hook=dict)  # Read-only mappings are no dicts.
+    return builtins

@@ -1,0 +1,171 @@
+"""What was done to a running cluster, as a scenario that does it again.
+
+With the cluster's seed, its nodes and every step at its own time, the run leads to the same outcome, and that is what
+the scenario expects: how many Pods of a workload are ready, and which nodes are lost. The trace names the writer of
+every revision, so nothing is guessed.
+"""
+
+from __future__ import annotations
+
+import math
+from io import BytesIO
+from pathlib import Path
+from typing import Any
+from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
+
+from kubesim.addons import ADDONS
+from kubesim.api.manifest import without
+from kubesim.api.meta import controller_of
+from kubesim.api.stored import Object, Stored
+from kubesim.cluster import SimCluster
+from kubesim.history.recording.facts import condition
+from kubesim.history.recording.moments import FAULT, Written
+from kubesim.history.scenario_writer import (
+    MADE_ANEW,
+    READY,
+    Deed,
+    Files,
+    ScenarioWriter,
+    files_of,
+    node_spec,
+    scenario_named,
+)
+from kubesim.history.stored_past import StoredPast
+from kubesim.kubelet import NodeConfig, default_nodes
+from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.schema import Fault
+from kubesim.serve.service.control.images import REGISTRY
+from kubesim.serve.service.profile import Settings
+from kubesim.sim import Record
+from kubesim.sim.blocking_work import off_loop
+
+LEFT_OUT = ("Event", "Lease", "Endpoints", "EndpointSlice")
+FIRST_NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
+PROGRAMS = ("kubectl", "helm", "Helm")  # Managers of users' objects from before the known past.
+TOGETHER_SECONDS = 0.25  # What one command does to several objects is one step.
+
+
+async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files: Files) -> Files:
+    """The files of the scenario by their names. `made_of` is its cluster section without the nodes."""
+    past, writer = StoredPast(cluster), ScenarioWriter()
+    expected, components = outcome(cluster, writer), set(cluster.faults.targets())
+    gone = await off_loop(lambda: read_deeds(past, writer, cluster, components))
+    steps = writer.steps(TOGETHER_SECONDS, "steps/before", lambda n, obj: f"steps/{n:02d}-{obj['metadata']['name']}")
+    changes = [
+        each.fields["change"] for each in past.records if each.event == REGISTRY and each.time_ns < cluster.booted_ns
+    ]
+    changes += [{"delete": image} for image in cluster.registries.refused]
+    until = writer.at(math.ceil((past.now_ns - cluster.booted_ns) / 1e8) / 10)
+    spec: Object = {
+        "title": f"What was done to the cluster {name}",
+        "seed": cluster.sim.chance.seed,
+        "cluster": {"nodes": nodes_of(cluster, gone), **made_of, **({"registries": changes} if changes else {})},
+        "until": until,
+        "steps": [step for _, step in steps] or [{"at": "0s", "say": "Nothing was done yet."}],
+    }
+    if expected:
+        spec["expect"] = [each | {"from": until} for each in expected]
+    return await off_loop(lambda: files_of(scenario_named(name, spec), writer.manifests) | files)
+
+
+def read_deeds(past: StoredPast, writer: ScenarioWriter, cluster: SimCluster, components: set[str]) -> list[Object]:
+    """Hands the writer what users did; the result are the machines that they have removed."""
+    machines, gone = {node.name for node in cluster.nodes}, {}
+    own = {*MADE_ANEW, *((obj["kind"], obj["metadata"]["name"]) for addon in ADDONS.values() for obj in addon.objects)}
+    for moment in (each for each in past if isinstance(each, Written)):
+        change, origin, seconds = moment.change, moment.origin, (moment.time_ns - cluster.booted_ns) / 1e9
+        # An outside program is no component of the cluster, and does not react to another change.
+        is_users = origin.by == "kubectl" or (origin.by and origin.by not in components and not origin.causes)
+        if change.kind in LEFT_OUT or (change.kind, change.new.name) in own:
+            continue
+        if is_made_by_a_user(change.new) if change.initial else is_users and seconds >= 0:
+            if change.kind == "Node" and change.verb == "DELETED" and change.new.name not in machines:
+                gone[change.new.name] = node_spec(change.object)
+                writer.deeds.append(Deed(seconds, other={"fault": {"stop": change.new.name}}))
+            writer.change(seconds, change)
+    for record in past.records:  # Also those from before the known past: a machine may be off since then.
+        if record.event in (FAULT, REGISTRY) and record.time_ns >= cluster.booted_ns:
+            writer.deeds.append(Deed((record.time_ns - cluster.booted_ns) / 1e9, other=step_of(record)))
+    return list(gone.values())
+
+
+def step_of(record: Record) -> Object:
+    """A fault, or a change of a registry, as a scenario's file has it."""
+    if record.event == REGISTRY:
+        return {"registry": record.fields["change"]}
+    fields = {key.removesuffix("_seconds"): value for key, value in record.fields.items()}
+    verb, name, target = fields.pop("verb"), fields.pop("name"), fields.pop("target", None)
+    fault = Fault.model_validate({"restart" if verb == "start" else verb: [name, target] if target else name, **fields})
+    return {"fault": fault.model_dump(mode="json", by_alias=True, exclude_defaults=True)}
+
+
+def is_made_by_a_user(stored: Stored) -> bool:
+    """Whether kubectl or Helm made the object, by its managedFields."""
+    entries = stored.object["metadata"].get("managedFields") or ()
+    is_first = stored.object["kind"] in ("Node",) or stored.name in FIRST_NAMESPACES
+    return not is_first and not controller_of(stored.object) and any(
+        str(entry.get("manager", "")).startswith(PROGRAMS) for entry in entries
+    )  # fmt: skip
+
+
+def section_of(settings: Settings, loaded: Loaded | None) -> tuple[Object, Files]:
+    """What a profile's cluster is made of beside its nodes, and the files that this names."""
+    section: Object = {"addons": sorted(settings.addons)} if settings.addons else {}
+    if settings.rate_limits:
+        section["rateLimits"] = True
+    if loaded is not None:
+        spec = loaded.scenario.spec.cluster
+        kubelets = (
+            [spec.kubelet, *(node.kubelet for node in spec.nodes)] if isinstance(spec.nodes, list) else [spec.kubelet]
+        )
+        named = [spec.scheduler_config, *(path for kubelet in kubelets if kubelet for path in kubelet.static_pods)]
+        own = spec.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+        own = without(own, ("addons", "registries", *(() if isinstance(spec.nodes, list) else ("nodes",))))
+        return own | section, {name: (loaded.folder / name).read_text("utf-8") for name in named if name}
+    chosen = {"behavior": settings.behavior, "etcdMembers": settings.etcd_members, "apiservers": settings.apiservers}
+    plain = {"behavior": "plausible", "etcdMembers": 1, "apiservers": 1}
+    section |= {key: value for key, value in chosen.items() if value != plain[key]}
+    section |= {"schedulerAnnotations": True} if settings.scheduler_annotations else {}
+    if not settings.scheduler_config:
+        return section, {}
+    text = Path(settings.scheduler_config).read_text("utf-8")
+    return section | {"schedulerConfig": "scheduler.yaml"}, {"scheduler.yaml": text}
+
+
+def zipped(files: Files, folder: str) -> bytes:
+    """The files in a folder, as one file."""
+    packed = BytesIO()
+    with ZipFile(packed, "w", ZIP_DEFLATED) as archive:
+        for name, text in files.items():
+            archive.writestr(ZipInfo(f"{folder}/{name}"), text, ZIP_DEFLATED)
+    return packed.getvalue()
+
+
+def nodes_of(cluster: SimCluster, gone: list[Object]) -> int | list[Object]:
+    """The machines as a scenario has them."""
+    runtime = cluster.nodes[0].runtime if cluster.nodes else "containerd"
+    if not gone and runtime == "containerd" and cluster.nodes == default_nodes(len(cluster.nodes)):
+        return len(cluster.nodes)
+    return [*(machine(node) for node in cluster.nodes), *gone]
+
+
+def machine(node: NodeConfig) -> Object:
+    """The fields of one machine that differ from the defaults."""
+    plain = NodeConfig(name=node.name)
+    found: dict[str, Any] = {"name": node.name}
+    found |= {key: node.capacity[key] for key in ("cpu", "memory") if node.capacity[key] != plain.capacity[key]}
+    found |= {"labels": dict(node.labels)} if node.labels else {}
+    found |= {"taints": [dict(taint) for taint in node.taints]} if node.taints else {}
+    return found | ({"runtime": node.runtime} if node.runtime != plain.runtime else {})
+
+
+def outcome(cluster: SimCluster, writer: ScenarioWriter) -> list[Object]:
+    """The expectations: the present state, which the run must reach."""
+    workloads = (stored for kind in READY for stored in cluster.observer.latest.get(kind, {}).values())
+    found = [writer.expectation(stored) for stored in workloads if not stored.namespace.startswith("kube-")]
+    for stored in cluster.observer.latest.get("Node", {}).values():
+        status = condition(stored.object, "Ready").get("status")
+        if status != "True":
+            check = {"get": f"node/{stored.name}", "where": {"status.conditions[Ready].status": status}}
+            found.append({"eventually": check, "say": f"Node {stored.name} is lost"})
+    return found

@@ -1,0 +1,88 @@
+"""Plays a scenario's steps on the served cluster, one scenario at a time, and logs its narration.
+
+Its time begins now and passes at the cluster's speed. What it finds is what the cluster holds, so a scenario may
+well fail on a cluster that is not the one it describes: `kubesim start --scenario` makes that one.
+
+Once a page has asked for the lesson, the cluster pauses at each question. Whatever lets time go on ends the waiting.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from kubesim.api.errors import ConflictError
+from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.lessons.scenario import Line, Loaded, ScenarioError
+from kubesim.lessons.scenario.questions import Question
+from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.sim import SimulationError
+
+LINES_MAX = 200
+OF_THE_AUTHOR = ("say", "step", "output", "met", "failed")  # The page's own story has the rest.
+
+
+class Player:
+    """Plays scenarios on one cluster; `pause` stops its clock."""
+
+    def __init__(self, cluster: SimCluster, pause: Callable[[], Awaitable[object]], log: Callable[..., None]) -> None:
+        self.is_watched: Callable[[], bool] = lambda: self._was_shown  # Whether questions are put.
+        self._was_shown = False
+        self._cluster = cluster
+        self._pause = pause
+        self._log = log
+        self._playing = ""
+        self._sheet: dict[str, Any] = {}
+
+    def sheet(self) -> dict[str, Any]:
+        """The last scenario as a page shows it: title, about, lines, the question that it waits at, its end."""
+        self._was_shown = bool(self._sheet)
+        return self._sheet
+
+    async def play(self, loaded: Loaded) -> dict[str, Any]:
+        """Plays a scenario; the result has the verdict of each expectation. ConflictError while another one plays."""
+        name = loaded.scenario.metadata.name
+        if self._playing:
+            raise ConflictError(f'the scenario "{self._playing}" is being played; one at a time')
+        self._playing, spec = name, loaded.scenario.spec
+        began = self._cluster.sim.clock.timestamp()
+        self._sheet = {
+            "began": began,
+            "title": spec.title,
+            "about": spec.about,
+            "lines": [],
+            "question": None,
+            "end": "",
+        }
+        try:
+            self._log("scenario_begins", scenario=name)
+            run = ScenarioRun(loaded, self._log_line, cluster=self._cluster)
+            run.wait_for_answer = self._wait_for_answer
+            result = await run.play()
+            self._log("scenario_ends", scenario=name, ok=result.ok)
+        finally:
+            self._playing = ""
+            self._sheet["end"] = "The lesson is over. The cluster goes on, and is yours to try."
+        expectations = [{"expectation": entry.text, "verdict": entry.verdict.value} for entry in result.judged]
+        return {"scenario": name, "held": result.ok, "seconds": round(result.seconds, 3), "expectations": expectations}
+
+    async def play_first(self, loaded: Loaded) -> None:
+        """The scenario that a cluster was started with; a failure is only logged."""
+        try:
+            await self.play(loaded)
+        except (ScenarioError, NotReachedError, SimulationError) as error:
+            self._sheet["end"] = f"The lesson ends here: {error}"
+            self._log("scenario_failed", scenario=loaded.scenario.metadata.name, error=str(error))
+
+    async def _wait_for_answer(self, question: Question) -> None:
+        if self.is_watched():
+            self._sheet["question"] = question.as_data()
+            await self._pause()
+            await asyncio.sleep(1e-6)  # Which takes until the clock runs again.
+            self._sheet["question"] = None
+
+    def _log_line(self, line: Line) -> None:
+        if (line.style in OF_THE_AUTHOR and not line.due) or line.actor.startswith("traffic/"):
+            self._sheet["lines"] = [*self._sheet["lines"][-LINES_MAX:], {"style": line.style, "text": line.text}]
+        self._log("scenario", seconds=round(line.seconds, 3), who=line.actor or "-", text=line.text)

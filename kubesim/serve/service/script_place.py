@@ -1,0 +1,54 @@
+"""The environment of an exercise's scripts in a profile's cluster; see `kubesim.lessons.exercise.script`."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from kubesim.lessons.exercise.script import Place
+from kubesim.lessons.exercise.virtual_time import SPEED
+from kubesim.serve.service import kubeconfig
+from kubesim.serve.service.control.client import ask
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.profile import Profile
+
+
+def make_place(profile: Profile, name: str, contexts: Sequence[str]) -> Place:
+    """Makes HOME/PROFILE/NAME anew. Its kubeconfig has the cluster under each of the contexts; the first is current.
+
+    The kubeconfig has a separate certificate, which opens the whole Kubernetes API but not the control endpoint.
+    """
+    from kubesim.serve.service.certificates import issue_admin  # A browser imports this module and has no cryptography.
+
+    place = Place(profile.folder / name)
+    shutil.rmtree(place.folder, ignore_errors=True)
+    place.make(real_kubectl(), str(profile.folder))
+    parts = [(profile.folder / "ca.crt").read_bytes(), *issue_admin(profile.folder)]
+    server = f"https://127.0.0.1:{profile.settings().port}"
+    for context in reversed(contexts):  # The last one that is written becomes the current one.
+        kubeconfig.merge(place.kubeconfig, kubeconfig.Access(context, str(profile.folder), server, *parts))
+    return place
+
+
+@contextmanager
+def hurry(profile: Profile) -> Iterator[None]:
+    """Lets the cluster's time pass faster while scripts run, also if it stood still."""
+    before: dict[str, Any] = ask(profile, "GET", "clock")
+    ask(profile, "POST", "speed", {"speed": max(SPEED, before["speed"])})
+    ask(profile, "POST", "resume")
+    try:
+        yield
+    finally:
+        ask(profile, "POST", "speed", {"speed": before["speed"]})
+        if before["mode"] == "paused":
+            ask(profile, "POST", "pause")
+
+
+def real_kubectl() -> str:
+    """The user's kubectl; ServiceError if there is none."""
+    found = shutil.which("kubectl")
+    if found is None:
+        raise ServiceError("the scripts of this exercise need kubectl, and it is not installed")
+    return found

@@ -1,0 +1,383 @@
+"""The service: one process that simulates a cluster and serves it over HTTPS.
+
+It boots in virtual time, so that a cluster stands in a moment whose nodes took ten seconds, then lets time pass at
+the user's speed. Virtual time 0 is put so far before the wall clock's now that the two agree when the boot is over:
+kubectl works out ages on its own clock. SIGTERM, and Ctrl-C in the foreground, end it in good order; SIGHUP replaces
+the cluster of an exercise (`kubesim.serve.service.daemon.begin_anew`). Whatever end it has, the next start goes on with
+all that was acknowledged (`kubesim.serve.service.state`).
+
+The command line runs this as `python -m kubesim.serve.service.serve HOME PROFILE REPORT` (an inherited file
+descriptor; see kubesim.serve.service.daemon) or, in the foreground, calls `run_service`.
+"""
+
+from __future__ import annotations
+
+import gc
+
+if __name__ == "__main__":
+    gc.disable()  # As in the command line: nothing that imports make is garbage. `sim.run` turns it on again.
+
+import asyncio
+import errno
+import json
+import os
+import signal
+import sys
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from datetime import timedelta
+from functools import cache
+from pathlib import Path
+from pkgutil import resolve_name
+from typing import TYPE_CHECKING, Any, TextIO
+
+import msgspec
+
+from kubesim.addons import Addons
+from kubesim.addons.dns.manifests import SERVICE_WITHOUT_COREDNS
+from kubesim.api.session import Session
+from kubesim.api.wire import KubeletCall
+from kubesim.apiserver import ApiServer
+from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.serve.service.control.control import Control
+from kubesim.serve.service.description import TAKE_OVER_SECONDS, Description
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.history_limit import keep_history_short
+from kubesim.serve.service.host_webhooks import IN_AN_EXERCISE, HostWebhooks
+from kubesim.serve.service.https_server import HOST, HttpsServer
+from kubesim.serve.service.log import Log
+from kubesim.serve.service.profile import Profile, Settings
+from kubesim.serve.service.readiness import check_ready, follow_boot
+from kubesim.serve.service.saved_nodes import keep_machines
+from kubesim.serve.service.signing import served_trust
+from kubesim.serve.service.state import State
+from kubesim.serve.service.supervisor import Supervisor
+from kubesim.serve.service.tls import admin_digest, server_context
+from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop, Tasks, run
+from kubesim.sim.clock import UNIX_EPOCH, wall_now
+
+BOOT_SECONDS_MAX = 300  # In virtual time: a boot has an end, whatever it begins with.
+BOOT_SECONDS = 10  # How long a boot takes in virtual time, however many nodes there are.
+
+if TYPE_CHECKING:  # Only some clusters play scenarios or are on a bus; the others start without reading these.
+    from kubesim.serve.service.bus import Bus
+    from kubesim.serve.service.etcd_ports import EtcdPorts
+    from kubesim.serve.service.remote_state import RemoteState
+
+    AnyState = State | RemoteState
+
+Tell = Callable[[dict[str, Any]], None]
+
+
+class Service:
+    """One run of a profile's cluster. `tell` hears {"progress": text} and, once it serves, {"ready": …}."""
+
+    def __init__(self, profile: Profile, settings: Settings, tell: Tell, out: TextIO) -> None:
+        self._profile = profile
+        self._settings = settings
+        self._tell = tell
+        self._log = Log(out)
+        self._ending: asyncio.Future[int] | None = None  # The signal that ends the run.
+        self._booting: asyncio.Task[None] | None = None
+        self._described = Description(settings, profile)
+        self._exercise, self._scenario = self._described.exercise, self._described.scenario
+        self._control_plane = self._described.control_plane
+
+    async def run(self) -> int:
+        """Boots, serves until a signal comes, and ends; the result is the signal."""
+        loop = asyncio.get_running_loop()
+        assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
+        self._ending = loop.create_future()
+        can_begin_anew = self._exercise is not None or self._profile.exercise_file.exists()
+        for number in (signal.SIGTERM, signal.SIGINT, *([signal.SIGHUP] if can_begin_anew else ())):
+            loop.add_signal_handler(number, self._end, number)
+        state = await self._state()
+        cluster = self._make_cluster(state)
+        webhooks = self._limit_host_calls(cluster)
+        loop.set_exception_handler(Supervisor(cluster.sim, self._log).note)
+        self._booting = loop.create_task(self._boot(cluster, state), name="boot")
+        try:
+            await self._booting
+        except asyncio.CancelledError:
+            await cluster.stop()
+            await state.end(cluster)
+            return self._ending.result()
+        webhooks.restore(is_new=state.is_new)
+        keep_machines(cluster, self._described.nodes, self._keep)
+        cluster.registries.subscribe(self._keep_registry_change)
+        loop.pace(self._settings.speed)
+        control = await self._make_control(cluster)
+        await control.reopen_dashboard()
+        etcd = await self._serve_etcd(cluster)
+        front = await self._serve(cluster, control, webhooks, state.found)
+        bus = self._bus(cluster, control)
+        async with Tasks("service") as tasks:
+            self._reach_real_kubelets(cluster, tasks)
+            tasks.spawn(keep_history_short(cluster, self._settings.history_bytes), "history")
+            tasks.spawn(state.keep_log_short(cluster.etcd), "log")
+            if self._scenario is not None and self._exercise is None and state.is_new:
+                if self._profile.exercise_file.exists():  # The page of a course has asked for it, and is on its way.
+                    control.player.is_watched = lambda: True
+                tasks.spawn(control.player.play_first(self._scenario), "scenario")
+            ended_by = await self._ending
+        self._log.write("service_ends", signal=signal.Signals(ended_by).name)
+        loop.pace(1.0)  # `kubesim stop` waits in real seconds.
+        if bus is not None:
+            await bus.stop()
+        if etcd is not None:
+            await etcd.stop()
+        await control.stop()
+        await front.stop()
+        await cluster.stop()
+        if ended_by == signal.SIGHUP:
+            await cluster.etcd.end()  # The next cluster goes on with nothing of this one.
+            return ended_by
+        await state.end(cluster)
+        await self._keep_story(cluster)
+        return ended_by
+
+    def _limit_host_calls(self, cluster: SimCluster) -> HostWebhooks:
+        webhooks = HostWebhooks(cluster, self._profile, self._log.write)
+        cluster.sim.network.host_call_refusal = webhooks.refusal if self._exercise is None else lambda _: IN_AN_EXERCISE
+        return webhooks
+
+    def _reach_real_kubelets(self, cluster: SimCluster, tasks: Tasks) -> None:
+        async def call(node: str, asked: KubeletCall) -> Session | None:
+            if node in cluster.runtimes:
+                return None
+            from kubesim.serve.service.real_kubelets import call_kubelet
+
+            return await call_kubelet(self._profile, tasks, node, asked)
+
+        def equip(server: ApiServer | None) -> None:
+            if server is not None:
+                server.kubelets.outside = call
+
+        equip(cluster.apiserver)
+        cluster.on_apiserver.append(equip)
+
+    async def _keep_story(self, cluster: SimCluster) -> None:
+        """The cluster itself is safe by now."""
+        from kubesim.serve.service.story import keep_story
+
+        try:
+            await keep_story(self._profile, cluster)
+        except OSError as error:
+            self._log.write("story_not_kept", error=str(error))
+
+    async def _state(self) -> AnyState:
+        if not self._settings.etcd_servers:
+            return State(self._profile, self._log)
+        from kubesim.serve.service.remote_state import RemoteState
+
+        state = RemoteState(self._settings)
+        await state.reach()
+        return state
+
+    async def _boot(self, cluster: SimCluster, state: AnyState) -> None:
+        await state.install(cluster.etcd, survives_power_loss=self._settings.durability == "power-loss")
+        first = self._exercise.play_start if self._exercise is not None and state.is_new else None
+        await boot(cluster, self._tell, off=self._settings.off, goes_on=not state.is_new, first=first)
+        is_described = self._exercise is not None or bool(self._settings.scenario)
+        if state.is_new and self._settings.control_plane_pods and not is_described:
+            await cluster.apply(SERVICE_WITHOUT_COREDNS)  # Every Pod's resolv.conf names its address.
+
+    def _make_cluster(self, state: AnyState) -> SimCluster:
+        epoch = wall_now() - timedelta(seconds=BOOT_SECONDS) - (self._exercise.age if self._exercise else timedelta())
+        if not state.is_new:
+            kept = UNIX_EPOCH + timedelta(seconds=state.unix_ns // NANOSECONDS_PER_SECOND + 1)
+            epoch = max(wall_now() - timedelta(seconds=TAKE_OVER_SECONDS), kept)
+        seed = self._settings.seed or int(
+            epoch.timestamp()
+        )  # Another one at every start, or names and uids would come again.
+        trust = served_trust(self._profile.folder)
+        cluster = self._described.cluster(seed, epoch=epoch, writes_policy=True, trust=trust, etcd=state.make_etcd)
+        cluster.sim.trace.subscribe(self._log.record(cluster.sim.clock))
+        self._log.write("service_starts", nodes=len(cluster.nodes), seed=seed, restored=not state.is_new)
+        for found in state.found:
+            self._log.write("state_is_restored", found=found)
+        return cluster
+
+    async def _make_control(self, cluster: SimCluster) -> Control:
+        addons = Addons(cluster, lambda names: self._keep(addons=names))
+        await addons.restore(self._settings.addons, as_they_are=bool(self._exercise and self._exercise.start))
+        if self._exercise is not None:
+            await self._exercise.begin(cluster)
+        control = Control(
+            cluster,
+            addons=addons,
+            name=self._profile.name,
+            made_of=lambda: self._described.made_of(self._settings),
+            earlier=self._earlier_story,
+            exercise=self._exercise,
+            control_plane=self._control_plane,
+            browsers=self._profile.browsers_file,
+            log=self._log.write,
+        )
+        page_terminal = "kubesim.serve.service.dashboard_terminal:PageTerminal"
+        terminal = cache(lambda: resolve_name(page_terminal)(cluster, self._profile, self._exercise))
+        control.commands |= {  # They are about the profile, not its cluster; imported at the first request.
+            "POST course": lambda body: resolve_name("kubesim.serve.service.course:look")(self._profile, body),
+            "POST course/go": lambda body: resolve_name("kubesim.serve.service.course:go")(self._profile, body),
+            "POST terminal": lambda body: terminal().exchange(body),
+            "POST terminal/edited": lambda body: terminal().end_edit(body),
+        }
+        return control
+
+    def _earlier_story(self) -> list[dict[str, Any]]:
+        from kubesim.serve.service.story import earlier_story
+
+        return earlier_story(self._profile)
+
+    def _bus(self, cluster: SimCluster, control: Control) -> Bus | None:
+        """The bus, if the profile is on one; it begins at once."""
+        if not self._settings.mqtt:
+            return None
+        from kubesim.serve.bridge.address import parse_address
+        from kubesim.serve.service.bus import TOKEN_VARIABLE, Bus
+
+        bus = Bus(
+            cluster,
+            control,
+            parse_address(self._settings.mqtt, os.environ),
+            self._settings.student or self._profile.name,
+            commands=self._settings.mqtt_commands,
+            token=os.environ.get(TOKEN_VARIABLE),
+            play=control.player.play,
+            log=self._log.write,
+        )
+        bus.start()
+        return bus
+
+    async def _serve(
+        self, cluster: SimCluster, control: Control, webhooks: HostWebhooks, found: list[str]
+    ) -> HttpsServer:
+        folder = self._profile.folder
+        owner = "" if self._exercise is None else admin_digest(folder)
+        server = HttpsServer(cluster, control, server_context(folder), self._audit(), webhooks=webhooks, owner=owner)
+        try:
+            port = await server.start(self._settings.port)
+        except OSError as error:
+            if error.errno != errno.EADDRINUSE:
+                raise
+            raise ServiceError(port_in_use(self._settings.port)) from None
+        await check_ready(HOST, port, self._profile.folder / "ca.crt")
+        self._keep(port=port, control_port=server.control_port)
+        self._log.write("service_is_ready", url=f"https://{HOST}:{port}")
+        if self._profile.is_starting() or self._profile.is_ending():
+            self._profile.mark_running()
+        self._tell({"ready": {"port": port, "nodes": len(cluster.nodes), "found": found}})
+        return server
+
+    async def _serve_etcd(self, cluster: SimCluster) -> EtcdPorts | None:
+        """The etcd of the cluster, for clients of its own, if the profile wants that."""
+        if not self._settings.etcd_port:
+            return None
+        from kubesim.serve.service.etcd_ports import EtcdPorts
+
+        ports = EtcdPorts(cluster.etcd)
+        await ports.start(self._settings.etcd_port)
+        return ports
+
+    def _audit(self) -> Callable[[bytes], Any] | None:
+        """Where the audit log goes, each line at once."""
+        if not self._settings.audit_log:
+            return None
+        try:
+            return open(self._settings.audit_log, "ab", buffering=0).write
+        except OSError as error:
+            raise ServiceError(
+                f"the audit log {self._settings.audit_log} cannot be written ({error.strerror})"
+            ) from None
+
+    def _keep(self, **changes: Any) -> None:
+        """Changes the profile's settings, for this run and the next one."""
+        self._settings = msgspec.structs.replace(self._settings, **changes)
+        try:
+            self._profile.save(self._settings)
+        except OSError as error:
+            self._log.write("settings_not_kept", error=str(error), changed=",".join(changes))
+
+    def _keep_registry_change(self, change: dict[str, Any]) -> None:
+        self._keep(registry_changes=(*self._settings.registry_changes, change))
+
+    def _end(self, number: int) -> None:
+        assert self._ending is not None, "signals are heard once the loop runs"
+        if not self._ending.done():
+            self._ending.set_result(number)
+            self._profile.mark_ending()
+        if self._booting is not None and not self._booting.done():
+            self._booting.cancel()
+
+
+async def boot(
+    cluster: SimCluster,
+    tell: Tell,
+    *,
+    off: Sequence[str] = (),
+    goes_on: bool = False,
+    first: Callable[[SimCluster], Awaitable[None]] | None = None,
+) -> None:
+    """Everything up to the moment in which virtual and real time agree.
+
+    `goes_on`: it restarts from stored state. `first`: what is done before the cluster is served.
+    """
+    try:
+        with follow_boot(cluster, tell):
+            async with asyncio.timeout(BOOT_SECONDS_MAX):
+                await cluster.start(off=off)
+    except NotReachedError as error:
+        if not goes_on:
+            raise ServiceError(f"the cluster does not come up: {error}") from None
+    except TimeoutError:
+        raise ServiceError(f"the cluster did not come up in {BOOT_SECONDS_MAX} seconds of its own time") from None
+    if first is not None:
+        await first(cluster)
+    wall_ns = (wall_now() - UNIX_EPOCH) // timedelta(microseconds=1) * 1000
+    behind_seconds = (wall_ns - cluster.sim.clock.unix_ns()) / NANOSECONDS_PER_SECOND
+    taking_over_seconds = TAKE_OVER_SECONDS - cluster.sim.clock.now() if goes_on else 0
+    await asyncio.sleep(max(0, behind_seconds, taking_over_seconds))
+
+
+def port_in_use(port: int) -> str:
+    """The sentence about it."""
+    return f"port {port} is in use by another program; choose another with --port, or 0 for any free one"
+
+
+def run_service(profile: Profile, settings: Settings, tell: Tell, out: TextIO) -> int:
+    """Runs a service in this process until a signal ends it; the result is the signal."""
+    return run(lambda: Service(profile, settings, tell, out).run())
+
+
+def main(arguments: list[str]) -> int:
+    """The background process: waits until its certificates are there, then serves."""
+    home, name, report = arguments
+    profile = Profile(Path(home), name)
+    with os.fdopen(int(report), "w") as reports:
+
+        def tell(message: dict[str, Any]) -> None:
+            if reports.closed:
+                return
+            with suppress(BrokenPipeError):  # The parent process may have closed the pipe.
+                print(json.dumps(message), file=reports, flush=True)
+                if "ready" in message:
+                    reports.close()
+
+        if not sys.stdin.readline():
+            return 1  # The parent process gave up.
+        try:
+            service = Service(profile, profile.settings(), tell, sys.stderr)
+            while run(service.run) == signal.SIGHUP:
+                profile.begin_exercise()
+                service = Service(profile, profile.settings(), tell, sys.stderr)
+                gc.collect()  # The cluster before it is full of cycles, and `run` takes all there is for permanent.
+        except ServiceError as error:
+            tell({"error": str(error)})
+            return 2
+    return 0
+
+
+if __name__ == "__main__":
+    code = main(sys.argv[1:])
+    gc.freeze()  # Else `kubesim stop` waits until Python has taken the cluster apart.
+    sys.exit(code)

@@ -1,0 +1,93 @@
+"""What a profile's cluster left behind, and where this run of it keeps its own.
+
+The folder `etcd` of a profile holds a snapshot and a log (`kubesim.etcd.storage`): whatever the API has acknowledged is
+there, however the last run ended. The first release kept one file, `state`, written by `stop`. It is read when there is
+nothing newer, and stays where it is until this version has stopped in good order for the first time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from kubesim.cluster import SimCluster
+from kubesim.etcd import EtcdError, Member
+from kubesim.etcd.balancer import Etcd
+from kubesim.etcd.snapshot import Snapshot, SnapshotError, load, restore
+from kubesim.etcd.storage import Storage
+from kubesim.etcd.wal import DamagedError
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.log import Log
+from kubesim.serve.service.profile import Profile
+from kubesim.sim import Simulation
+
+
+class State:
+    """The state of one profile, for one run of its cluster."""
+
+    make_etcd: Callable[[Simulation, str], Etcd] | None = None  # The cluster makes its own.
+
+    def __init__(self, profile: Profile, log: Log) -> None:
+        """Reads what is there; ServiceError if it is damaged."""
+        self._profile = profile
+        self._log = log
+        try:
+            self._storage = Storage(profile.etcd_folder)
+        except DamagedError as error:
+            raise ServiceError(
+                f"{error}, so something that was acknowledged would be missing; "
+                f"`kubesim start -p {profile.name} --discard-damaged` goes on without it"
+            ) from None
+        except (OSError, EtcdError) as error:
+            raise ServiceError(f"{profile.etcd_folder} cannot be written ({error}); make room there") from None
+        self._first_release = read_first_release(profile) if self._storage.is_new else None
+        self.is_new = self._storage.is_new and self._first_release is None  # The profile never had a cluster.
+        self.unix_ns = self._storage.unix_ns  # What the cluster's clock said last; 0 for a new one.
+        if self._first_release is not None:
+            self.unix_ns = self._first_release.unix_ns
+        self.found = found_in(self._storage)  # Messages for the user about the last run's end.
+
+    async def install(self, etcd: Etcd, *, survives_power_loss: bool) -> None:
+        """Puts the state into a new etcd, which keeps its writes here from now on."""
+        if self._first_release is not None:
+            assert isinstance(etcd, Member), "the first release knew no other"
+            restore(etcd.machine, self._first_release)
+        etcd.keep_in(self._storage, survives_power_loss=survives_power_loss)
+        if self._first_release is not None:
+            await etcd.save()
+
+    async def keep_log_short(self, etcd: Etcd) -> None:
+        """Replaces the log by a snapshot whenever it has grown long, until cancelled."""
+        await self._storage.keep_short(etcd.save, lambda error: self._log.write("snapshot_failed", error=str(error)))
+
+    async def end(self, cluster: SimCluster) -> None:
+        """Leaves a snapshot, so that the next start is quick. If there is no room for it, the log says the same."""
+        try:
+            await cluster.etcd.save()
+        except EtcdError as error:
+            self._log.write("snapshot_failed", error=str(error))
+        else:
+            self._profile.state_file.unlink(missing_ok=True)
+        await cluster.etcd.end()
+
+
+def found_in(storage: Storage) -> list[str]:
+    """Sentences about a run that did not end in good order; none if it did."""
+    if not storage.logged:
+        return []
+    told = f"The last run ended without a stop; {storage.logged} writes came back from its log."
+    if storage.torn:
+        told += " The very last one was not finished, and had not been acknowledged."
+    return [told]
+
+
+def read_first_release(profile: Profile) -> Snapshot | None:
+    """What `stop` of the first release kept."""
+    try:
+        return load(profile.state_file.read_bytes())
+    except FileNotFoundError:
+        return None
+    except (OSError, SnapshotError) as error:
+        raise ServiceError(
+            f"the state of profile {profile.name} cannot be read ({error}); remove {profile.state_file} "
+            "to begin with an empty cluster"
+        ) from None

@@ -1,0 +1,48 @@
+"""What happened in the earlier runs of a profile's cluster: the last narrated lines, in a small file of its folder.
+
+`stop` drops the history of the store, but a lesson goes on after the break.
+"""
+
+from __future__ import annotations
+
+from typing import TypeGuard
+
+import orjson
+
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.history.narration.narrator import narrated
+from kubesim.history.narration.words import date, time_of_day
+from kubesim.history.stored_past import StoredPast
+from kubesim.serve.service.profile import Profile, write_atomically
+from kubesim.sim.blocking_work import off_loop
+
+LINES_MAX = 200
+CHANGES_MAX = 3000
+FIELDS = ("text", "actor", "because")
+
+
+async def keep_story(profile: Profile, cluster: SimCluster) -> None:
+    """Adds the last lines of this run."""
+    past = StoredPast(cluster, changes_max=CHANGES_MAX)
+    lines = await off_loop(lambda: narrated(past, time_of_day(past.began_unix_ns)))
+    told = [
+        {"date": date(past.began_unix_ns, line.seconds), **{field: getattr(line, field) for field in FIELDS}}
+        for line in lines
+        if line.seconds >= cluster.booted_ns / 1e9
+    ]
+    write_atomically(profile.story_file, orjson.dumps([*earlier_story(profile), *told][-LINES_MAX:]))
+
+
+def earlier_story(profile: Profile) -> list[Object]:
+    """The lines of the runs before this one; none if the file is not there, or damaged."""
+    try:
+        lines = orjson.loads(profile.story_file.read_bytes())
+    except (OSError, orjson.JSONDecodeError):
+        return []
+    return [line for line in lines if is_line(line)] if isinstance(lines, list) else []
+
+
+def is_line(line: object) -> TypeGuard[Object]:
+    """Whether it has all fields of one."""
+    return isinstance(line, dict) and all(isinstance(line.get(field), str) for field in ("date", *FIELDS))

@@ -1,0 +1,146 @@
+"""A task in another tool's format on the cluster of a profile: prepares its steps, and judges the student's work.
+
+    HOME/PROFILE/task/           the programs and the home folder of its scripts
+    HOME/PROFILE/task.json       the step that the student is at, and what the last check has found
+
+Only the command line runs scripts. The service reads what they have found, for the dashboard.
+"""
+
+from __future__ import annotations
+
+import re
+import shutil
+from pathlib import Path
+
+import msgspec
+
+from kubesim.lessons.exercise import Result, read_task
+from kubesim.lessons.exercise.files import quoted, read
+from kubesim.lessons.exercise.script import Ended, Place
+from kubesim.lessons.exercise.task import ANSWER, Check, Task
+from kubesim.lessons.scenario import ScenarioError
+from kubesim.serve.service.errors import ServiceError
+from kubesim.serve.service.profile import Profile, write_atomically
+from kubesim.serve.service.script_place import hurry, make_place
+
+PLACE = "task"
+SCRIPT_SECONDS_MAX = 60.0  # Real ones: an hour of the cluster.
+
+
+class Standing(msgspec.Struct, frozen=True):
+    """How far a student is. `results` are those of the last check, in the order of the checks."""
+
+    step: int = 0
+    results: tuple[Result, ...] = ()
+
+    @classmethod
+    def of(cls, profile: Profile) -> Standing:
+        """As it was kept; the beginning if nothing was."""
+        try:
+            return msgspec.json.decode(standing_file(profile).read_bytes(), type=cls)
+        except (OSError, msgspec.MsgspecError):
+            return cls()
+
+    def goals(self, task: Task) -> list[Result]:
+        """Every goal as it was found last: a check each, or where steps follow each other a step each."""
+        if task.in_order:
+            seen = {self.step: next((each.seen for each in self.results if not each.holds), "")}
+            return [
+                Result(step.title, number < self.step, seen=seen.get(number, ""))
+                for number, step in enumerate(task.steps)
+            ]
+        checks = [check for step in task.steps for check in step.checks]
+        return list(self.results) or [Result(check.say, holds=False, points=check.points) for check in checks]
+
+    def keep(self, profile: Profile) -> None:
+        """Writes it down."""
+        write_atomically(standing_file(profile), msgspec.json.encode(self))
+
+
+def standing_file(profile: Profile) -> Path:
+    """Where it is kept."""
+    return profile.folder / "task.json"
+
+
+class TaskRun:
+    """The task of a profile. `files` is the folder in which the student works."""
+
+    def __init__(self, profile: Profile, task: Task, files: Path) -> None:
+        self._profile = profile
+        self._task = task
+        self._files = files
+        self._place = Place(profile.folder / PLACE)
+
+    def begin(self) -> list[str]:
+        """Prepares a new cluster; what went wrong in the scripts, a sentence each."""
+        make_place(self._profile, PLACE, self._task.contexts() or [self._profile.name])
+        for name, source in self._task.home_files.items():
+            target = self._place.home / name
+            target.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(source, target)
+            if name in self._task.programs:
+                target.chmod(0o755)
+        Standing().keep(self._profile)
+        return self._set_up(0)
+
+    def check(self) -> list[str]:
+        """Judges the open steps, keeps the results, and goes on to the next step when one is done.
+
+        The result is what went wrong while that was prepared.
+        """
+        standing = Standing.of(self._profile)
+        checks = [check for step in self._task.open_steps(standing.step) for check in step.checks]
+        with hurry(self._profile):
+            results = tuple(map(self._judge, checks))
+        problems: list[str] = []
+        if self._task.in_order and standing.step < len(self._task.steps) and all(each.holds for each in results):
+            standing = Standing(standing.step + 1)
+            problems = self._set_up(standing.step)
+            if self._task.steps[standing.step :] and not any(step.checks for step in self._task.steps[standing.step :]):
+                standing = Standing(len(self._task.steps))  # Only texts follow.
+        else:
+            standing = Standing(standing.step, results)
+        standing.keep(self._profile)
+        return problems
+
+    def clean_up(self) -> None:
+        """Runs what the task wants to be run at its end."""
+        if self._task.cleanup is not None and self._place.kubeconfig.exists():
+            with hurry(self._profile):
+                self._run(self._task.cleanup)
+
+    def _set_up(self, number: int) -> list[str]:
+        scripts = [script for step in self._task.open_steps(number) for script in step.setup]
+        with hurry(self._profile):
+            ended = [(script, self._run(script)) for script in scripts]
+        return [each.problem(script.name) for script, each in ended if each.code != 0]
+
+    def _judge(self, check: Check) -> Result:
+        if check.script is None and not check.answer:
+            return Result(check.say, holds=False, seen="the script that checks it is missing", points=check.points)
+        if check.script is None:
+            return self._judge_answer(check)
+        ended = self._run(check.script)
+        seen = ended.last_line if ended.code else ended.problem(check.script.name)
+        return Result(check.say, ended.code == 0, seen=seen, points=check.points)
+
+    def _judge_answer(self, check: Check) -> Result:
+        answer = read(self._files, ANSWER)
+        if answer is None:
+            return Result(check.say, holds=False, seen=f"there is no {ANSWER} in {self._files}", points=check.points)
+        holds = (re.search(check.answer, answer) is not None) == check.is_wanted
+        return Result(check.say, holds, seen="" if holds else quoted(ANSWER, answer), points=check.points)
+
+    def _run(self, script: Path) -> Ended:
+        return self._place.run(script, self._task.folder, SCRIPT_SECONDS_MAX)
+
+
+def task_run(profile: Profile) -> TaskRun:
+    """The task that the cluster of a profile was made for; ServiceError if it can no longer be read."""
+    settings = profile.settings()
+    try:
+        task = read_task(Path(settings.exercise))
+    except ScenarioError as error:
+        raise ServiceError(str(error)) from None
+    assert task is not None, "only tasks have scripts"
+    return TaskRun(profile, task, Path(settings.exercise_files))

@@ -1,0 +1,267 @@
+"""Invariants of a cluster in which nothing moves: caches equal the store, and no object outlives its owner.
+
+Called at the end of a run (or after `settle`); they read the store's own history beside what watchers saw.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from kubesim.api.meta import controller_of
+from kubesim.api.resources import ENDPOINT_SLICES, PODS, REPLICA_SETS, SERVICES
+from kubesim.api.services import HEADLESS_SERVICE, SERVICE_NAME, TERMINAL_PHASES
+from kubesim.api.stored import Object, Stored
+from kubesim.api.wire import Options
+from kubesim.apiserver.storage import etcd_prefix
+from kubesim.client.informer import Informer, Selection
+from kubesim.cluster import CONTROL_PLANE, SimCluster
+from kubesim.etcd import Event, EventType, WatchRequest, prefix_end
+from kubesim.history.recording.facts import condition
+from kubesim.proxy.config import SERVICE_PROXY_NAME
+from kubesim.proxy.table import Table
+from kubesim.testing.checks.watching import Violation
+
+REGISTRY = b"/registry/"
+SHOWN_MAX = 5
+
+
+async def check_settled(cluster: SimCluster) -> list[Violation]:
+    """Everything that must hold once nothing moves any more."""
+    found: list[Violation] = []
+    now = cluster.sim.clock.now()
+    for owner, selection, informer in cluster.live_informers():
+        found += [
+            Violation(now, "an informer's cache equals the store when nothing moves", owner, text)
+            for text in await compare_with_store(cluster, selection, informer)
+        ]
+    found += [
+        Violation(now, "dependants end with their owner", f"{stored.object.get('kind')} {stored.key}", text)
+        for stored, text in ownerless(cluster)
+    ]
+    broken = (*check_replica_sets(cluster), *check_endpoints(cluster), *check_proxies(cluster))
+    found += [Violation(now, *each) for each in broken]
+    found += [
+        Violation(now, "no event is lost or repeated between list and watch", about, text)
+        for about, text in await compare_with_history(cluster)
+    ]
+    return found
+
+
+async def compare_with_store(cluster: SimCluster, selection: Selection, informer: Informer) -> list[str]:
+    """How one informer's cache differs from a fresh list."""
+    options = Options(label_selector=selection.label_selector, field_selector=selection.field_selector)
+    result = await cluster.client.list(selection.resource, selection.namespace, options)
+    fresh = {stored.key: stored.revision for stored in result.items}
+    cached = {stored.key: stored.revision for stored in informer.list()}
+    if fresh == cached:
+        return []
+    keys = sorted({*fresh, *cached})
+    different = [key for key in keys if fresh.get(key) != cached.get(key)]
+    return [
+        f"{informer.resource.plural} {key}: cached at {cached.get(key)}, stored at {fresh.get(key)}"
+        for key in different[:SHOWN_MAX]
+    ]
+
+
+def ownerless(cluster: SimCluster) -> Iterable[tuple[Stored, str]]:
+    """Objects whose owners are all gone, and that are not on their way out."""
+    everything = [stored for known in cluster.observer.latest.values() for stored in known.values()]
+    uids = {stored.uid for stored in everything}
+    kinds = set(cluster.observer.latest)
+    for stored in sorted(everything, key=lambda item: item.revision):
+        owners: list[Object] = stored.object["metadata"].get("ownerReferences") or []
+        known = [owner for owner in owners if owner["kind"] in kinds]
+        is_leaving = bool(stored.object["metadata"].get("deletionTimestamp"))
+        if known and not is_leaving and not any(owner["uid"] in uids for owner in owners):
+            yield stored, f"its owner {known[0]['kind']} {known[0]['name']} is gone"
+
+
+async def compare_with_history(cluster: SimCluster) -> list[tuple[str, str]]:
+    """Every revision that the store wrote since the observer's list must have arrived at it, and once.
+
+    Only of what came between a broken watch and the list after it the outcome alone is enough.
+    """
+    observer = cluster.observer
+    informers = {etcd_prefix(resource): observer.informers.of(resource) for resource in observer.resources}
+    written: dict[tuple[int, bool], list[str]] = {}  # (revision, whether it deletes) -> keys that are observed.
+    excused: set[int] = set()
+    for event in await events_since(cluster, observer.began_at):
+        key, revision = event.kv.key.decode(), event.kv.mod_revision
+        informer = next((known for prefix, known in informers.items() if key.startswith(prefix)), None)
+        if informer is not None:
+            written.setdefault((revision, event.type is EventType.DELETE), []).append(key)
+            if is_within(informer.gaps, revision):
+                excused.add(revision)
+    found: list[tuple[str, str]] = []
+    for (revision, is_deletion), keys in written.items():
+        times = (observer.deleted if is_deletion else observer.seen).get(revision, 0)
+        if times > len(keys) or (times < len(keys) and revision not in excused):
+            what = f"revision {revision} ({'DELETE' if is_deletion else 'PUT'})"
+            found.append((keys[0], f"{what} arrived {times} times instead of {len(keys)}"))
+    return found[:SHOWN_MAX]
+
+
+async def events_since(cluster: SimCluster, revision: int) -> list[Event]:
+    """What etcd wrote after `revision`, as far as it is not compacted."""
+    if revision >= cluster.etcd.store.revision:
+        return []  # A watch would wait for the future.
+    watch = cluster.etcd.watch(WatchRequest(REGISTRY, prefix_end(REGISTRY), start_revision=revision + 1))
+    watch.request_progress()
+    events: list[Event] = []
+    while (response := await watch.next()).events:
+        events += response.events
+    watch.cancel()
+    return events
+
+
+def is_within(gaps: Sequence[tuple[int, int]], revision: int) -> bool:
+    """Whether a revision lies in one of these ranges, whose beginnings are not part of them."""
+    return any(after < revision <= until for after, until in gaps)
+
+
+# Invariants of kube-proxies: where nothing moves, every node that is connected has rules for what there is.
+#
+# So no Pod is served by a proxy after it was removed, however its node was cut off in between.
+
+CURRENT = "a connected kube-proxy has rules for the Services and endpoints that there are"
+SERVED = "no Pod is served by a proxy after it was removed"
+PROXIES_SHOWN_MAX = 5
+
+
+def check_proxies(cluster: SimCluster) -> Iterator[tuple[str, str, str]]:
+    """The invariant that is broken, where, and how."""
+    known: list[Table] = []
+    for node, kernel in cluster.pod_network.kernels.items():
+        table = kernel.table
+        if not is_connected(cluster, node) or any(table is other for other in known):
+            continue
+        known.append(table)
+        for text in list(differences(cluster, table))[:PROXIES_SHOWN_MAX]:
+            yield CURRENT, f"kube-proxy/{node}", text
+        for text in list(ghosts(cluster, table))[:PROXIES_SHOWN_MAX]:
+            yield SERVED, f"kube-proxy/{node}", text
+
+
+def is_connected(cluster: SimCluster, node: str) -> bool:
+    """Whether a node's kube-proxy runs and can hear the apiserver."""
+    name, network = f"kube-proxy/{node}", cluster.sim.network
+    process = cluster.pod_network.proxy_process(node)
+    if process is None or not process.is_running:
+        return False
+    return not (network.is_cut("apiserver", name) or network.is_cut(name, "apiserver"))
+
+
+def differences(cluster: SimCluster, table: Table) -> Iterator[str]:
+    """How a table differs from the objects in the API."""
+    services: dict[str, int] = {}
+    slices: dict[str, int] = {}
+    for entry in table.entries():
+        if entry.service is not None:
+            services[entry.service.key] = entry.service.revision
+        slices |= {key: stored.revision for key, stored in entry.slices.items()}
+    for resource, found in ((SERVICES, services), (ENDPOINT_SLICES, slices)):
+        wanted = {each.key: each.revision for each in cluster.all(resource) if is_ours(each)}
+        for key in sorted({*wanted, *found}):
+            if wanted.get(key) != found.get(key):
+                yield f"{resource.plural} {key}: known at {found.get(key)}, stored at {wanted.get(key)}"
+
+
+def ghosts(cluster: SimCluster, table: Table) -> Iterator[str]:
+    """Endpoints of Pods that do not exist and that no slice lists: whoever makes slices may be down."""
+    listed = {
+        (stored.namespace, (entry.get("targetRef") or {}).get("name", ""))
+        for stored in cluster.all(ENDPOINT_SLICES)
+        for entry in stored.object.get("endpoints") or ()
+    }
+    for entry in table.entries():
+        for port in entry.ports:
+            for endpoint in entry.endpoints(port):
+                if not endpoint.pod or (port.namespace, endpoint.pod) in listed:
+                    continue
+                if cluster.get(PODS, f"{port.namespace}/{endpoint.pod}") is None:
+                    yield f"{port.name} → {endpoint.address}: there is no Pod {endpoint.pod}"
+
+
+def is_ours(stored: Stored) -> bool:
+    """Whether kube-proxy looks at an object; it ignores slices without a Service's name."""
+    labels = stored.object["metadata"].get("labels") or {}
+    if SERVICE_PROXY_NAME in labels or HEADLESS_SERVICE in labels:
+        return False
+    return stored.object.get("kind") != "EndpointSlice" or bool(labels.get("kubernetes.io/service-name"))
+
+
+# -- workloads -----------------------------------------------------------------------------------------
+# Invariants of workloads in a cluster in which nothing moves: not too many Pods, and no endpoint without one.
+
+Broken = tuple[str, str, str]  # Invariant, about, text.
+
+
+def check_replica_sets(cluster: SimCluster) -> Iterator[Broken]:
+    """A ReplicaSet may lack Pods (no room, no node), but it keeps none too many."""
+    active: dict[str, int] = {}
+    for pod in cluster.all(PODS):
+        owner = controller_of(pod.object)
+        if owner is not None and is_active(pod.object):
+            active[owner["uid"]] = active.get(owner["uid"], 0) + 1
+    for replica_set in cluster.all(REPLICA_SETS):
+        wanted, count = replica_set.object["spec"].get("replicas", 1), active.get(replica_set.uid, 0)
+        if count > wanted:
+            about = f"ReplicaSet {replica_set.key}"
+            yield "a settled ReplicaSet keeps no more Pods than it wants", about, f"{count} instead of {wanted}"
+
+
+def check_endpoints(cluster: SimCluster) -> Iterator[Broken]:
+    """The ready endpoints of a Service with a selector are the ready Pods that it selects."""
+    if not is_running(cluster, "controller-manager"):
+        return
+    for service in cluster.all(SERVICES):
+        selector = service.object["spec"].get("selector")
+        if not selector or service.object["spec"].get("publishNotReadyAddresses"):
+            continue
+        ready = {
+            pod.name
+            for pod in cluster.all(PODS)
+            if pod.namespace == service.namespace and is_ready(pod.object) and is_selected(selector, pod.object)
+        }
+        told = set(ready_endpoints(cluster, service.namespace, service.name))
+        if told != ready:
+            text = f"ready Pods: {listed(ready)}; ready endpoints: {listed(told)}"
+            yield "the endpoints of a settled Service are its ready Pods", f"Service {service.key}", text
+
+
+def ready_endpoints(cluster: SimCluster, namespace: str, service: str) -> Iterator[str]:
+    """The names of the Pods behind the ready endpoints of a Service."""
+    for item in cluster.all(ENDPOINT_SLICES):
+        labels = item.object["metadata"].get("labels") or {}
+        if item.namespace == namespace and labels.get(SERVICE_NAME) == service:
+            for endpoint in item.object.get("endpoints") or ():
+                if (endpoint.get("conditions") or {}).get("ready"):
+                    yield (endpoint.get("targetRef") or {}).get("name", "")
+
+
+def is_active(pod: Object) -> bool:
+    """Whether a Pod counts for its ReplicaSet: neither ended nor asked to."""
+    has_ended = (pod.get("status") or {}).get("phase") in TERMINAL_PHASES
+    return not has_ended and not pod["metadata"].get("deletionTimestamp")
+
+
+def is_ready(pod: Object) -> bool:
+    """Whether a Pod takes traffic: ready, and not asked to end."""
+    return is_active(pod) and condition(pod, "Ready").get("status") == "True"
+
+
+def is_selected(selector: Mapping[str, str], pod: Object) -> bool:
+    """Whether the labels of a Pod match a Service's selector."""
+    labels = pod["metadata"].get("labels") or {}
+    return all(labels.get(name) == value for name, value in selector.items())
+
+
+def listed(names: Iterable[str]) -> str:
+    """Names in a sentence."""
+    return ", ".join(sorted(names)) or "none"
+
+
+def is_running(cluster: SimCluster, process: str) -> bool:
+    """Whether a process of the control plane works now."""
+    found = cluster.faults.hosts[CONTROL_PLANE].processes.get(process)
+    return found is not None and found.is_running

@@ -1,0 +1,121 @@
+"""Our runs beside recordings of real kubelets with containerd: each difference under its true name."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from msgspec import structs
+
+from kubesim.api.stored import Object
+from kubesim.cli.recording_file import played
+from kubesim.history.compare.findings import Finding, known_for
+from kubesim.history.compare.pair import Rules
+from kubesim.history.compare.recorded_run import read_run, run_of
+from kubesim.history.compare.runs import Report, compare_runs
+from kubesim.history.recording import Names
+from kubesim.interop.realcluster.renaming import Renaming
+
+RUNS = Path(__file__).parents[2] / "golden" / "real-runs"
+
+
+def beside_ours(file: str, rules: Rules) -> Report:
+    real = read_run(RUNS / f"real-{file}.jsonl.gz")
+    return compare_runs([real], [run_of(played(real.meta["scenario"]["name"]), "ours")], rules)
+
+
+def test_nothing_is_blamed_on_hollow_nodes_where_there_are_none() -> None:
+    """Teaches: a reason holds only under its circumstances. That kubelet really restarted during the run."""
+    report = beside_ours("node-failure-1.34.3", Rules())
+    why = {" ".join(item.finding.what.split()[:2]): item.known and item.known.why for item in report.differences}
+    assert not any("hollow" in known.why for known in report.known)
+    assert why["event Starting"] == "a real kubelet started again, which no step asked for"
+    assert why["event Created"].startswith("another release")
+    assert why["phase Pending"].startswith("real containers")
+
+
+IMAGES, PACE, PROBES, RELEASE = "whether a node has", "real containers start", "readiness probes", "another release"
+
+
+@pytest.mark.parametrize(
+    ("file", "reasons"),
+    [
+        ("scale-up-and-down-1.36.2", [IMAGES, PACE]),
+        ("rolling-update-1.36.2", [IMAGES, PACE, PROBES]),
+        ("minikube-scale-up-and-down", [IMAGES, RELEASE, "one cluster has more nodes"]),
+        ("node-failure-1.34.3", [IMAGES, RELEASE, "a real kubelet", "the real machine", PACE, "a real scheduler"]),
+    ],
+)
+def test_every_difference_to_a_real_run_has_its_reason(file: str, reasons: list[str]) -> None:
+    """Teaches: what differs is the machine, its past and its release; the same holds with the sides swapped."""
+    report = beside_ours(file, Rules())
+    for each in (report, compare_runs(report.b, report.a, Rules())):
+        assert [item.finding for item in each.differences if item.known is None] == []
+    assert all(known.why.startswith(reason) for known, reason in zip(report.known, reasons, strict=True))
+
+
+@pytest.mark.parametrize(("rules", "counts"), [(Rules(), []), (Rules(strict=True), [("20 times", "4 times")])])
+def test_probes_of_a_terminating_pod_are_counted_only_if_strict(rules: Rules, counts: list[tuple[str, str]]) -> None:
+    """Teaches: both sides are Unhealthy first; how often is a matter of the teardown and the probe's phase."""
+    found = [item.finding for item in beside_ours("rolling-update-1.36.2", rules).differences]
+    assert [(each.expected, each.found) for each in found if "Unhealthy" in each.what] == counts
+
+
+def test_the_pace_of_a_machine_explains_nothing_between_two_simulations() -> None:
+    """Teaches: there a failed probe or another placement is a difference of the scenario."""
+    report = beside_ours("rolling-update-1.36.2", Rules())
+    seeded = structs.replace(report.a[0], meta={**report.a[0].meta, "seed": 1})
+    assert [known.why[:18] for known in compare_runs([seeded], report.b, Rules()).known] == [IMAGES]
+
+
+def test_a_later_restart_is_put_down_to_the_release_before_the_machine() -> None:
+    """Teaches: kubelet v1.34 looks every 10 to 15 s whether a back-off is over, v1.36 waits exactly."""
+    late = Finding("earlier", "time", 0, "Pod/app", "restarts 2 → 3", "52 s", "38 s", -14)
+    found = [known_for(late, "crash-loop", ["containers in A", *more]) for more in (["releases"], [])]
+    assert [known and known.why[:15] for known in found] == [RELEASE, PACE[:15]]
+
+
+def test_the_tolerance_follows_a_slow_apiserver_unless_it_is_given() -> None:
+    """Teaches: that minikube took 0.27 s from a Pod's creation to its binding."""
+    wide, given = (beside_ours("minikube-scale-up-and-down", Rules(follows_delay=each)) for each in (True, False))
+    assert (wide.widened, given.widened) == (5.3, 0)
+    assert wide.count("earlier") < given.count("earlier")
+
+
+def recording(*created: float, steps: int = 2) -> list[Object]:
+    """A step every ten seconds, and twin Pods that are created at these times."""
+    rows: list[Object] = [{"t": 10 * n, "step": {"say": "go"}, "n": n} for n in range(steps)]
+    for n, time in enumerate(created):
+        pod = {"metadata": {"name": f"web-{n}", "generateName": "web-"}}
+        rows.append(
+            {"t": time, "verb": "ADDED", "kind": "Pod", "namespace": "default", "name": f"web-{n}", "object": pod}
+        )
+    return [{"t": 0, "meta": {}}, *sorted(rows, key=lambda row: row["t"])]
+
+
+def test_what_slips_into_the_next_step_is_later_and_not_different() -> None:
+    """Teaches: equal words are no difference of words."""
+    runs = [run_of(recording(1, 9), "a")], [run_of(recording(1, 13), "b")]
+    for sides, wanted in ((runs, ("later", 4)), (runs[::-1], ("earlier", -4))):
+        found = [item.finding for item in compare_runs(*sides, Rules()).differences]
+        assert [(each.verdict, each.seconds) for each in found if each.what == "created"] == [wanted]
+
+
+def test_in_a_long_recording_counters_are_compared_when_they_change() -> None:
+    """Teaches: ten times the steps are not ten times the findings about one quiet object."""
+
+    def with_slice(ports: int) -> list[Object]:
+        rows, about = recording(steps=200), {"verb": "MODIFIED", "kind": "EndpointSlice", "namespace": "", "name": "s"}
+        rows.insert(150, {"t": 1485, **about, "object": {"metadata": {"name": "s"}, "ports": [{}] * ports}})
+        return rows
+
+    (item,) = compare_runs([run_of(with_slice(1), "a")], [run_of(with_slice(2), "b")], Rules()).differences
+    assert (item.finding.step, item.finding.expected, item.finding.found) == (148, "1", "2")
+
+
+def test_the_namespace_of_a_run_leaves_the_kubelets_texts() -> None:
+    """Teaches: there it is joined to the Pod's name. Recordings that still have it are read without."""
+    text = "Back-off restarting failed container app in pod app_kubesim-crash-loop-0a1b2(x)"
+    back = Renaming({"kubesim-crash-loop-0a1b2": "default"})
+    assert back.text(text) == Names().text(text) == "Back-off restarting failed container app in pod app_default(x)"
+    assert back.text("lookup db.kubesim-crash-loop-0a1b2.svc.cluster.local") == "lookup db.default.svc.cluster.local"

@@ -1,0 +1,70 @@
+"""Drawings, films and Markdown of a run."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+from msgspec import to_builtins
+
+from kubesim.api.stored import Object
+from kubesim.history.picture import Headline, Picture, node_of, pod_of
+from kubesim.history.recording import read_recording
+from kubesim.history.web import data_of
+from kubesim.history.web.figures import Frame, film_frames, frame_at, markdown_of, svg_of
+
+SVG = "{http://www.w3.org/2000/svg}"
+
+
+@pytest.fixture(scope="module")
+def data() -> Object:
+    return data_of(read_recording(Path(__file__).parents[2] / "golden" / "stored" / "untyped-lines.jsonl.gz"))
+
+
+def texts(svg: str) -> list[str]:
+    return [each.text or "" for each in ElementTree.fromstring(svg).iter(f"{SVG}text")]
+
+
+def test_a_moment_shows_what_the_control_plane_believes(data: Object) -> None:
+    """Teaches: at 1:35 the machine is dead, and its Pods still count."""
+    shown = texts(svg_of([frame_at(data, 95)], "A node dies"))
+    assert "node-2 has been silent for 41 s; in 10 s the control plane gives up on it." in " ".join(shown)
+    assert (shown.count("believed Ready"), shown.count("believed ready")) == (1, 2)
+
+
+def test_a_film_has_the_fault_both_waits_and_the_end(data: Object) -> None:
+    """Teaches: what takes longest in the run must not be left out of fifteen seconds."""
+    frames = film_frames(data)
+    told = " ".join(f"{frame.headline.what} {frame.headline.why}" for frame in frames)
+    assert told.index("crash node-2") < told.index("has been silent") < told.index("is unreachable")
+    assert (len(frames), frames[-1].seconds) == (9, 480)
+    groups = ElementTree.fromstring(svg_of(frames, "")).findall(f"{SVG}g")
+    assert [group.get("visibility") for group in groups] == ["hidden"] * 8 + [None]
+
+
+@pytest.mark.parametrize(("nodes", "pods"), [(0, 0), (0, 500), (3, 60), (3, 330), (200, 1000)])
+def test_a_drawing_of_any_cluster_fits_on_a_page(nodes: int, pods: int) -> None:
+    """Teaches: many Pods become marks and then numbers, many nodes tiles."""
+    entries: Object = {f"Node n{n}": node_of({"metadata": {}}, has_power=True, is_cut=False) for n in range(nodes)}
+    for n in range(pods):
+        entries[f"Pod default/p{n}"] = pod_of(
+            {"metadata": {"name": "p"}, "spec": {"nodeName": nodes and f"n{n % nodes}"}}, {}
+        )
+    svg = svg_of([Frame(0, Picture(to_builtins(entries)), Headline())], "")
+    assert float(ElementTree.fromstring(svg).attrib["height"]) < 720
+
+
+def test_a_users_text_stays_text(data: Object) -> None:
+    """Teaches: it is escaped for XML and for Markdown."""
+    title = "</text><b> & \x1b*a* | [b](c)"
+    assert "0:30 · </text><b> & *a* | [b](c)" in texts(svg_of([frame_at(data, 30)], title))
+    assert markdown_of(data, title, 30).startswith(r"# \</text\>\<b\> \& \*a\* \| \[b\](c)")
+
+
+def test_markdown_ends_at_its_moment(data: Object) -> None:
+    """Teaches: the story so far, then the nodes."""
+    told = markdown_of(data, "", 95)
+    assert "| 1:00.0 | fault | **crash node-2** |  |" in told
+    assert "| node-2 | believed Ready, no power, silent for 41 s | web-" in told
+    assert "Ready=Unknown" not in told

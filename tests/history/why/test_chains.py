@@ -1,0 +1,102 @@
+"""Random clusters under random trouble: every Pod has a reason, and the trace confirms it.
+
+`KUBESIM_WHY_EXAMPLES=200 pytest --timeout=900 tests/history/why/test_chains.py` tries more of them than an ordinary run
+does.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
+
+from kubesim.api.resources import PODS
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.history.narration.events import What, name_of
+from kubesim.history.why import PastOfCluster, why
+from kubesim.history.why.answer import Chain, Link, life_of
+from kubesim.sim import run
+from kubesim.testing.strategies import FaultAt, fault_schedules
+from kubesim.testing.workloads import workloads
+
+EXAMPLES = int(os.environ.get("KUBESIM_WHY_EXAMPLES", "20"))
+troubles = st.sampled_from([5.0, 60.0, 400.0]).flatmap(
+    lambda seconds: fault_schedules(until_seconds=seconds, processes=("scheduler", "controller-manager", "apiserver"))
+)
+
+
+@settings(
+    max_examples=EXAMPLES, derandomize=True, deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow]
+)
+@given(workloads(), troubles, st.integers(3, 5), st.integers(0, 5), st.integers(0, 400))
+def test_every_pod_has_a_reason_that_the_trace_confirms(
+    wanted: list[Object], faults: list[FaultAt], nodes: int, replicas: int, seconds: int
+) -> None:
+    """Teaches: nothing in a cluster happens by itself; each write follows from a wish, a fault or a clock."""
+    run(lambda: live_and_ask(wanted, faults, nodes, replicas, seconds))
+
+
+async def live_and_ask(wanted: list[Object], faults: list[FaultAt], nodes: int, replicas: int, seconds: int) -> None:
+    async with SimCluster(nodes=nodes, seed=1) as cluster:
+        for workload in wanted:
+            await cluster.apply(workload)
+        began = cluster.sim.clock.now()
+        for fault in faults:
+            await asyncio.sleep(max(0.0, began + fault.seconds - cluster.sim.clock.now()))
+            fault.inject(cluster.faults)
+        await cluster.run_for(60)  # An apiserver that was crashed is back, and has been found.
+        for workload in wanted:
+            if workload["kind"] in ("Deployment", "StatefulSet"):
+                kind, name = workload["kind"].lower(), workload["metadata"]["name"]
+                await cluster.kubectl.run(f"scale {kind} {name} --replicas={replicas}")
+        await cluster.run_for(seconds)
+        past = PastOfCluster(cluster)
+        for key in past.keys("Pod"):
+            check(cluster, past, key)
+
+
+def check(cluster: SimCluster, past: PastOfCluster, key: str) -> None:
+    """One Pod, living or gone."""
+    answer = why(past, PODS, key)
+    assert answer is not None, key
+    assert answer.said, key
+    assert answer.lines, key
+    chain = Chain(past)
+    created = next(link for link in life_of(past, chain, name_of("Pod", *reversed(key.split("/")))) if is_made(link))
+    *_, root = created.path()
+    assert root.event.actor == "kubectl" or root.meant.silence or root.event.because.reasons, (key, root)
+    for link in chain.links():
+        if link.cause is not None:
+            assert link.cause.change.revision < link.change.revision, (key, "goes in a circle")
+            assert is_confirmed(cluster, past, link, link.cause), (key, link, link.cause)
+
+
+def is_made(link: Link) -> bool:
+    return link.fact.what is What.CREATED
+
+
+def is_confirmed(cluster: SimCluster, past: PastOfCluster, effect: Link, cause: Link) -> bool:
+    """Whether the writer had, by way of others, been reacting to the object that is named as the cause."""
+    origins, todo, seen = cluster.sim.trace.origins, [effect.change.revision], set[int]()
+    while todo:
+        revision = todo.pop()
+        if revision in seen or (written := past.written(revision)) is None:
+            continue
+        seen.add(revision)
+        change = written.change
+        about = name_of(change.kind, change.new.name, change.new.namespace)
+        if about == cause.fact.object and revision != effect.change.revision:
+            return True
+        causes = origins[revision].causes
+        if "timer node-lifecycle/monitor" in causes:  # It looks at the nodes themselves.
+            return cause.fact.kind == "Node"
+        todo += [each for each in causes if isinstance(each, int)]
+    return about_itself(effect, cause)
+
+
+def about_itself(effect: Link, cause: Link) -> bool:
+    """An object's own past needs no trace."""
+    return effect.fact.object == cause.fact.object

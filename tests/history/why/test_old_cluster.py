@@ -1,0 +1,71 @@
+"""An answer reads what it needs of a long past, and no more."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubesim.api.resources import NODES
+from kubesim.cluster import SimCluster
+from kubesim.history import stored_past
+from kubesim.history.picture import Picture
+from kubesim.history.why import PastOfCluster, why
+from kubesim.serve.service.control.why import explain_object
+from kubesim.serve.service.dashboard_feed import News
+
+
+async def annotate(cluster: SimCluster, times: int) -> None:
+    for number in range(times):
+        await cluster.client.merge_patch(NODES, "node-1", {"metadata": {"annotations": {"count": str(number)}}})
+
+
+async def test_an_old_turn_is_found_without_reading_all_that_came_after(
+    cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Teaches: bisection finds the cordon among a thousand changes."""
+    await annotate(cluster, 300)
+    await cluster.kubectl.run("cordon node-1")
+    await annotate(cluster, 700)
+    read, decode = [], stored_past.decode
+    monkeypatch.setattr(stored_past, "decode", lambda kv: read.append(kv) or decode(kv))
+    answer = await explain_object(cluster, {"object": "node/node-1"})
+    assert "Node node-1 was cordoned because you asked for it with kubectl." in answer["said"]
+    assert len(read) < 200
+
+
+async def test_a_past_stays_as_it_was_while_the_cluster_goes_on(cluster: SimCluster) -> None:
+    """Teaches: it is read in a thread. What a compaction takes away meanwhile is unknown, and no error."""
+    await cluster.kubectl.run("cordon node-1")
+    await cluster.run_for(1)
+    first, second, third = (PastOfCluster(cluster) for _ in range(3))
+    answer = why(first, NODES, "node-1")
+    await cluster.kubectl.run("uncordon node-1")
+    await cluster.run_for(30)
+    assert why(second, NODES, "node-1") == answer
+    await cluster.etcd.compact(cluster.etcd.store.revision)
+    assert why(third, NODES, "node-2").now == "Node node-2 is Ready, with 0 Pods."
+
+
+async def test_a_page_that_opens_late_knows_the_cut_link_and_the_running_clock(cluster: SimCluster) -> None:
+    """Teaches: one narrator tells the past and goes on with the present, so the silence is told once."""
+    cluster.faults.partition("node-2", "control-plane")
+    await cluster.run_for(20)
+    news = News(cluster, "")
+    await news.everything()
+    await cluster.run_for(20)
+    data = await news.everything()
+    node = Picture(data["shown"], data["lines"] + data["changes"]).nodes["Node node-2"]
+    assert (node.is_cut, node.has_power, node.wait.why) == (True, True, "silence")
+    assert [line["type"] for line in data["lines"]][-3:] == ["fault", "heartbeat_missed", "loss_due"]
+    news.stop()
+
+
+async def test_a_custom_object_has_a_past_too(cluster: SimCluster) -> None:
+    """Teaches: its definition says under which keys it lies."""
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+    spec = {"group": "a.dev", "scope": "Namespaced", "names": {"kind": "Pet", "plural": "pets"}, "versions": [version]}
+    head = {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition"}
+    await cluster.apply({**head, "metadata": {"name": "pets.a.dev"}, "spec": spec})
+    await cluster.run_for(1)
+    await cluster.apply({"apiVersion": "a.dev/v1", "kind": "Pet", "metadata": {"name": "rex"}})
+    answer = await explain_object(cluster, {"object": "pet/rex"})
+    assert answer["said"] == ["Pet rex was created because you asked for it with kubectl."]

@@ -1,0 +1,66 @@
+"""A recording is narrated as its run was."""
+
+from __future__ import annotations
+
+import io
+from pathlib import Path
+
+import pytest
+
+from kubesim.api.resources import NODES
+from kubesim.history.narration.narrator import retell
+from kubesim.history.recording import decode_lines, read_recording
+from kubesim.history.why import PastOfRecording, why
+from kubesim.lessons.scenario import Line, find_scenario, load_scenario, run_scenario
+from kubesim.sim import run
+
+RECORDINGS = Path(__file__).parents[2] / "golden" / "timelines"
+TOLD = ("change", "warning", "fault", "say", "step")
+
+
+def words(line: Line) -> tuple[float, str, str, str]:
+    return round(line.seconds, 3), line.actor, line.text, line.because
+
+
+@pytest.mark.parametrize("name", ["node-failure", "crash-loop", "rolling-update"])
+def test_a_recording_is_told_as_its_run_was(name: str) -> None:
+    """Teaches: a recording holds what happened and why, so the story can be told again from it alone."""
+    recording, told, again = io.BytesIO(), list[Line](), list[Line]()
+    run(lambda: run_scenario(load_scenario(find_scenario(name)), told.append, trace_to=recording))
+    lines = list(decode_lines(recording.getvalue().splitlines()))
+    retell(lines, again.append)
+    assert [words(line) for line in again] == [words(line) for line in told if line.style in TOLD or line.due]
+
+
+def test_a_recording_can_be_asked_why() -> None:
+    """Teaches: the same chain from a file as from a running cluster, at any of its moments."""
+    recording = io.BytesIO()
+    run(lambda: run_scenario(load_scenario(find_scenario("node-failure")), lambda _: None, trace_to=recording))
+    lines = list(decode_lines(recording.getvalue().splitlines()))
+    answer = why(PastOfRecording(lines), NODES, "node-2")
+    assert answer is not None
+    assert "Node node-2 became Ready=Unknown (NodeStatusUnknown): no heartbeat for 50.9 s" in " ".join(answer.said)
+    assert "node-2 crashed 45.0 s before that." in answer.said
+    early = why(PastOfRecording(lines, 80), NODES, "node-2")
+    assert early is not None
+    assert [(due.seconds, due.text, due.object) for due in early.awaited] == [
+        (105.0, "node-2 counts as lost if it stays silent", "Node node-2")
+    ]
+
+
+def test_a_recording_of_a_real_cluster_is_told_without_its_actors() -> None:
+    """Teaches: what happened is in the objects; who did it, and why, only our own trace knows."""
+    told: list[Line] = []
+    retell(read_recording(RECORDINGS / "node-deleted.jsonl.gz"), told.append)
+    texts = [line.text for line in told]
+    assert texts.index("Node node-4 is gone") < texts.index("Pod web-64586f5df-8tq4k is created")
+    assert not any("counts as lost" in text for text in texts), "a node that was deleted is not waited for"
+
+
+def test_a_silence_that_is_over_can_be_narrated_again() -> None:
+    """Teaches: the heartbeats around a silence are read back from its gap, and have no revision."""
+    recording, told, again = io.BytesIO(), list[Line](), list[Line]()
+    run(lambda: run_scenario(load_scenario(find_scenario("apiserver-dies")), told.append, trace_to=recording))
+    retell(decode_lines(recording.getvalue().splitlines()), again.append)
+    silent = "speaks again, after 40.4 s of silence"
+    assert [line.text for line in again].count(silent) == [line.text for line in told].count(silent) == 3

@@ -1,0 +1,50 @@
+"""Variables in a Compose file."""
+
+import pytest
+
+from kubesim.interop.compose.interpolation import InterpolationError, interpolate
+
+VARIABLES = {"NAME": "web", "EMPTY": ""}
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("$NAME-1", "web-1"),
+        ("${NAME}s", "webs"),
+        ("${EMPTY:-other}", "other"),
+        ("${EMPTY-other}", ""),
+        ("${NONE-other}", "other"),
+        ("${NONE:-${NAME}-${NONE:-2}}", "web-2"),
+        ("${NAME:+yes}${EMPTY:+no}${EMPTY+set}", "yesset"),
+        ("$$NAME costs 5$", "$NAME costs 5$"),
+        ("echo $(date)", "echo $(date)"),
+        ("[$NONE]", "[]"),
+    ],
+)
+def test_a_variable_has_a_value_a_default_or_a_replacement(text, value):
+    """Teaches: with a colon an empty variable counts as unset; `$$` is a dollar sign."""
+    assert interpolate(text, VARIABLES) == value
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("${NONE:?set it}", "the variable NONE is required: set it"),
+        ("${NONE?}", "the variable NONE is required"),
+        ("${NAME", "has no closing"),
+        ("${1}", "names no variable"),
+        ("${NAME!x}", "is no variable"),
+    ],
+)
+def test_what_cannot_be_replaced_is_an_error(text, words):
+    """Teaches: `${NAME:?reason}` is for what has no sensible default, such as a password."""
+    with pytest.raises(InterpolationError, match=words.replace("?", r"\?")):
+        interpolate(text, VARIABLES)
+
+
+def test_a_variable_that_nothing_sets_is_reported():
+    """Teaches: an unset variable is empty, which is seldom what its author meant."""
+    unset = []
+    interpolate("$NONE ${NAME} ${OTHER:-x}", VARIABLES, unset.append)
+    assert unset == ["NONE"]

@@ -1,0 +1,149 @@
+"""Reading a project: several files, `extends`, `include`, profiles, and everything that can be wrong."""
+
+import pytest
+
+from kubesim.interop.compose import ComposeError, default_files, load_project
+
+
+def test_a_later_file_changes_what_an_earlier_one_says(load):
+    """Teaches: mappings and lists are joined, a port or a volume of the same place and a command are replaced."""
+    first = """
+services:
+  web:
+    image: nginx:1.26
+    command: [nginx, -g, daemon off;]
+    environment: [A=1, B=2]
+    ports: ["8080:80"]
+    volumes: ["./a:/data", "/cache"]
+"""
+    second = """
+services:
+  web:
+    image: nginx:1.27
+    command: sleep 1h
+    environment: {B: 3, C: yes}
+    ports: ["8080:80", "443:443"]
+    volumes: ["logs:/data"]
+volumes: {logs: }
+"""
+    web = load(first, second).services["web"]
+    assert (web.image, web.command) == ("nginx:1.27", ["sleep", "1h"])
+    assert web.environment == {"A": "1", "B": "3", "C": "yes"}
+    assert [port.target for port in web.ports] == [80, 443]
+    assert [(mount.type, mount.source, mount.target) for mount in web.volumes] == [
+        ("volume", "logs", "/data"),
+        ("volume", "", "/cache"),
+    ]
+
+
+def test_tags_remove_or_replace_a_field(load):
+    """Teaches: joining is the rule; `!reset` and `!override` are its exceptions."""
+    first = "services: {web: {image: nginx, ports: ['80:80'], expose: ['1', '2'], environment: {A: 1, B: 2}}}"
+    second = "services: {web: {ports: !reset [], expose: !override ['3'], environment: {A: !reset null}}}"
+    web = load(first, second).services["web"]
+    assert (web.ports, [port.target for port in web.expose], web.environment) == ([], [3], {"B": "2"})
+
+
+def test_a_service_extends_another_one_of_any_file(load, tmp_path):
+    """Teaches: what services have in common is written once; paths belong to the file that they stand in."""
+    (tmp_path / "common").mkdir()
+    (tmp_path / "common" / "base.yaml").write_text(
+        "services:\n  base: {image: nginx, env_file: base.env, labels: {a: 1}}\n"
+        "  more: {extends: base, labels: {b: 2}}\n"
+    )
+    web = load("services: {web: {extends: {file: common/base.yaml, service: more}, labels: {a: 3}}}").services["web"]
+    assert (web.image, web.labels) == ("nginx", {"a": "3", "b": "2"})
+    assert [file.path for file in web.env_file] == [str(tmp_path / "common" / "base.env")]
+
+
+def test_services_that_extend_each_other_are_refused(load, tmp_path):
+    """Teaches: also if they stand in files of different folders."""
+    for name, other in (("a", "b"), ("b", "a")):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "x.yaml").write_text(
+            f"services: {{s: {{extends: {{file: ../{other}/x.yaml, service: s}}}}}}"
+        )
+    with pytest.raises(ComposeError, match='"s" extends itself'):
+        load("services: {web: {extends: {file: a/x.yaml, service: s}}}")
+
+
+def test_an_included_file_has_variables_of_its_own(load, tmp_path):
+    """Teaches: `include` adds a whole project, with its folder and its .env."""
+    (tmp_path / "db").mkdir()
+    (tmp_path / "db" / ".env").write_text("TAG=16\n")
+    (tmp_path / "db" / "compose.yaml").write_text("services: {db: {image: 'postgres:${TAG}'}}")
+    project = load("include: [db/compose.yaml]\nservices: {web: {image: 'nginx:${TAG:-1}', depends_on: [db]}}")
+    assert {name: service.image for name, service in project.services.items()} == {
+        "web": "nginx:1",
+        "db": "postgres:16",
+    }
+
+
+def test_only_services_of_chosen_profiles_run(load):
+    """Teaches: a service without a profile always runs."""
+    text = "services: {web: {image: nginx}, debug: {image: busybox, profiles: [dev]}}"
+    assert list(load(text).services) == ["web"]
+    assert list(load(text, profiles=("dev",)).services) == ["web", "debug"]
+    assert list(load(text, COMPOSE_PROFILES="dev").services) == ["web", "debug"]
+
+
+def test_the_environment_wins_over_the_env_file_of_the_folder(load, tmp_path):
+    """Teaches: `TAG=2 docker compose up` tries another value without changing a file."""
+    (tmp_path / ".env").write_text("TAG=1\nNAME=web\n")
+    text = "services: {web: {image: '$NAME:$TAG$NONE'}}"
+    assert load(text).services["web"].image == "web:1"
+    project = load(text, TAG="2")
+    assert (project.services["web"].image, project.unset) == ("web:2", ["NONE"])
+
+
+@pytest.mark.parametrize(
+    ("text", "told"),
+    [
+        ("services:\n  web:\n    imgae: nginx",
+         'line 3: services.web.imgae: there is no such field; did you mean "image"?'),
+        ("services:\n  a: {image: x, depends_on: [b]}\n  b: {image: x, depends_on: [a]}",
+         "line 2: services.a.depends_on: the services wait for each other: a → b → a"),
+        ("services:\n  a:\n    image: x\n    depends_on: [b]",
+         'line 4: services.a.depends_on: there is no service "b"'),
+        ("services:\n  a:\n    ports: []", "line 2: services.a: a service needs an image, or a build that makes one"),
+        ("services:\n  a:\n    image: x\n    volumes: ['data:/data']",
+         'line 4: services.a.volumes: "data" is not among the volumes at the end of the file'),
+        ("services:\n  a:\n    image: x\n    ports: ['80:x']",
+         'line 4: services.a.ports: "80:x" is no port; write "8080:80" for port 80 of the container at port 8080'),
+        ("services:\n  a:\n    image: ${TAG:?which}", "line 3: services.a.image: the variable TAG is required: which"),
+        ("services:\n  a: {extends: a}", 'line 2: services.a.extends: "a" extends itself'),
+        ("services:\n  a: {image: x, secrets: [s]}\nsecrets:\n  s:\n    file: /no/file",
+         "line 5: secrets.s.file: there is no file /no/file"),
+        ("services:\n  a: {image: x, expose: [http]}",
+         'line 2: services.a.expose: "http" is no port; write "8080:80" for port 80 of the container at port 8080'),
+        ("services:\n\ta: {}", "line 2: this is not valid YAML: this line is indented with a tab; YAML wants spaces"),
+        ("services:\n  a: {image: x, profiles: [p]}", "line 1: services: there is no service to run; "
+         "choose a profile: --compose-profile p"),
+    ],
+)  # fmt: skip
+def test_a_mistake_is_one_sentence_with_its_line(load, text, told):
+    """Teaches: a typo is found before anything runs."""
+    with pytest.raises(ComposeError) as refused:
+        load(text)
+    assert str(refused.value).endswith(f"compose-0.yaml, {told}")
+
+
+def test_all_mistakes_are_reported_at_once(load):
+    """Teaches: a file is mended in one go."""
+    with pytest.raises(ComposeError) as refused:
+        load("services:\n  a:\n    image: x\n    scale: many\n    tty: 7\n  b:\n    port: 80")
+    assert [line.partition("yaml, ")[2] for line in str(refused.value).splitlines()] == [
+        "line 4: services.a.scale: expected a whole number, found 'many'",
+        "line 5: services.a.tty: expected true or false, found 7",
+        'line 7: services.b.port: there is no such field; did you mean "ports"?',
+    ]
+
+
+def test_a_folder_has_a_compose_file_and_one_that_overrides_it(tmp_path):
+    """Teaches: `compose.override.yaml` is for what differs on one machine."""
+    with pytest.raises(ComposeError, match="there is no compose"):
+        default_files(tmp_path)
+    for name, text in (("docker-compose.yml", "image: nginx"), ("docker-compose.override.yml", "hostname: mine")):
+        (tmp_path / name).write_text(f"services: {{web: {{{text}}}}}")
+    web = load_project(default_files(tmp_path), {}).services["web"]
+    assert (web.image, web.hostname) == ("nginx", "mine")

@@ -1,0 +1,85 @@
+"""What a scenario would do to a real cluster, known before."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from kubesim.client.kubeconfig import Access
+from kubesim.interop.realcluster.drivers import choose
+from kubesim.interop.realcluster.plan import Plan, PlannedStep, look_at, make_plan, why_not_replayable
+from kubesim.kubectl import parse_command
+from kubesim.lessons.scenario import library, load_scenario
+from kubesim.lessons.scenario.load import node_names
+
+REPLAYABLE = [name for name, path in library().items() if load_scenario(path).scenario.spec.replayable]
+
+
+def plan(name: str, context: str = "minikube", present: int = 3) -> Plan:
+    loaded = load_scenario(library()[name])
+    driver = choose("auto", Access(context, "c", "u", "https://127.0.0.1:1"))
+    names = node_names(loaded.scenario)
+    return make_plan(loaded, driver, {node: f"m-{node}" for node in names[:present]}, present)
+
+
+@pytest.mark.parametrize("name", REPLAYABLE)
+def test_whatever_is_marked_replayable_can_be_played_on_minikube_and_kind(name: str) -> None:
+    """Teaches: replayable is a promise about every step."""
+    count = len(node_names(load_scenario(library()[name]).scenario))
+    for context in ("minikube", "kind-a"):
+        assert plan(name, context, count).impossible == []
+
+
+def test_a_fault_is_shown_as_the_commands_that_make_it() -> None:
+    """Teaches: the plan has the cluster's own names."""
+    (step,) = [step for step in plan("node-failure").steps if step.acts]
+    assert (step.number, step.when) == (1, "at 60s")
+    assert step.acts[0].commands == [["minikube", "node", "stop", "m-node-2", "-p", "minikube"]]
+    assert step.disrupts == ["crash node-2 (minikube node stop m-node-2 -p minikube)"]
+
+
+def test_too_few_nodes_are_told_of() -> None:
+    """Teaches: a warning if it can be played all the same, a refusal if a step is about a node that is not there."""
+    found = plan("node-failure", present=1)
+    assert found.impossible == ["step 1 (at 60s): crash node-2: the cluster has no node to play node-2"]
+    assert found.warnings == ["the scenario is for 3 nodes, the cluster has 1: placements may differ"]
+    assert plan("scale-up-and-down", present=2).impossible == []
+
+
+def test_what_minikube_cannot_do_with_the_driver_none_is_said_before_the_run(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Teaches: its node is the user's own machine."""
+    (folder := tmp_path / ".minikube" / "profiles" / "minikube").mkdir(parents=True)
+    (folder / "config.json").write_text('{"Driver": "none"}')
+    monkeypatch.setenv("MINIKUBE_HOME", str(tmp_path))
+    (told,) = plan("node-failure", present=1).impossible
+    assert "crash node-2: minikube cannot do that, since with --driver=none its only node is this machine" in told
+    assert plan("crash-loop", present=1).impossible == []
+
+
+def test_a_lesson_says_why_a_real_cluster_cannot_play_it() -> None:
+    """Teaches: the reason is read from the scenario."""
+    why = [why_not_replayable(load_scenario(library()[name])) for name in ("crash-loop", "etcd-full", "zone-outage")]
+    assert why == ["", "it needs a control plane of several machines", "it needs nodes that are set up for it"]
+
+
+@pytest.mark.parametrize(
+    ("line", "disrupts", "is_impossible"),
+    [
+        ("wait node/a --for=condition=Ready", False, False),
+        ("set image deployment/web nginx=example.com/nginx", False, False),
+        ("create pc urgent", True, False),
+        ("delete pod/a node/b", True, False),
+        ("set subject clusterrolebinding a --user=b", True, False),
+        ("delete widgets --all", True, False),
+        ("apply -k overlay", False, True),
+        ("delete --raw /api/v1/nodes/a", False, True),
+    ],
+)
+def test_every_verb_is_judged_by_what_it_writes(line: str, disrupts: bool, is_impossible: bool) -> None:
+    """Teaches: what cannot be known before a run is not done to a real cluster."""
+    planned = PlannedStep(0, "", [], [], [], [])
+    look_at(load_scenario(library()["node-failure"]), parse_command(line), line, planned)
+    assert (bool(planned.disrupts), bool(planned.impossible)) == (disrupts, is_impossible)

@@ -1,0 +1,225 @@
+"""`cluster.kubectl(…)`: text and objects, waiting in virtual time, the table of verbs, and what a step may not do."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from functools import partial
+from http.server import HTTPServer, SimpleHTTPRequestHandler
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from kubesim.api import go_yaml
+from kubesim.api.certificates import make_certificate
+from kubesim.api.tokens import Trust, virtual_trust
+from kubesim.api.wire import STRATEGIC_MERGE_PATCH
+from kubesim.cluster import SimCluster
+from kubesim.kubectl import Kubectl, KubectlError, parse_command, process
+from kubesim.kubectl.command import parse_words, split
+from kubesim.kubectl.encoding import to_yaml
+from kubesim.kubectl.patches import patched, three_way
+from kubesim.kubectl.verbs import function_of, root
+from kubesim.sim.clock import VIRTUAL_EPOCH
+
+
+async def test_a_command_gives_text_and_objects(cluster: SimCluster, web: str) -> None:
+    """Teaches: a table for people, the same objects for programs."""
+    made = await cluster.kubectl(web)
+    assert (made, made.objects[0]["spec"]["replicas"]) == ("deployment.apps/web created\n", 2)
+    assert (await cluster.kubectl("rollout status deploy/web")).endswith('"web" successfully rolled out\n')
+    pods = await cluster.kubectl("kubectl get pods -o wide")
+    assert [line.split()[6] for line in pods.splitlines()] == [
+        "NODE",
+        *(pod["spec"]["nodeName"] for pod in pods.objects),
+    ]
+    assert [pod["status"]["phase"] for pod in pods.objects] == ["Running", "Running"]
+
+
+async def test_an_error_is_raised_but_a_no_is_an_answer(cluster: SimCluster) -> None:
+    """Teaches: `check` is about what kubectl calls an error."""
+    with pytest.raises(KubectlError, match=r'^Error from server \(NotFound\): pods "a" not found$'):
+        await cluster.kubectl("get pod a")
+    assert (await cluster.kubectl("get pod a", check=False)).code == 1
+    answer = await cluster.kubectl("auth can-i list pods --as=joe")
+    assert (answer, answer.code) == ("no\n", 1)
+
+
+async def test_bad_input_is_an_error_and_no_crash(cluster: SimCluster) -> None:
+    """Teaches: also where no server checks it."""
+    for line, stdin, words in (
+        ("set env --local -f - A=1", "{apiVersion: v1, kind: Pod, spec: [1]}", "cannot unmarshal array"),
+        ("diff -f -", "{apiVersion: null, kind: Pod}", 'no matches for kind "Pod"'),
+        ("get pod \udcff", "", "not found"),
+    ):
+        assert words in (await cluster.kubectl(line, stdin=stdin, check=False)).stderr
+
+
+async def test_waiting_takes_virtual_time_to_the_second(cluster: SimCluster) -> None:
+    """Teaches: a timeout is the cluster's, and `delete` returns when the Pod is gone."""
+    await cluster.kubectl("run deaf --image=busybox -- sleep 3600")
+    now = cluster.sim.clock.now
+    began = now()
+    with pytest.raises(KubectlError, match="timed out waiting for the condition on pods/deaf"):
+        await cluster.kubectl.run("wait pod/deaf --for=condition=Happy --timeout=5m")
+    assert now() - began == 300
+    await cluster.kubectl("delete pod deaf --grace-period=20")
+    assert int(now() - began) == 320
+    assert (await cluster.kubectl("get pods")).objects == []
+
+
+async def test_a_step_waits_for_a_rollout_if_it_says_so(cluster: SimCluster, web: str) -> None:
+    """Teaches: time in a scenario belongs to the scenario."""
+    await cluster.kubectl.run(web)
+    assert await cluster.kubectl.run("rollout status deploy/web") == []
+    assert (await cluster.kubectl.run("rollout status deploy/web -w"))[-1] == 'deployment "web" successfully rolled out'
+
+
+async def test_run_ends_with_the_exit_code_of_its_container(cluster: SimCluster) -> None:
+    """Teaches: `run --rm -i` is a program that runs in the cluster."""
+    line = "run once --image=busybox --restart=Never --rm -iq -- sh"
+    ended = await cluster.kubectl(line, stdin="echo hello; exit 3\n", check=False)
+    assert (ended, ended.stderr, ended.code) == ("hello\n", "pod default/once terminated (Error)\n", 3)
+    await cluster.run_for(5)
+    assert (await cluster.kubectl("get pods")).objects == []
+
+
+async def test_a_refused_edit_comes_back_with_the_reason(cluster: SimCluster, web: str) -> None:
+    """Teaches: nothing that was typed is lost."""
+    await cluster.kubectl(web)
+    seen = []
+
+    def editor(text: str) -> str:
+        seen.append(text)
+        return text.replace("replicas: -1", "replicas: 5").replace("replicas: 2", "replicas: -1", 1)
+
+    assert (await cluster.kubectl("edit deploy/web", editor=editor)).objects[0]["spec"]["replicas"] == 5
+    assert "# * spec.replicas: Invalid value: -1: must be greater than or equal to 0\n" in seen[1]
+
+
+async def test_a_certificate_counts_if_the_clusters_authority_signed_it(tmp_path: Path) -> None:
+    """Teaches: its common name is the user and its organisation a group, also without TLS."""
+    authority = make_certificate("ca", "ca", now=VIRTUAL_EPOCH, is_authority=True)
+    async with SimCluster(0, folder=tmp_path, trust=Trust(virtual_trust(0).signer, authority[0])) as cluster:
+        for issuer, words in ((authority, "ann devs"), (None, "You must be logged in")):
+            pair = make_certificate("ann", "ann", now=VIRTUAL_EPOCH, issuer=issuer, organization="devs")
+            (tmp_path / "ann.crt").write_text(pair[0])
+            line = "auth whoami --client-certificate=ann.crt -o jsonpath='{..username} {..groups[0]}'"
+            assert words in repr(await cluster.kubectl(line, check=False))
+
+
+async def test_without_an_apiserver_the_connection_is_refused(cluster: SimCluster) -> None:
+    """Teaches: faults reach a kubectl in the same process, too."""
+    cluster.faults.crash("apiserver")
+    for line in ("get pods", "get --raw /readyz", "auth whoami"):
+        assert "was refused - did you specify" in (await cluster.kubectl(line, check=False)).stderr, line
+    cluster.faults.find("apiserver").start()
+
+
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        ("create configmap a --from-file=../beside.txt", "a step reads only the files of its folder"),
+        ("get pods -o go-template-file=../beside.txt", "a step reads only the files of its folder"),
+        ("kustomize . -o made.yaml", "a step writes no files"),
+        ("cp a:/etc/hostname made.yaml", "a step cannot use cp"),
+        ("get pods --kubeconfig=../beside.txt", "a step cannot use --kubeconfig"),
+    ],
+)
+async def test_a_step_keeps_to_its_folder(cluster: SimCluster, tmp_path: Path, line: str, words: str) -> None:
+    """Teaches: a scenario may be a stranger's."""
+    (folder := tmp_path / "lesson").mkdir()
+    (tmp_path / "beside.txt").write_text("private")
+    (folder / "kustomization.yaml").write_text("configMapGenerator: [{name: a}]")
+    with pytest.raises(KubectlError, match=words):
+        await Kubectl(cluster.client, folder).run(line)
+    assert not (folder / "made.yaml").exists()
+
+
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        ("edit cm a --windows-line-endings", "does not have --windows-line-endings"),
+        ("proxy --port=8001", "does not have proxy"),
+        ("apply -k .", 'does not have the field "replacements"'),
+    ],
+)
+async def test_what_is_not_built_is_refused_by_name(cluster: SimCluster, tmp_path: Path, line: str, words: str) -> None:
+    """Teaches: nothing is done by half."""
+    (tmp_path / "kustomization.yaml").write_text("replacements: []")
+    with pytest.raises(KubectlError, match=words):
+        await Kubectl(cluster.client, tmp_path)(line)
+
+
+async def test_every_verb_has_its_function_its_help_and_examples_that_parse(cluster: SimCluster) -> None:
+    """Teaches: one table serves parser, help and manual."""
+    for verb in root().walk():
+        assert verb.children or callable(function_of(verb.function))
+        assert verb.summary
+        assert (await cluster.kubectl(f"{verb.name} --help")).startswith(verb.summary)
+        assert all(parse_words(split(example)).verb is verb for example in verb.lines("$"))
+
+
+def test_get_in_process_needs_no_http_and_a_cluster_imports_no_verb() -> None:
+    """Teaches: that is why it runs in a browser, and costs a plain run nothing."""
+    program = """if True:
+        import sys
+        from kubesim.cluster import SimCluster
+        from kubesim.sim import run
+        async def main():
+            async with SimCluster(1) as cluster:
+                assert not {"kubesim.kubectl.builder", "kubesim.apiserver.http"} & set(sys.modules)
+                await cluster.kubectl("get all")
+                assert not {"aiohttp", "prometheus_client"} & set(sys.modules)
+        run(main)"""
+    subprocess.run([sys.executable, "-c", program], check=True)
+
+
+def test_a_process_reads_a_manifest_from_a_url(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Teaches: tutorials say `apply -f https://…`."""
+    monkeypatch.setenv("no_proxy", "*")
+    (tmp_path / "a.yaml").write_text("{apiVersion: v1, kind: Secret, metadata: {name: a}}")
+    with HTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=str(tmp_path))) as server:
+        for name, code, words in (("a.yaml", 0, "secret/a created (dry run)"), ("b.yaml", 1, "status code=404")):
+            Thread(target=server.handle_request, daemon=True).start()
+            line = f"create --dry-run=client -f http://127.0.0.1:{server.server_port}/{name}"
+            assert process.main(line.split(), {"KUBECONFIG": str(tmp_path / "none")}) == code
+            assert words in capsys.readouterr()[code]
+
+
+def test_a_step_may_be_written_as_scenarios_have_always_written_it() -> None:
+    """Teaches: stored scenarios keep their meaning, also where the real kubectl is stricter."""
+    command = parse_command("delete rs web --cascade orphan --wait false")
+    assert (command.arguments, command.flag("cascade")) == (("rs", "web"), "orphan")
+    assert parse_command("set env deploy/web --container=c A=1 --wait=true").flag("container") == "c"
+
+
+VARIABLES = st.dictionaries(st.sampled_from("ABCDE"), st.sampled_from("xy"))
+
+
+@given(VARIABLES, VARIABLES, VARIABLES)
+def test_apply_sets_its_own_removes_its_former_and_leaves_the_rest(
+    last: dict[str, str], wanted: dict[str, str], live: dict[str, str]
+) -> None:
+    """Teaches: the three-way merge, for a map and for a list with a merge key."""
+
+    def pod(values: dict[str, str]) -> dict[str, Any]:
+        container = {"name": "c", "env": [{"name": name, "value": value} for name, value in values.items()]}
+        return {"apiVersion": "v1", "kind": "Pod", "metadata": {"labels": values}, "spec": {"containers": [container]}}
+
+    result = patched(pod(live), three_way(pod(last), pod(wanted), pod(live)), STRATEGIC_MERGE_PATCH)
+    env = {each["name"]: each["value"] for each in result["spec"]["containers"][0]["env"]}
+    assert env == result["metadata"]["labels"] == {name: live[name] for name in live if name not in last} | wanted
+    assert [name for name in env if name in wanted] == list(wanted)
+
+
+@given(st.dictionaries(st.text("ay1_.-", min_size=1), st.text("yn~01e.:-#'\" \n\tü")))
+def test_what_is_printed_as_yaml_is_read_back_the_same(data: dict[str, str]) -> None:
+    """Teaches: `get -o yaml | apply -f -` changes nothing."""
+    assert go_yaml.load(to_yaml(data)) == data

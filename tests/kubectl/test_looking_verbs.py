@@ -1,0 +1,130 @@
+"""describe, and the verbs that connect, in this process and in virtual time.
+
+tests/e2e/test_both_kubectls.py holds their words against the real kubectl's.
+"""
+
+from __future__ import annotations
+
+import json
+import tarfile
+from io import BytesIO
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from kubesim.api.errors import InvalidError
+from kubesim.api.resources import CERTIFICATE_SIGNING_REQUESTS, CRON_JOBS, JOBS
+from kubesim.cluster import SimCluster
+from kubesim.kubectl.command import parse_words
+from kubesim.kubectl.cp import unpack
+from kubesim.kubectl.printing import aligned
+from kubesim.kubectl.session import Session
+from kubesim.kubectl.shell import StudentShell
+from kubesim.kubectl.terminal import Terminal
+from tests.kubectl.random_objects import KINDS, LEAST, create_random
+
+
+def test_a_line_without_a_tab_ends_a_column() -> None:
+    """Teaches: that is why the values of one description do not all begin in the same place."""
+    assert aligned("a:\t1\nlong:\t2\nTitle:\nb:\t3") == "a:     1\nlong:  2\nTitle:\nb:  3\n"
+
+
+async def test_every_kind_can_be_described_and_none_can_steer_the_terminal() -> None:
+    """Teaches: a kind without a describer of its own is shown field by field."""
+    assert sorted(LEAST) == sorted(KINDS)
+    async with SimCluster(0, without=("scheduler", "controller-manager")) as cluster:
+        await cluster.kubectl("create serviceaccount default")
+        for row in (KINDS[kind] for kind in LEAST):
+            name = (await create_random(cluster.client, row, 1, Random(row.kind), tries=8))["metadata"]["name"]
+            text = await cluster.kubectl(f"describe {row.qualified} {name}")
+            assert (text.split()[:2], "\x1b" in text, "Fields object" in text) == (["Name:", name], False, False)
+
+
+async def test_logs_are_followed_in_virtual_time(cluster: SimCluster) -> None:
+    """Teaches: -f waits for the container to start, and ends with it."""
+    await cluster.kubectl("create job count --image=busybox -- sh -c 'for n in 1 2; do echo $n; sleep 100; done'")
+    await cluster.run_for(0.1)
+    began = cluster.sim.clock.now()
+    followed = await cluster.kubectl("logs job/count -f")
+    assert (followed, "waiting to start" in followed.stderr) == ("1\n2\n", True)
+    assert int(cluster.sim.clock.now() - began) == 200
+
+
+async def test_debug_reaches_a_pod_and_a_node(cluster: SimCluster) -> None:
+    """Teaches: an ephemeral container stays in the Pod for good; a node's files are below /host."""
+    await cluster.kubectl("run web --image=nginx:1.27")
+    await cluster.kubectl("wait pod/web --for=condition=Ready")
+    for _ in range(2):
+        assert await cluster.kubectl("debug web -qi --image=busybox -- sh", stdin="hostname\nexit\n") == "web\n"
+    assert (await cluster.kubectl("describe pod web")).count("\n  debugger-") == 2
+    assert (
+        await cluster.kubectl("debug node/node-2 -qi --image=busybox -- sh", stdin="cat /host/etc/hostname; exit\n")
+        == "node-2\n"
+    )
+
+
+async def test_a_folder_is_copied_there_and_back(cluster: SimCluster) -> None:
+    """Teaches: cp is tar through exec."""
+    shell = StudentShell(cluster.kubectl, files={"site/a/b": bytes(range(256)) * 999})
+    await shell.run("k run web --image=nginx:1.27; k wait pod/web --for=condition=Ready; mkdir site/empty")
+    ended = await shell.run("k cp site web:/tmp && k cp default/web:tmp/site back && cmp site/a/b back/a/b && ls back")
+    assert ended[:3] == ("a\nempty\n", "", 0)
+
+
+async def test_an_archive_cannot_write_beside_its_target(cluster: SimCluster, tmp_path: Path) -> None:
+    """Teaches: the names in it are the container's choice."""
+    packed, link = BytesIO(), tarfile.TarInfo("data/link")
+    link.type, link.linkname = tarfile.SYMTYPE, ".."
+    with tarfile.open(fileobj=packed, mode="w") as archive:
+        for entry in (link, *map(tarfile.TarInfo, ("data/a", "data/../b", "data/link/c"))):
+            archive.addfile(entry)
+    unpack(Session(cluster.kubectl, parse_words(["cp"]), Terminal(tmp_path)), packed.getvalue(), "/data", "to")
+    assert [Terminal(tmp_path).list_folder(path) for path in (".", "to", "to/link")] == [["to"], ["a", "link"], ["c"]]
+
+
+async def test_a_request_is_decided_once(cluster: SimCluster) -> None:
+    """Teaches: approving is a condition, written through a subresource with rights of its own."""
+    await create_random(cluster.client, CERTIFICATE_SIGNING_REQUESTS, 0, Random(0), tries=0)
+    assert (
+        await cluster.kubectl("certificate approve a0") == "certificatesigningrequest.certificates.k8s.io/a0 approved\n"
+    )
+    denied = await cluster.kubectl("certificate deny a0", check=False)
+    assert denied.stderr == 'error: certificate signing request "a0" is already Approved\n'
+
+
+async def test_a_context_with_a_token_is_another_user(cluster: SimCluster) -> None:
+    """Teaches: of two kubeconfig files, an entry is changed in the one that has it."""
+    shell = StudentShell(cluster.kubectl)
+    await shell.run(
+        """export KUBECONFIG=mine:$HOME/.kube/config
+        k config set-credentials robot --token=$(k create token default); k config set-context kubesim --user=robot"""
+    )
+    assert (await shell.run("k auth whoami -o jsonpath={..username}")).stdout == "system:serviceaccount:default:default"
+    assert (await shell.run("k auth can-i list pods"))[:3] == ("no\n", "", 1)
+    assert ("contexts: null" in shell.read("mine"), "user: robot" in shell.read(".kube/config")) == (True, True)
+
+
+async def test_a_server_tells_of_itself(cluster: SimCluster) -> None:
+    """Teaches: Tab in another shell is a hidden verb."""
+    assert (await cluster.kubectl("version")).endswith("Server Version: v1.36.2\n")
+    assert await cluster.kubectl("__complete drain node-") == "node-1\nnode-2\nnode-3\n:4\n"
+    assert (await cluster.kubectl("top nodes", check=False)).stderr == "error: Metrics API not available\n"
+    shell = StudentShell(cluster.kubectl)
+    await shell.run("k cluster-info dump --output-directory=state")
+    assert len(json.loads(shell.read("state/nodes.json"))["items"]) == 3
+
+
+async def test_the_server_stores_nothing_that_describe_stumbles_over(cluster: SimCluster) -> None:
+    """Teaches: the real kubectl relies on defaults, and on selectors that are valid."""
+    disk = {"name": "a", "azureDisk": {"diskName": "a", "diskURI": "https://a"}}
+    job = {
+        "template": {"spec": {"restartPolicy": "Never", "containers": [{"name": "a", "image": "a"}], "volumes": [disk]}}
+    }
+    await cluster.client.create(JOBS, {"metadata": {"name": "a"}, "spec": job | {"suspend": True}}, "default")
+    assert await cluster.kubectl("get job a -o jsonpath={..cachingMode}") == "ReadWrite"
+    job["selector"] = {"matchLabels": {"a b": "c"}}
+    cron = {"schedule": "@daily", "jobTemplate": {"spec": job}}
+    for row, spec, words in ((JOBS, job, "spec.selector.matchLabels"), (CRON_JOBS, cron, "will be auto-generated")):
+        with pytest.raises(InvalidError, match=words):
+            await cluster.client.create(row, {"metadata": {"name": "b"}, "spec": spec}, "default")

@@ -1,0 +1,42 @@
+"""Every exercise that comes with kubesim judges rightly: its solution, unusual repairs, wrong ones, and none at all."""
+
+from __future__ import annotations
+
+from functools import partial
+
+import pytest
+
+from kubesim.lessons.exercise import Result, exercises, find_exercise, load_exercise
+from kubesim.lessons.exercise.course import file_of, read_course
+from kubesim.lessons.exercise.progress import points_of
+from kubesim.lessons.exercise.trial import trial, try_repair
+from kubesim.sim import run as run_on_virtual_time
+
+# Those that need helm are played with it in tests/e2e/test_course.py.
+BY_THEMSELVES = [name for name, path in exercises().items() if "\n  needs:" not in path.read_text()]
+
+
+@pytest.mark.parametrize("name", exercises())
+def test_the_start_is_broken_and_the_solution_repairs_it(name: str) -> None:
+    """Teaches: an exercise that was never solved is a riddle, and doing nothing earns nothing."""
+    exercise, untouched = load_exercise(find_exercise(name)), list[Result]()
+    assert run_on_virtual_time(lambda: trial(exercise, untouched=untouched)) == []
+    assert (len(untouched), points_of(untouched)) == (len(exercise.spec.expect), 0)
+    assert len(exercise.spec.other_solutions) >= 2
+    assert len([mistake for mistake in exercise.spec.mistakes if mistake.misses]) >= 2
+
+
+@pytest.mark.parametrize("name", BY_THEMSELVES)
+def test_other_ways_count_and_short_cuts_do_not(name: str) -> None:
+    """Teaches: goals are about what a cluster is, and what the colleague asked to keep is part of them."""
+    exercise = load_exercise(find_exercise(name))
+    for repair in (*exercise.spec.other_solutions, *exercise.spec.mistakes):
+        assert run_on_virtual_time(partial(try_repair, exercise, repair)) == [], repair.say
+
+
+@pytest.mark.parametrize(
+    "step", [step for name in ("ckad", "cka") for step in read_course(name).steps if "practice/" in step]
+)
+def test_the_commands_of_a_practice_reach_its_goals(step: str) -> None:
+    """Teaches: what is shown is what is tried. Those of the first class need a served cluster: tests/e2e."""
+    assert run_on_virtual_time(partial(trial, load_exercise(file_of(step)))) == []

@@ -1,0 +1,122 @@
+"""Exercises in the formats of others are read as they are."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from kubesim.lessons.exercise import Task, find_exercise, read_task
+from kubesim.lessons.scenario import ScenarioError
+
+FOREIGN = Path(__file__).parent / "foreign"
+
+
+def task(name: str) -> Task:
+    found = read_task(find_exercise(str(FOREIGN / name)))
+    assert found is not None
+    return found
+
+
+def test_a_task_has_a_prompt_scripts_and_patterns_for_the_answer() -> None:
+    """Teaches: who asks for an answer gets it in a file."""
+    found = task("bakery")
+    (step,) = found.steps
+    assert found.title.startswith("Nobody in the namespace bakery has had bread")
+    assert step.text.endswith("Write your answer into the file answer.txt.")
+    assert [script.name for script in found.scripts()] == ["setup.sh", "verify.sh", "cleanup.sh"]
+    assert [(check.answer, check.is_wanted) for check in step.checks[1:]] == [("no-such-oven", True), ("latest", False)]
+    assert found.contexts() == ["bakery-cluster"]
+
+
+def test_an_exam_has_weighted_checks_and_a_solution_for_each_question() -> None:
+    """Teaches: all questions of an exam are open from the beginning."""
+    found = task("small-exam")
+    assert (found.name, found.nodes) == ("small-exam", ("k3d-cluster-agent-0", "k3d-cluster-server-0"))
+    assert [[check.points for check in step.checks] for step in found.open_steps(0)] == [[1], [3, 1]]
+    assert "kubectl scale deployment tickets" in found.steps[1].solution
+    assert [script.name for script in found.steps[1].setup] == ["q2_setup.sh"]
+
+
+def test_the_steps_of_killercoda_follow_each_other() -> None:
+    """Teaches: what is folded away there is a hint or the solution here."""
+    found = task("night-watch")
+    assert [step.title for step in found.steps] == ["The watch begins", "The watch ends", "The end"]
+    first = found.open_steps(0)[0]
+    assert first.text.startswith("It is getting dark over the cluster.\n\nRun a Pod called `guard`")
+    assert "details" not in first.text
+    assert first.hints == ("Tip\n\n`kubectl run --help` shows how a single Pod is made.",)
+    assert first.solution == "```plain\nkubectl run guard --image=nginx -n tower\n```"
+    assert list(found.home_files) == ["lantern.yaml", "copies/lantern.yaml"]
+
+
+@pytest.mark.parametrize(
+    ("name", "change", "told"),
+    [
+        ("small-exam", {"questions": []}, "assessment.json: there are no questions"),
+        ("small-exam", {"questions": ["?"]}, "assessment.json: questions.0 is a mapping, not text"),
+        ("small-exam", {"questions": [{"id": 1, "question": "?"}]}, "questions.0.verification is missing"),
+        ("night-watch", {"details": {}}, "index.json: details.steps is missing, so there is nothing to do"),
+        (
+            "night-watch",
+            {"details": {"steps": [{"text": "gone.md"}]}},
+            "details.steps.0.text names gone.md, and there is no such file",
+        ),
+        ("night-watch", {"details": {"steps": [{"verify": "../bakery/verify.sh"}]}}, "which is outside of"),
+        ("bakery", {"script": []}, "task.yaml: script has no prompt, so there is nothing to do"),
+        ("bakery", {"script": [{"prompt": "?"}], "expect": [{"contains": "("}]}, "is no regular expression"),
+    ],
+)
+def test_what_is_wrong_with_a_file_is_one_sentence(
+    tmp_path: Path, name: str, change: dict[str, object], told: str
+) -> None:
+    """Teaches: the field and what is expected there."""
+    folder = shutil.copytree(FOREIGN / name, tmp_path / name)
+    find_exercise(str(folder)).write_text(json.dumps(change))
+    with pytest.raises(ScenarioError) as error:
+        read_task(find_exercise(str(folder)))
+    assert told in str(error.value)
+    assert "\n" not in str(error.value)
+
+
+def test_a_file_that_is_no_json_has_a_line(tmp_path: Path) -> None:
+    """Teaches: a forgotten comma is found."""
+    (tmp_path / "index.json").write_text('{\n"title": "x"\n"details": {}}')
+    with pytest.raises(ScenarioError, match=r"index\.json, line 3: this is no JSON"):
+        read_task(tmp_path / "index.json")
+
+
+@pytest.mark.parametrize(
+    ("file", "target"), [("link.txt", "~/"), ("plain.txt", "/root/../../elsewhere"), ("plain.txt", "~//elsewhere")]
+)
+def test_an_asset_is_neither_read_nor_written_outside(tmp_path: Path, file: str, target: str) -> None:
+    """Teaches: assets are copied without a prompt, so both ends must stay inside."""
+    assets = tmp_path / "task" / "assets"
+    assets.mkdir(parents=True)
+    (tmp_path / "private.txt").write_text("secret")
+    (assets / "link.txt").symlink_to(tmp_path / "private.txt")
+    (assets / "plain.txt").write_text("text")
+    (assets.parent / "intro.md").write_text("Play.")
+    details = {"intro": {"text": "intro.md"}, "assets": {"host01": [{"file": file, "target": target}]}}
+    (assets.parent / "index.json").write_text(json.dumps({"details": details}))
+    with pytest.raises(ScenarioError, match=r"is outside of|is a path in the home directory"):
+        read_task(assets.parent / "index.json")
+
+
+def test_what_their_own_tools_put_up_with_is_read(tmp_path: Path) -> None:
+    """Teaches: a playground has no steps, an asset gets its mode, and a lost script costs only its points."""
+    (tmp_path / "assets").mkdir()
+    (tmp_path / "assets" / "go.sh").write_text("true")
+    (tmp_path / "intro.md").write_text("Play.")
+    assets = {"host01": [{"file": "go.sh", "target": "~/", "chmod": "+x"}]}
+    (tmp_path / "index.json").write_text(json.dumps({"details": {"intro": {"text": "intro.md"}, "assets": assets}}))
+    playground = read_task(tmp_path / "index.json")
+    assert playground is not None
+    assert ([step.text for step in playground.steps], playground.programs) == (["Play."], ("go.sh",))
+    question = {"id": 1, "question": "?", "verification": [{"verificationScriptFile": "gone.sh", "weightage": 2}]}
+    (tmp_path / "assessment.json").write_text(json.dumps({"questions": [question]}))
+    exam = read_task(tmp_path / "assessment.json")
+    assert exam is not None
+    assert [(check.script, check.points) for check in exam.steps[0].checks] == [(None, 2)]

@@ -1,0 +1,166 @@
+"""What an exercise says of a student's work, and of a mistake in its own file."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from kubesim.api.resources import PODS
+from kubesim.cluster import SimCluster
+from kubesim.lessons.exercise import Exercise, Progress, load_exercise
+from kubesim.lessons.exercise.files import give, read, stands_in
+from kubesim.lessons.exercise.trial import play_start, trial
+from kubesim.lessons.scenario import ScenarioError
+from kubesim.lessons.scenario.nodes import cluster_of
+
+TEXT = """\
+apiVersion: kubesim.dev/v1alpha1
+kind: Exercise
+metadata: {name: mine}
+spec:
+  title: Half of the web is missing
+  question: There should be four.
+  cluster: {nodes: 1}
+  until: 20s
+  steps:
+    - kubectl: create deployment web --image=nginx --replicas=2
+  expect:
+    - say: Four are available
+      now: {get: deployment/web, where: {status.availableReplicas: 4}}
+    - say: Two were all the while
+      always: {get: deployment/web, where: {status.availableReplicas: {atLeast: 2}}}
+    - say: No Pod was called intruder
+      never: {get: pod/intruder}
+    - say: Somebody made a ConfigMap
+      eventually: {get: configmap/note}
+  hints: [Look.]
+  solution: [scale deployment/web --replicas=4, create configmap note]
+  because: It is so.
+"""
+Write = Callable[..., Exercise]
+
+
+@pytest.fixture
+def write(tmp_path: Path) -> Write:
+    """Loads the text above, with changes."""
+
+    def load(*changes: tuple[str, str]) -> Exercise:
+        text = TEXT
+        for old, new in changes:
+            assert old in text
+            text = text.replace(old, new)
+        (tmp_path / "exercise.yaml").write_text(text)
+        return load_exercise(tmp_path / "exercise.yaml")
+
+    return load
+
+
+async def begun(exercise: Exercise, files: Path = Path()) -> tuple[SimCluster, Progress]:
+    cluster = cluster_of(exercise.start.scenario, 1, exercise.start.folder)
+    await cluster.start()
+    await play_start(cluster, exercise)
+    progress = Progress(cluster, exercise, files)
+    await progress.begin()
+    return cluster, progress
+
+
+async def test_what_happened_in_between_counts_and_cannot_be_undone(write: Write) -> None:
+    """Teaches: a service that was down for a moment was down."""
+    cluster, progress = await begun(write())
+    results = await progress.results()
+    assert [result.holds for result in results] == [False, True, True, False]
+    assert [result.seen for result in results] == ["availableReplicas: 2", "", "", ""]
+    await cluster.kubectl.run("scale deployment/web --replicas=0")
+    await cluster.kubectl.run("run intruder --image=nginx")
+    await cluster.kubectl.run("create configmap note")
+    await cluster.run_for(40)
+    await cluster.kubectl.run("delete pod/intruder configmap/note")
+    await cluster.kubectl.run("scale deployment/web --replicas=4")
+    await cluster.run_for(40)
+    results = await progress.results()
+    assert [result.holds for result in results] == [True, False, False, True]
+    assert [result.lost for result in results] == [False, True, True, False]
+    assert not progress.was_solved
+    await cluster.stop()
+
+
+async def test_a_trial_finds_a_start_that_is_solved_and_a_solution_that_does_not_help(write: Write) -> None:
+    """Teaches: whoever writes an exercise learns both before the class does."""
+    assert await trial(write()) == []
+    assert await trial(write(("replicas=4, create", "replicas=3, create"))) == ["not solved: Four are available"]
+    solved = write(("--replicas=2\n", "--replicas=4\n"), ("eventually: {get: configmap/note}", "now: {get: nodes}"))
+    assert await trial(solved) == ["the start already satisfies its goals, at least for a moment"]
+    (refused,) = await trial(write(("create configmap note]", "create configmap note, delete pod/nobody]")))
+    assert refused.startswith('"kubectl delete pod/nobody" was refused: ')
+
+
+ANSWERED = """\
+    - say: The answer names the address of the oldest Pod
+      file: {path: answer.txt, contains: [The address is, {get: pod/first, field: status.podIP}]}
+      points: 2
+    - say: A manifest would make a Pod without privileges
+      file:
+        path: pods/safe.yaml
+        where: {kind: Pod, "spec.containers[0].securityContext.privileged": false}
+  hints: [Look.]
+  files: {answer.txt: [The address is, {get: pod/first, field: status.podIP}], pods/safe.yaml: "{kind: Pod}"}
+"""
+
+
+def test_a_name_counts_as_a_whole_word_in_a_file_of_the_students_own(tmp_path: Path) -> None:
+    """Teaches: node-10 is another machine, a link is no answer, and what a student wrote is never overwritten."""
+    assert [stands_in(text, "node-1", is_word=True) for text in ("It is node-1.", "node-10")] == [True, False]
+    assert give({"mine/a.txt": "first", "teacher.txt": "all answers"}, tmp_path) == []
+    assert give({"a.txt": "second"}, tmp_path / "mine") == ["a.txt"]
+    (tmp_path / "mine" / "b.txt").symlink_to(tmp_path / "teacher.txt")
+    assert [read(tmp_path / "mine", name) for name in ("a.txt", "b.txt")] == ["first", None]
+
+
+async def test_files_of_the_student_count(write: Write, tmp_path: Path) -> None:
+    """Teaches: the right answer is another one in every cluster, and a manifest need not be applied."""
+    first = ("create deployment web --image=nginx --replicas=2", "run first --image=nginx")
+    exercise = write(("  hints: [Look.]\n", ANSWERED), first)
+    cluster, progress = await begun(exercise, tmp_path)
+    address, manifest = tmp_path / "answer.txt", tmp_path / "pods" / "safe.yaml"
+    found = (await progress.results())[-2:]
+    assert [result.seen for result in found] == [
+        f"there is no file {name} in {tmp_path}" for name in exercise.spec.files
+    ]
+    assert found[0].points == 2
+    pod = cluster.get(PODS, "default/first")
+    assert pod is not None
+    address.write_text(f"The address  is\n{pod.object['status']['podIP']}\n")
+    manifest.parent.mkdir()
+    manifest.write_text("kind: [")
+    found = (await progress.results())[-2:]
+    assert [(result.holds, result.seen) for result in found] == [
+        (True, ""),
+        (False, "pods/safe.yaml is no YAML, see line 1"),
+    ]
+    manifest.write_text("kind: Pod\nspec: {containers: [{securityContext: {privileged: false}}]}")
+    assert (await progress.results())[-1].holds
+    await cluster.stop()
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "told"),
+    [
+        ("  hints: [Look.]\n", "", "line 4: spec.hints: this field is required"),
+        ("now: {get: deployment/web, where", "now: {get: deploymnt/web, where", 'did you mean "deployment"?'),
+        ("status.availableReplicas: 4", "status.availabel: 4", "line 13: expect.0.now.where: status.availabel"),
+        (
+            "eventually: {get: configmap/note}",
+            "",
+            "a goal has exactly one of now, eventually, always, never, request, access, file, command",
+        ),
+        ("[scale deployment/web", "[scael deployment/web", 'line 21: solution.0: "scael'),
+        ("kind: Exercise", "kind: Scenario", "line 2: kind: expected 'Exercise'"),
+    ],
+)
+def test_a_mistake_has_a_line_and_a_sentence(write: Write, old: str, new: str, told: str) -> None:
+    """Teaches: a teacher who mistypes a word finds it."""
+    with pytest.raises(ScenarioError) as error:
+        write((old, new))
+    assert told in str(error.value)

@@ -1,0 +1,63 @@
+"""What a student reads: the narration of every lesson is pinned beside it, in narration.txt.
+
+After a change of what components do or say: `pytest tests/lessons/scenario/test_narration.py --write-narrations`, then
+read the diff. Every difference must be one that the change explains.
+"""
+
+from __future__ import annotations
+
+import io
+import re
+from difflib import unified_diff
+from pathlib import Path
+from typing import Any
+
+import pytest
+from click.testing import CliRunner
+
+from kubesim.cli.run import run
+from kubesim.cli.timeline import Timeline
+from kubesim.lessons.scenario import library, load_scenario
+
+README = Path(__file__).parents[3] / "README.md"
+LESSONS = library()
+
+
+def narration(name: str, lines: list[Any]) -> str:
+    """What `kubesim run NAME --tell story` writes into a file, but for the last line."""
+    out, scenario = io.StringIO(), load_scenario(LESSONS[name]).scenario
+    timeline = Timeline(out)
+    timeline.title(scenario, scenario.spec.seed)
+    for line in lines:
+        timeline.show_line(line)
+    return out.getvalue()
+
+
+@pytest.mark.parametrize("name", list(LESSONS))
+def test_a_lesson_is_narrated_as_it_is_pinned(
+    name: str, played: Any, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Teaches: a change of behaviour shows where students read."""
+    monkeypatch.delenv("COLUMNS", raising=False)
+    path, told = LESSONS[name].parent / "narration.txt", narration(name, played(name).lines)
+    if request.config.getoption("--write-narrations"):
+        path.write_text(told, encoding="utf-8")
+    pinned = path.read_text(encoding="utf-8")
+    difference = unified_diff(pinned.splitlines(), told.splitlines(), "narration.txt", "told now", lineterm="")
+    assert told == pinned, "\n".join(["", *difference])
+
+
+def test_the_readme_shows_the_first_lesson_from_the_crash_on(
+    request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Teaches: what `make demo` shows."""
+    monkeypatch.delenv("COLUMNS", raising=False)
+    told = CliRunner().invoke(run, ["node-failure"]).output
+    told = told[told.index("  1:00.000") : told.rindex("\n\n") + 1]
+    before, shown, after = re.split(
+        r"(?<=```text\n)(  1:00\.000.*?\n)(?=\n\d+ of \d+ expect)", README.read_text(encoding="utf-8"), flags=re.DOTALL
+    )
+    if request.config.getoption("--write-narrations"):
+        README.write_text(before + told + after, encoding="utf-8")
+    else:
+        assert shown == told

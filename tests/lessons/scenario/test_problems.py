@@ -1,0 +1,89 @@
+"""What a teacher reads who has written a wrong value."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from kubesim.lessons.scenario import ScenarioError, load_scenario
+
+SCENARIO = """\
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata: {{name: wrong}}
+spec:
+  title: A value that makes no sense
+  until: 30s
+  cluster: {cluster}
+  steps: [{step}]
+"""
+
+
+@pytest.mark.parametrize(
+    ("cluster", "step", "told"),
+    [
+        ("{nodes: x}", "{at: 1s, say: a}", "line 7: spec.cluster.nodes: expected a whole number, found 'x'"),
+        ("{nodes: 1.5}", "{at: 1s, say: a}", "line 7: spec.cluster.nodes: expected a whole number, found 1.5"),
+        ("{addons: 3}", "{at: 1s, say: a}", "line 7: spec.cluster.addons: expected a list, found 3"),
+        ("{behavior: odd}", "{at: 1s, say: a}", "spec.cluster.behavior: expected 'plausible' or 'hollow', found 'odd'"),
+        ("3", "{at: 1s, say: a}", "line 7: spec.cluster: expected a mapping, found 3"),
+        ("{}", "{at: 1s, say: [a]}", "line 8: spec.steps.0.say: expected text"),
+        ("{}", "{at: 1s, fault: {crash: 3}}", "line 8: spec.steps.0.fault.crash: expected text, found 3"),
+        ("{}", "7", "line 8: spec.steps.0: expected a mapping, found 7"),
+        ("{}", "{at: 1s, sya: a}", 'line 8: spec.steps.0.sya: there is no such field; did you mean "say"?'),
+    ],
+)
+def test_a_wrong_value_is_told_in_our_words(tmp_path: Path, cluster: str, step: str, told: str) -> None:
+    """Teaches: line, field, what is expected there, and what was found."""
+    file = tmp_path / "scenario.yaml"
+    file.write_text(SCENARIO.format(cluster=cluster, step=step))
+    with pytest.raises(ScenarioError) as refused:
+        load_scenario(file)
+    assert str(refused.value).endswith(told)
+
+
+def test_all_mistakes_are_reported_at_once(tmp_path: Path) -> None:
+    """Teaches: a file is mended in one go."""
+    file = tmp_path / "scenario.yaml"
+    file.write_text(SCENARIO.format(cluster="{nodes: x, colour: red}", step="{at: 1s, sya: a}, 7"))
+    with pytest.raises(ScenarioError) as refused:
+        load_scenario(file)
+    assert [line.partition(": spec.")[2] for line in str(refused.value).splitlines()] == [
+        "cluster.nodes: expected a whole number, found 'x'",
+        "cluster.colour: there is no such field",
+        'steps.0.sya: there is no such field; did you mean "say"?',
+        "steps.1: expected a mapping, found 7",
+    ]
+
+
+def test_mistakes_in_commands_and_checks_are_reported_at_once(tmp_path: Path) -> None:
+    """Teaches: a condition's status is text, and YAML makes a boolean of a bare False."""
+    file = tmp_path / "scenario.yaml"
+    step = """{at: 40s, kubectl: delte pod a, fault: {crash: node-7}}]
+  expect:
+    - eventually:
+        get: node/node-1
+        where:
+          status.conditions[Ready].status: False
+          spec.unschedulable: "true"
+          status.allocatable[cpu]: 2
+          metadata.generation: {not: "1"}
+      by: 50s
+  x-: ["""
+    file.write_text(SCENARIO.format(cluster="{}", step=step).replace("\n  x-: []", ""))
+    with pytest.raises(ScenarioError) as refused:
+        load_scenario(file)
+    told = [line.partition("scenario.yaml, line ")[2] for line in str(refused.value).splitlines()]
+    assert told[0] == "8: steps.0.at: the run ends before that, at until"
+    assert told[1].startswith('8: steps.0.kubectl: "delte pod a": unknown kubectl verb "delte"; did you mean "delete"?')
+    where = "expect.0.eventually.where"
+    assert told[2:] == [
+        "8: steps.0.fault.crash: unknown node or component 'node-7'; did you mean \"node-3\"?",
+        f"13: {where}: status.conditions[Ready].status: this field holds text, and False without quotes is none; "
+        'write "False"',
+        f'14: {where}: spec.unschedulable: this field is true or false, and "true" in quotes is text; '
+        "leave out the quotes",
+        f'16: {where}: metadata.generation: this field holds a number, and "1" in quotes is text',
+        "17: expect.0.by: the run ends before that, at until",
+    ]

@@ -1,0 +1,82 @@
+"""Lessons that wait: replies to answers, chapters, and a run on a real terminal."""
+
+from __future__ import annotations
+
+import os
+import pty
+import select
+import subprocess
+import sys
+import termios
+from typing import Any
+
+import pytest
+
+from kubesim.lessons.scenario import Line
+from kubesim.lessons.scenario.chapters import Chapters
+from kubesim.lessons.scenario.questions import Question
+
+CHOICE = {"question": "?", "choices": [{"text": 1, "say": "Too few."}, {"text": 2, "right": True, "say": "A pair."}]}
+FREE = {"question": "?", "accept": [4, "four"], "answer": "Four."}
+
+
+@pytest.mark.parametrize(
+    ("question", "given", "reply"),
+    [
+        (CHOICE, "b", (True, "A pair.")),
+        (CHOICE, "a", (False, "Too few. The answer: 2. A pair.")),
+        (CHOICE, "", (None, "The answer: 2. A pair.")),
+        (FREE, "I guess FOUR", (True, "Four.")),
+        (FREE, "14", (False, "Four.")),
+        ({"question": "?", "choices": ["tea", "coffee"]}, "a", (None, "")),
+    ],
+)
+def test_each_answer_has_its_reply(question: dict[str, Any], given: str, reply: tuple[bool | None, str]) -> None:
+    """Teaches: a wrong answer gets its reason, and then the right one."""
+    assert Question.model_validate(question).reply(given) == reply
+
+
+def test_chapters_fold_the_routine_and_nothing_else(played: Any) -> None:
+    """Teaches: every warning and every verdict stays, in its order."""
+    lines: list[Line] = played("stuck-rollout").lines
+    kept: list[Line] = []
+    chapters = Chapters(kept.append)
+    for line in lines:
+        chapters.add(line)
+    chapters.flush()
+    assert [line.text[:2] for line in kept if line.style == "chapter"] == ["1.", "2.", "3."]
+    assert chapters.folded == len(lines) - len(kept) > len(lines) / 3
+    assert [line for line in kept if line.style not in ("change", "chapter")] == [
+        line for line in lines if line.style not in ("change", "say")
+    ]
+
+
+def test_on_a_terminal_the_run_waits_for_each_answer() -> None:
+    """Teaches: the bug is named only after the student has looked for it."""
+    ours, theirs = pty.openpty()
+    command = [sys.executable, "-m", "kubesim.cli.main", "run", "find-the-bug"]
+    with subprocess.Popen(command, stdin=theirs, stdout=theirs) as process:
+        os.close(theirs)
+
+        def until(text: str, keys: str = "") -> str:
+            seen = b""
+            while text.encode() not in seen:
+                seen += os.read(ours, 4096)
+            while len(keys) == 1 and termios.tcgetattr(ours)[3] & termios.ICANON:
+                select.select([], [], [], 0.01)  # A key that comes before it is asked for is thrown away.
+            os.write(ours, keys.encode())
+            return seen.decode()
+
+        try:
+            assert "The bug:" not in until("Enter: tell me", "\r")
+            assert "The answer: The endpoints" in until("Any key", " ")
+            until(">  ", "its selector\n")
+            assert "Right." in until("Any key", "q")
+            end = until("expectations hold")
+            assert "The bug:" in end
+            assert "Right answers: 1 of 1." in end
+            assert "What repairs it" not in end
+            assert process.wait() == 0
+        finally:
+            process.kill()
+            os.close(ours)

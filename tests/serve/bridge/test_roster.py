@@ -1,0 +1,85 @@
+from __future__ import annotations
+
+import orjson
+
+from kubesim.serve.bridge.roster import Roster
+
+
+def heard(*messages: tuple[str, object]) -> Roster:
+    roster = Roster("room/")
+    for topic, fields in messages:
+        payload = b"" if fields is None else orjson.dumps(fields)
+        roster.hear(f"room/kubesim/{topic}", payload)
+    return roster
+
+
+def test_a_row_counts_what_is_ready_and_names_what_is_not() -> None:
+    """Teaches: thirty clusters fit on a screen if each is one line."""
+    roster = heard(
+        ("ada/bridge", {"schema": 1, "state": "online", "dropped": 0}),
+        ("ada/nodes/node-1/status", {"schema": 1, "ready": "True"}),
+        ("ada/nodes/node-2/status", {"schema": 1, "ready": "Unknown"}),
+        ("ada/pods/default/web/status", {"schema": 1, "phase": "Running", "ready": True}),
+        ("ada/pods/default/gone/status", {"schema": 1, "phase": "Running", "ready": True}),
+        ("ada/pods/default/gone/status", None),
+        ("ada/components/kubelet.node-2/status", {"schema": 1, "name": "kubelet/node-2", "state": "crashed"}),
+        ("ada/trace/record", {"schema": 1, "record": {"event": "fault", "verb": "crash", "name": "node-2"}}),
+    )
+    (row,) = roster.rows()
+    assert (row["online"], row["nodesReady"], row["nodes"], row["pods"]) == (True, 1, 2, 1)
+    assert (row["nodesDown"], row["componentsDown"]) == (["node-2"], ["kubelet/node-2"])
+    assert row["lastFault"] == "crash node-2"
+
+
+def test_what_is_no_message_of_ours_is_passed_over() -> None:
+    """Teaches: a bus is open to everybody."""
+    roster = Roster("room/")
+    for payload in (b"{", b"[]", b"\xff", b'"x"'):
+        roster.hear("room/kubesim/ada/bridge", payload)
+    roster.hear("elsewhere/kubesim/ada/bridge", b"{}")
+    assert roster.rows() == []
+
+
+def test_another_version_of_the_schema_is_counted_not_misread() -> None:
+    """Teaches: a format that may change says its version."""
+    (row,) = heard(("ada/bridge", {"schema": 2, "state": "online"})).rows()
+    assert (row["online"], row["otherSchema"]) == (False, 1)
+
+
+def test_fields_of_a_wrong_type_count_as_none() -> None:
+    """Teaches: one odd message must not end what thirty others are seen on."""
+    (row,) = heard(
+        ("ada/bridge", {"schema": 1, "state": "online", "dropped": "many"}),
+        ("ada/clock", {"schema": 1, "speed": "fast", "date": ["today"], "mode": None}),
+        ("ada/trace/record", {"schema": 1, "record": "fault"}),
+    ).rows()
+    assert (row["online"], row["dropped"], row["speed"], row["date"], row["mode"]) == (True, 0, 0, "['today']", "None")
+
+
+def test_pods_in_trouble_have_their_reason_and_a_machine_that_is_off_counts_once() -> None:
+    """Teaches: a teacher walks over for a typo in an image."""
+    pod = {"schema": 1, "reason": "ImagePullBackOff", "owner": "ReplicaSet/web-5d9c"}
+    dead = {"schema": 1, "host": "node-2", "state": "crashed"}
+    roster = heard(
+        *((f"{name}/bridge", {"schema": 1, "state": "online"}) for name in ("ada", "bert")),
+        ("ada/pods/default/a/status", pod | {"reason": "ContainerCreating"}),
+        *((f"bert/pods/default/{name}/status", pod) for name in "ab"),
+        ("bert/nodes/node-2/status", {"schema": 1, "ready": "Unknown"}),
+        *((f"bert/components/{name}.node-2/status", dead) for name in ("kubelet", "runtime")),
+    )
+    assert [row["troubles"] for row in roster.by_need()] == [["node-2 is off", "web (2): ImagePullBackOff"], []]
+
+
+def test_a_name_is_free_again_when_its_cluster_has_fallen_silent() -> None:
+    """Teaches: without a broker there is no last will."""
+    roster = Roster("room/")
+    first, second = ({"bridge": {"schema": 1, "state": "online", "instance": number}} for number in "12")
+    assert roster.hear_all("ada", first, 0) == ""
+    assert "--student" in roster.hear_all("ada", second, 1)
+    assert roster.forget_gone() == []
+    roster.miss_the_silent(16)
+    assert roster.hear_all("ada", second, 16) == ""
+    roster.miss_the_silent(32)
+    for topic in roster.forget_gone():
+        roster.hear(topic, b"")  # The broker's echo.
+    assert roster.rows() == []

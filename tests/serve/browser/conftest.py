@@ -1,0 +1,27 @@
+"""Tabs without a browser."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kubesim.serve.browser.journal import Start
+from tests.serve.browser.page import Page
+
+
+@pytest.fixture
+def visit(tmp_path: Path) -> Iterator[Callable[..., Page]]:
+    """Opens a link; with `kept`, as after a reload. No part of a cluster may fail unseen."""
+    pages: list[Page] = []
+
+    def opened(step: str = "", kept: bytes = b"", **more: Any) -> Page:
+        pages.append(Page(tmp_path, Start(step, **more), kept))
+        return pages[-1]
+
+    yield opened
+    for page in pages:
+        page.tab.close()
+    assert [trouble for page in pages for trouble in page.all("trouble")] == []

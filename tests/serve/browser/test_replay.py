@@ -1,0 +1,130 @@
+"""Downloads and saved tabs of another build of kubesim. The files in stored/ were saved by commit 5b634c66."""
+
+from __future__ import annotations
+
+import gzip
+import json
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from kubesim.cli.main import kubesim
+from kubesim.lessons.exercise.course import read_course
+from kubesim.serve.browser.links import packed
+from kubesim.serve.browser.replay import OTHER_BUILD, decode_journal, replay
+from tests.serve.browser.page import Page
+
+pytestmark = pytest.mark.timeout(300)
+
+Visit = Callable[..., Page]
+STORED = Path(__file__).parent / "stored"
+EXERCISE = STORED / "wrong-port"
+DOWNLOAD = STORED / "wrong-port.tab.json"
+
+
+def call(*arguments: object) -> tuple[int, str]:
+    result = CliRunner().invoke(kubesim, list(map(str, arguments)), standalone_mode=False, catch_exceptions=False)
+    return result.return_value, result.stdout
+
+
+def edited_exercise(tmp_path: Path, old: str, new: str) -> Path:
+    file = shutil.copytree(EXERCISE, tmp_path / "edited") / "exercise.yaml"
+    file.write_text(file.read_text().replace(old, new))
+    return file
+
+
+def test_a_download_of_an_older_build_is_solved_and_not_called_edited(tmp_path: Path) -> None:
+    """Teaches: the result comes from the replay, under any file name."""
+    renamed = shutil.copy(DOWNLOAD, tmp_path / "ana.json")
+    code, said = call("run", renamed, "--shared", EXERCISE, "--quiet")
+    assert (code, "Solved" in said, "edited" in said) == (0, True, False)
+
+
+def test_a_saved_tab_of_an_older_build_reopens_and_its_download_is_graded(visit: Visit) -> None:
+    """Teaches: one journal may have parts from two builds."""
+    page = visit(kept=gzip.decompress((STORED / "wrong-port.kept.gz").read_bytes()))
+    assert page.type("kubectl get configmap mine -o name; cat note") == "configmap/mine\nhi"
+    page.type("kubectl delete service api; kubectl expose deployment api --port=80")
+    replayed = replay(decode_journal(page.ask("journal").encode(), ""), EXERCISE / "exercise.yaml")
+    assert replayed.sheet["solved"]
+    assert replayed.notes() in ([], [OTHER_BUILD])
+
+
+def test_pod_names_and_edited_manifests_are_adapted_to_the_replay(visit: Visit, tmp_path: Path) -> None:
+    """Teaches: another seed stands for another build, which generates other names, UIDs and cluster IPs."""
+    page = visit(shared=packed(EXERCISE))
+    first, second = page.type("kubectl get pods -l app=api -o name").split()
+    page.type(f"kubectl label {first}x\x7f tier=back")
+    page.type(f"kubectl label pod {second.removeprefix('pod/')[:-2]}\t tier=back")
+    page.ask("keys", text="kubectl edit service api\r")
+    page.ask("edited", text=page.all("edit")[0]["text"].replace("app: apl", "tier: back"))
+    page.type("kubectl get service api -o yaml > api.yaml")
+    page.ask("write", path="api.yaml", text=page.ask("read", path="api.yaml").replace("Port: 8080", "Port: 80"))
+    page.type("kubectl replace -f api.yaml")
+    journal = decode_journal(page.ask("journal").encode(), "")
+    journal.legs[0].build = "another"
+    replayed = replay(journal, edited_exercise(tmp_path, "spec:\n", "spec:\n  seed: 2\n"))
+    assert replayed.sheet["solved"], replayed.terminal
+    assert (replayed.notes()[0], len(set(replayed.replaced_names.values()))) == (OTHER_BUILD, 2)
+
+
+def test_a_mistyped_pod_name_is_not_corrected(visit: Visit) -> None:
+    """Teaches: a replay that is exact without replacing names is the one that counts."""
+    page = visit(shared=packed(EXERCISE))
+    page.type("kubectl delete pod api-bbbbbbbbbb-bbbbb --wait=false")
+    replayed = replay(decode_journal(page.ask("journal").encode(), ""))
+    assert (replayed.is_same, replayed.replaced_names) == (True, {})
+
+
+def test_a_restart_from_a_snapshot_keeps_what_was_lost_and_what_was_reached(
+    visit: Visit, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Teaches: a reload neither undoes downtime nor turns a repair into a goal that held at the start."""
+    monkeypatch.setattr("kubesim.serve.browser.tab.REPLAYED_REVISIONS_MAX", 0)
+    first = visit(shared=packed(EXERCISE))
+    first.type("kubectl scale deployment api --replicas=0; sleep 5; kubectl scale deployment api --replicas=2")
+    first.type("kubectl set selector service api app=api; sleep 20")
+    goals = replay(decode_journal(visit(kept=first.tab.kept()).ask("journal").encode(), "")).sheet["goals"]
+    assert [(each["holds"], each["given"], each["lost"]) for each in goals] == [
+        (True, False, False),
+        (False, False, False),
+        (False, True, True),
+    ]
+
+
+def test_a_class_of_downloads_is_graded_by_the_teachers_goals(tmp_path: Path) -> None:
+    """Teaches: the goals in a download do not count, and a damaged file costs only its own grade."""
+    exercise = edited_exercise(tmp_path, 'to: "http://api"', 'to: "http://api:81"')
+    (students := tmp_path / "class").mkdir()
+    (students / "ana_12_3456_wrong-port.tab-1.json").write_text(DOWNLOAD.read_text(), "utf-16")
+    (students / "bo_13_3457_wrong-port.tab.json").write_text(DOWNLOAD.read_text()[:-50])
+    code, said = call("grade", exercise, "--students", students, "-o", "json")
+    ana, bo = map(json.loads, said.splitlines())
+    assert (code, ana["student"], ana["points"], ana["possible"], ana["problem"]) == (1, "ana", 2, 4, "")
+    assert (bo["points"], 'is not what "Download" saves' in bo["problem"]) == (0, True)
+
+
+def test_a_download_must_pass_the_durability_check(visit: Visit, tmp_path: Path) -> None:
+    """Teaches: labels on the Pods themselves are gone when the Pods are replaced."""
+    page = visit(shared=packed(EXERCISE))
+    page.type("kubectl label pods -l app=api tier=back; kubectl delete service api")
+    page.type("kubectl expose deployment api --port=80 --selector=tier=back")
+    journal = decode_journal(page.ask("journal").encode(), "")
+    assert replay(journal).sheet["solved"]
+    durable = edited_exercise(tmp_path, "spec:\n", "spec:\n  checkDurability: true\n")
+    assert replay(journal, durable).sheet["goals"][0]["temporary"]
+
+
+def test_a_course_stands_for_its_exercises_and_practices(visit: Visit, tmp_path: Path) -> None:
+    """Teaches: a class that has worked through a course in the browser gets one table."""
+    steps = [step for step in read_course("first-class").steps if not step.startswith("lesson/")]
+    practice = next(step for step in steps if step.startswith("practice/"))
+    (students := tmp_path / "class").mkdir()
+    (students / "ana.tab.json").write_text(visit(practice).ask("journal"))
+    grades = map(json.loads, call("grade", "first-class", "--students", students, "-o", "json")[1].splitlines())
+    assert {each["exercise"]: each["problem"] for each in grades} == {
+        step.partition("/")[2]: "" if step == practice else "nothing was handed in" for step in steps
+    }

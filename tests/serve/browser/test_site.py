@@ -1,0 +1,129 @@
+"""Links and the parts of a site, as far as they need no Node and no browser."""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+import zlib
+from base64 import urlsafe_b64encode
+from hashlib import sha256
+from pathlib import Path
+
+import orjson
+import pytest
+from click.testing import CliRunner
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from kubesim.cli.main import kubesim
+from kubesim.lessons.scenario import find_scenario
+from kubesim.serve.browser.build import own_files
+from kubesim.serve.browser.journal import OpeningError
+from kubesim.serve.browser.links import unpack
+from kubesim.serve.browser.site import orjson_on_msgspec
+from kubesim.serve.browser.site.bundle import LEFT_OUT
+from kubesim.serve.browser.site.fetching import WHEELS, SiteError, fetched
+
+IMPORTS = """
+import importlib, pkgutil, sys
+sys.modules["yaml._yaml"] = None
+before = set(sys.modules)
+from kubesim.serve.browser.site.compiling import try_tabs
+from kubesim.cli import in_tab, main
+import kubesim.kubectl as verbs, kubesim.interop.compose, kubesim.serve.service.saved_scenario
+try_tabs()
+for command in in_tab.HERE:
+    importlib.import_module(main.COMMANDS[command.split()[0]].partition(":")[0])
+for module in pkgutil.walk_packages(verbs.__path__, "kubesim.kubectl."):
+    importlib.import_module(module.name)
+ignored = ("kubesim.serve.browser.site", "_sysconfig")
+print(*(name for name in set(sys.modules) - before if not name.startswith(ignored)))
+"""
+SCALARS = st.none() | st.booleans() | st.integers(-(2**63), 2**63) | st.floats(1e-4, 1e15) | st.text()
+
+
+def link_of(files: object) -> str:
+    return urlsafe_b64encode(zlib.compress(json.dumps(files).encode())).decode()
+
+
+@pytest.mark.timeout(300)
+def test_a_tab_imports_nothing_that_a_browser_lacks() -> None:
+    """Teaches: no aiohttp, cryptography or libyaml. Import such a package in the function that needs it."""
+    done = subprocess.run([sys.executable, "-c", IMPORTS], capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr) == (0, "")
+    there = {*sys.stdlib_module_names, *(name.replace("-", "_") for name in WHEELS), "yaml", "orjson", "kubesim"}
+    imported = done.stdout.split()
+    assert "kubesim.serve.browser.tab" in imported
+    assert {name.partition(".")[0] for name in imported} - there - {"attr"} == set()  # rich takes attr if it is there.
+    assert [name for name in imported if LEFT_OUT.fullmatch(f"{name.replace('.', '/')}.py")] == []
+
+
+def test_the_stand_in_has_all_of_orjson_that_is_used() -> None:
+    """Teaches: a new use of orjson needs a line there."""
+    sources = b"".join(content for name, content in own_files().items() if name.endswith(".py"))
+    assert set(re.findall(r"\borjson\.(?!py\b)(\w+)", sources.decode())) <= set(dir(orjson_on_msgspec))
+
+
+@settings(max_examples=40)
+@given(
+    st.recursive(
+        SCALARS, lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(), inner, max_size=3), max_leaves=8
+    )
+)
+def test_the_stand_in_writes_the_bytes_of_orjson(value: object) -> None:
+    """Teaches: hashes of templates, and so the names of Pods, depend on them."""
+    for option in (0, orjson.OPT_SORT_KEYS, orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE):
+        assert orjson_on_msgspec.dumps(value, option=option) == orjson.dumps(value, option=option)
+    assert orjson_on_msgspec.loads(orjson.dumps(value)) == value
+
+
+def test_a_link_carries_a_folder_without_its_secrets_and_never_python(tmp_path: Path) -> None:
+    """Teaches: what a tab would refuse, `share` refuses before a class gets it."""
+    folder = shutil.copytree(find_scenario("node-failure").parent, tmp_path / "node-failure")
+    (folder / ".env").write_text("TOKEN=1")
+    address, text = CliRunner().invoke(kubesim, ["share", str(folder), "--site", "https://a.test/k"]).stdout.split("=")
+    main = unpack(text.strip(), tmp_path / "opened")
+    assert (address, main.read_text()) == ("https://a.test/k/#shared", (folder / "scenario.yaml").read_text())
+    assert sorted(path.name for path in main.parent.iterdir()) == ["lesson.md", "manifests", "scenario.yaml"]
+    (folder / "plugin.py").write_text("")
+    refused = CliRunner().invoke(kubesim, ["share", str(folder)])
+    assert (refused.exit_code, "Python of its own" in refused.stderr) == (2, True)
+
+
+@pytest.mark.parametrize(
+    ("link", "words"),
+    [
+        (link_of({"a/scenario.yaml": "x"})[:-4], "cut off"),
+        ("ü", "cut off"),
+        (link_of({"a/../../beside": "x"}), "changed"),
+        (link_of({"a/scenario.yaml": " " * 2**21}), "changed"),
+        (link_of({"a/b.yaml": ""}), "holds no exercise.yaml"),
+    ],
+    ids=range(5),
+)
+def test_a_bad_link_gets_a_sentence(tmp_path: Path, link: str, words: str) -> None:
+    """Teaches: nothing of it is written beside its place."""
+    with pytest.raises(OpeningError, match=words):
+        unpack(link, tmp_path / "place")
+    assert {path.name for path in tmp_path.iterdir()} <= {"place"}
+
+
+def test_a_package_is_fetched_once_and_only_with_its_hash(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Teaches: after the first build no network is needed."""
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    digest = sha256(b"right\n").hexdigest()
+    with pytest.raises(SiteError, match="another a 1"):
+        fetched("a 1", digest, ["sh", "-c", "echo wrong > a"], print)
+    with pytest.raises(SiteError, match="no-such-npm is missing"):
+        fetched("a 1", digest, ["no-such-npm"], print)
+    assert fetched("a 1", digest, ["sh", "-c", "echo right > a"], print) == fetched("a 1", digest, ["false"], print)
+
+
+def test_a_site_is_not_written_over_another_page(tmp_path: Path) -> None:
+    """Teaches: a wrong folder loses nothing."""
+    (tmp_path / "index.html").write_text("mine")
+    assert "is another page" in CliRunner().invoke(kubesim, ["site", str(tmp_path)]).stderr
+    assert [path.read_text() for path in tmp_path.iterdir()] == ["mine"]

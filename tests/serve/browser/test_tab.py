@@ -1,0 +1,203 @@
+"""A tab, natively: its terminal, its editor, what it keeps, and what a teacher makes of its download."""
+
+from __future__ import annotations
+
+import json
+from base64 import b64decode
+from collections.abc import Callable
+from io import BytesIO
+from pathlib import Path
+from zipfile import ZipFile
+
+import msgspec
+import pytest
+from click.testing import CliRunner
+
+from kubesim.cli.main import kubesim
+from kubesim.cluster import SimCluster
+from kubesim.lessons.exercise.course import file_of
+from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.serve.browser.journal import Kept, OpeningError
+from kubesim.serve.browser.links import packed
+from kubesim.serve.browser.problems import problems_in
+from kubesim.serve.browser.tab import RESTARTED
+from kubesim.sim import run
+from tests.serve.browser.page import Page
+
+pytestmark = pytest.mark.timeout(300)
+
+Visit = Callable[..., Page]
+EXERCISE = "exercise/pending-for-lack-of-memory"
+REPAIR = "kubectl set resources deployment/report --requests=memory=400Mi"
+POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec:\n  containers:\n  - name: a\n    image: nginx\n"
+
+
+def graded(folder: Path, journal: str, *options: str) -> tuple[int, str]:
+    (file := folder / "ada.tab (1).json").write_text(journal)
+    result = CliRunner().invoke(kubesim, ["run", str(file), *options], standalone_mode=False)
+    return (2, str(result.exception)) if result.exception else (result.return_value, result.output)
+
+
+def test_a_lesson_is_taken_over_with_the_very_objects_of_its_film(visit: Visit) -> None:
+    """Teaches: nothing is carried from the film to the cluster but a number of seconds."""
+    filmed = []
+
+    def look_later(cluster: SimCluster) -> None:
+        look = lambda: filmed.append(cluster.etcd.store.living())  # noqa: E731
+        cluster.on_booted.append(lambda: cluster.sim.loop.call_later(107.25, look))
+
+    run(lambda: run_scenario(load_scenario(file_of("lesson/node-failure")), lambda _: None, on_cluster=look_later))
+    page = visit("lesson/node-failure", seconds=107.25)
+    assert [page.tab.running.cluster.etcd.store.living()] == filmed
+    assert page.ask("do/lesson")["lines"]
+
+
+def test_after_a_reload_even_a_running_command_goes_on(visit: Visit) -> None:
+    """Teaches: inputs with their times are the whole state, whatever the page has looked at meanwhile."""
+    page = visit()
+    page.ask("follow", place=page.ask("cluster")["place"])
+    page.type("kubectl create deployment web --image=nginx --replicas=2; export A=kept")
+    page.ask("do/pause")
+    page.ask("do/step", event=True)
+    page.type("kubesim step 20; kubesim resume; kubesim node stop node-2")
+    page.ask("keys", text="sleep 30; echo $A-too\r")
+    page.wait(10)
+    again = visit(kept=page.tab.kept())
+    assert (again.screen, again.tab.running.digest()) == (page.screen, page.tab.running.digest())
+    again.wait(21)
+    assert "kept-too" in again.screen
+    assert any("node-2" in line["text"] for news in page.all("news") for line in news["lines"])
+
+
+def test_a_teacher_replays_what_was_done_and_a_forged_file_proves_nothing(
+    visit: Visit, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Teaches: a download holds keys, no results; also across a restart from the snapshot of a long run."""
+    monkeypatch.setattr("kubesim.serve.browser.tab.REPLAYED_REVISIONS_MAX", 0)
+    first = visit(EXERCISE)
+    assert not first.ask("do/exercise/hint")["solved"]
+    first.ask("write", path="repair.sh", text=REPAIR)
+    page = visit(kept=first.tab.kept())
+    assert page.screen.startswith(RESTARTED)
+    assert "Insufficient memory" in " ".join(page.type("kubesim why deployment/report").split())
+    page.type("sh repair.sh; kubectl rollout status deployment/report; sleep 40")
+    assert page.ask("do/exercise")["solved"]
+    code, said = graded(tmp_path, page.ask("journal"))
+    assert (code, "Solved; hints taken: 1." in said, "│ ~ $ sh repair.sh" in said) == (0, True, True), said
+    assert f"to the byte (SHA-256 {page.tab.running.digest()[:16]})" in said
+    code, said = graded(tmp_path, page.ask("journal").replace("400Mi", "4000Mi"), "--quiet")
+    assert (code, "Not solved" in said, "has been edited" in said, "│" in said) == (1, True, True, False)
+
+
+def test_a_shared_exercise_is_graded_on_the_teachers_own_files(visit: Visit, tmp_path: Path) -> None:
+    """Teaches: else a student could bring easier goals."""
+    folder = file_of(EXERCISE).parent
+    page = visit(shared=packed(folder))
+    page.type(f"{REPAIR}; sleep 60")
+    assert "--shared FOLDER" in graded(tmp_path, page.ask("journal"))[1]
+    forged = json.dumps(json.loads(page.ask("journal")) | {"start": {"shared": "never read"}})
+    assert graded(tmp_path, forged, "--shared", str(folder))[0] == 0
+    assert 'is not what "Download" saves' in graded(tmp_path, "[1]")[1]
+
+
+def test_a_newer_kubesim_that_ends_otherwise_goes_on_from_the_snapshot(visit: Visit) -> None:
+    """Teaches: an update of the site loses no objects, machines or files."""
+    page = visit()
+    page.type(
+        "kubectl create configmap mine; echo hi > note; kubesim node add; kubesim node stop node-2; kubesim pause"
+    )
+    kept = msgspec.msgpack.decode(page.tab.kept(), type=Kept)
+    kept.journal.legs[0].digest = "another"
+    again = visit(kept=msgspec.msgpack.encode(kept))
+    assert again.type("kubectl get configmap mine -o name; cat note") == "configmap/mine\nhi"
+    machines = [node["machine"] for node in json.loads(again.type("kubesim node list -o json"))]
+    assert machines == ["running", "stopped", "running", "running"]
+    assert "paused" in again.type("kubesim clock")
+    with pytest.raises(OpeningError, match="Start again"):
+        visit(kept=b"damaged")
+
+
+def test_a_hidden_tab_has_slow_time_and_loses_no_node(visit: Visit) -> None:
+    """Teaches: an hour without a turn is two seconds to the cluster."""
+    page = visit()
+    began = page.tab.running.loop.time()
+    for _ in range(60):
+        page.turn(seconds=3600)
+    assert 0 < page.tab.running.loop.time() - began <= 120
+    assert page.type("kubectl get nodes | grep -c ' Ready'; kubectl get events | grep -c NodeNotReady") == "3\n0"
+
+
+def test_the_terminal_has_the_commands_of_kubesim_that_ask_a_cluster(visit: Visit) -> None:
+    """Teaches: they are the command line's own, with its words and exit codes."""
+    page = visit()
+    assert page.type("kubesim speed 60").endswith("(60 virtual seconds per second)")
+    assert page.type("kubesim node stop node-9; echo $?").endswith("\n2")
+    assert "no command of a tab" in page.type("kubesim start")
+    assert page.type("kubesim ssh node-2 'hostname; exit 3'; echo $?") == "node-2\n3"
+    page.type("kubesim ssh node-3")
+    assert page.type("hostname") == "node-3"
+    page.type("exit")
+    page.ask("write", path="app/compose.yaml", text="services: {web: {image: nginx}}")
+    assert "deployment.apps/web created" in page.type("cd app; kubesim compose up")
+    assert "tab/scenario.yaml" in ZipFile(BytesIO(b64decode(page.ask("scenario.zip")))).namelist()
+    assert page.ask("do/dashboard") == "the dashboard is on this page"
+
+
+@pytest.mark.parametrize("body", [":", "kubectl get namespace default", "yes"])
+def test_an_endless_command_lets_the_turn_end_and_takes_ctrl_c(visit: Visit, body: str) -> None:
+    """Teaches: a turn ends with an instant, so nothing may be endless within one."""
+    page = visit()
+    page.ask("keys", text=f"while true; do {body}; done\r")
+    page.ask("keys", text="\x03")
+    page.wait(1)
+    assert page.type("echo back") == "back"
+
+
+def test_kubectl_edit_waits_for_the_page_and_requests_are_told_with_both_ends(visit: Visit) -> None:
+    """Teaches: the editor and the travelling dots are messages."""
+    page = visit()
+    page.ask("write", path="a.yaml", text=POD)
+    page.type("kubectl apply -f a.yaml; kubectl run b --image=nginx --port=80 --expose; sleep 30")
+    page.type("kubectl exec a -- curl -s b")
+    assert page.all("requests") == [[{"from": "Pod default/a", "to": "Pod default/b", "isGood": True}]]
+    page.ask("keys", text="kubectl edit pod b\r")
+    page.ask("edited", text=page.all("edit")[0]["text"].replace("run: b", "run: c"))
+    assert ("pod/b edited" in page.screen, page.all("edit")[-1]) == (True, None)
+
+
+@pytest.mark.parametrize(
+    ("text", "line", "words"),
+    [
+        (POD.replace("image", "imgae"), 7, 'did you mean "image"?'),
+        (POD + "  - name: b\n    ports: [{containerPort: http}]\n", 9, "cannot unmarshal string"),
+        (POD.replace("    image", "\timage"), 7, "indented with a tab"),
+        (POD + "---\n" + POD.replace("Pod", "Deployment"), 9, "a Deployment has the apiVersion apps/v1"),
+        (POD.replace("spec", "sepc"), 4, 'did you mean "spec"?'),
+        (POD.replace("Pod", "pod"), 2, 'did you mean "Pod"?'),
+    ],
+)
+def test_the_editor_names_the_line_of_a_mistake(text: str, line: int, words: str) -> None:
+    """Teaches: the apiserver's own schema judges."""
+    assert [(each["line"], words in each["text"]) for each in problems_in(text)] == [(line, True)]
+
+
+@pytest.mark.parametrize("text", ["", POD, "services: {}", "kind: Kustomization", POD.replace("v1", "example.com/v1")])
+def test_the_editor_leaves_alone_what_may_be_right(text: str) -> None:
+    """Teaches: not all YAML is a built-in object."""
+    assert problems_in(text) == []
+
+
+def test_a_temporary_repair_is_rejected_in_the_browser_and_in_its_replay(visit: Visit, tmp_path: Path) -> None:
+    """Teaches: the durability check needs no thread, and is not part of the run that a download replays."""
+    page = visit("exercise/page-that-gets-lost")
+    mount = "{name: web, volumeMounts: [{name: pages, mountPath: /pages}]}"
+    page.type(
+        f"kubectl patch deployment/canteen -p 'spec: {{template: {{spec: {{containers: [{mount}]}}}}}}'; sleep 20"
+    )
+    page.type("kubectl exec deployment/canteen -- cp /pages/index.html /usr/share/nginx/html/")
+    sheet = page.ask("do/exercise")
+    assert (sheet["solved"], [goal["temporary"] for goal in sheet["goals"]]) == (False, [True, False])
+    assert page.type("kubectl exec guest -- curl -s canteen") == "Today there is soup"
+    code, said = graded(tmp_path, page.ask("journal"))
+    assert (code, "http://canteen: holds in your cluster, but not in a copy" in said) == (1, True), said
+    assert f"(SHA-256 {page.tab.running.digest()[:16]})" in said
