@@ -71,7 +71,8 @@ def _dns(cluster: SimCluster) -> Component:
 
 def _print_in_pods(cluster: SimCluster, container_name: str, line: str) -> None:
     """Adds a line to the logs of all running containers of that name."""
-    now_ns, data = cluster.sim.clock.unix_ns(), f"{line}\n".encode()
+    now_ns = cluster.sim.clock.unix_ns()
+    data = f"{line}\n".encode()
     for runtime in cluster.runtimes.values():
         for container in (each for uid in runtime.pods() for each in runtime.pod_status(uid).running()):
             if container.name == container_name and isinstance(runtime, SimulatedRuntime):

@@ -27,8 +27,10 @@ FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
 EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
 FALSE = ("false", "f", "0")
 TO_BE_DELETED = "ToBeDeletedByClusterAutoscaler"
-CREATE_SECONDS, DELETE_SECONDS = 8.0, 3.0
-NETWORK, SIZE = "203.0.113", 254
+CREATE_SECONDS = 8.0
+DELETE_SECONDS = 3.0
+NETWORK = "203.0.113"
+SIZE = 254
 
 Host = tuple[str, str]  # A node's name, and what the cloud calls it.
 

@@ -124,7 +124,8 @@ def pods_to_move(pods: Sequence[Stored]) -> list[Stored] | None:
     """The Pods that would have to go elsewhere; None if one of them may not be moved."""
     moving = []
     for pod in pods:
-        owner, annotations = controller_of(pod.object), pod.object["metadata"].get("annotations") or {}
+        owner = controller_of(pod.object)
+        annotations = pod.object["metadata"].get("annotations") or {}
         if "kubernetes.io/config.mirror" in annotations or (owner or {}).get("kind") == "DaemonSet":
             continue
         if annotations.get(SAFE_TO_EVICT) == "false":
@@ -159,8 +160,10 @@ def without_own_taints(node: Object) -> list[Object]:
 
 # -- cluster autoscaler --------------------------------------------------------------------------------
 
-NAME, NAMESPACE = "cluster-autoscaler", "kube-system"
-STATUS, GROUP = "cluster-autoscaler-status", "cluster-autoscaler-node-group"
+NAME = "cluster-autoscaler"
+NAMESPACE = "kube-system"
+STATUS = "cluster-autoscaler-status"
+GROUP = "cluster-autoscaler-node-group"
 SCAN_SECONDS = 10.0  # --scan-interval
 GROUP_LABEL = "cloud.kubesim.dev/node-group"
 TO_BE_DELETED, CANDIDATE = OWN_TAINTS
@@ -353,7 +356,8 @@ class ClusterAutoscaler:
 
     async def _remove(self, node: Stored) -> None:
         """Taints, drains, gives the machine back."""
-        name, pods = node.name, self._pods_of(node.name)
+        name = node.name
+        pods = self._pods_of(node.name)
         moving = pods_to_move(pods) or []
         if moving:
             shares = utilization(node, pods)

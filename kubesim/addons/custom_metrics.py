@@ -28,7 +28,8 @@ from kubesim.client.client import Client
 from kubesim.client.informer import Informers
 from kubesim.sim import Simulation, Tasks
 
-NAME, NAMESPACE = "custom-metrics-adapter", "kube-system"
+NAME = "custom-metrics-adapter"
+NAMESPACE = "kube-system"
 ENDPOINT = endpoint_of(NAMESPACE, NAME)
 PREFIX = "metrics.kubesim.dev/"
 EXTERNAL = "external-metrics"
@@ -124,7 +125,8 @@ class CustomMetricsAdapter:
         return Response(200, items=(self._item({"metricName": name, "metricLabels": {}}, text),))
 
     async def _custom(self, request: Request) -> Response:
-        plural, metric = request.resource.plural, request.subresource
+        plural = request.resource.plural
+        metric = request.subresource
         found = find_resource(plural)
         if found is PODS and request.name == "*":
             selector = parse_label_selector(request.options.label_selector)

@@ -16,7 +16,8 @@ from kubesim.sim import Simulation
 PROVISIONER = "k8s.io/minikube-hostpath"
 FOLDER = "/tmp/hostpath-provisioner"
 SECONDS = 0.02
-NAME, NAMESPACE = "storage-provisioner", "kube-system"
+NAME = "storage-provisioner"
+NAMESPACE = "kube-system"
 LABELS = {"addonmanager.kubernetes.io/mode": "EnsureExists"}
 RECONCILED = {"addonmanager.kubernetes.io/mode": "Reconcile"}
 ACCOUNT = {"kind": "ServiceAccount", "name": NAME, "namespace": NAMESPACE}

@@ -57,14 +57,17 @@ from kubesim.sim import Simulation
 from kubesim.sim.clock import date_of
 from kubesim.sim.loop import IS_IN_BROWSER
 
-NAME, NAMESPACE, CLASS = "ingress-nginx-controller", "ingress-nginx", "nginx"
+NAME = "ingress-nginx-controller"
+NAMESPACE = "ingress-nginx"
+CLASS = "nginx"
 CONTROLLER = "k8s.io/ingress-nginx"
 LABELS = {
     "app.kubernetes.io/name": "ingress-nginx",
     "app.kubernetes.io/instance": "ingress-nginx",
     "app.kubernetes.io/component": "controller",
 }
-TRIES, CONNECT_SECONDS = 3, 5.0
+TRIES = 3
+CONNECT_SECONDS = 5.0
 PREFIX = "nginx.ingress.kubernetes.io/"  # Of its annotations.
 GROUP = re.compile(r"\$(\d)")
 HTTPS_PORT = 443
@@ -213,7 +216,8 @@ class IngressController(Controller):
         self, pod: Stored, connection: Connection, route: Route, call: HttpCall, endpoint: tuple[str, int]
     ) -> Reply:
         """Asks one endpoint after another, until one takes the connection."""
-        node, source = pod.object["spec"]["nodeName"], pod.object["status"]["podIP"]
+        node = pod.object["spec"]["nodeName"]
+        source = pod.object["status"]["podIP"]
         hops: tuple[Hop, ...] = ()
         for attempt in range(1, TRIES + 1):
             hops = (*hops, Hop("ingress", node, f"{route.ingress}: {route.service} → {endpoint[0]}:{endpoint[1]}"))
@@ -422,17 +426,20 @@ def is_ours(obj: Object, class_name: str, *, by_default: bool) -> bool:
 
 
 def _routes(obj: Object) -> list[Route]:
-    metadata, spec = obj["metadata"], obj.get("spec") or {}
+    metadata = obj["metadata"]
+    spec = obj.get("spec") or {}
     key = f"{metadata['namespace']}/{metadata['name']}"
     said = {name.removeprefix(PREFIX): value for name, value in (metadata.get("annotations") or {}).items()}
-    rewrite, wants_tls = said.get("rewrite-target", ""), said.get("backend-protocol", "").upper() == "HTTPS"
+    rewrite = said.get("rewrite-target", "")
+    wants_tls = said.get("backend-protocol", "").upper() == "HTTPS"
     redirects = "force" if said.get("force-ssl-redirect") == "true" else said.get("ssl-redirect", "true")
     found = []
     for rule in spec.get("rules") or ():
         for path in (rule.get("http") or {}).get("paths") or ():
             exact = path.get("pathType") == "Exact"
             if (backend := _backend(path["backend"])) is not None:
-                host, where = rule.get("host", ""), path.get("path", "") if exact else path.get("path", "").rstrip("/")
+                host = rule.get("host", "")
+                where = path.get("path", "") if exact else path.get("path", "").rstrip("/")
                 is_pattern = said.get("use-regex") == "true" or bool(rewrite and rewrite != path.get("path", ""))
                 where = path.get("path", "") if is_pattern else where
                 found.append(Route(host, where, exact, metadata["namespace"], *backend, key, rewrite, redirects,
@@ -442,7 +449,8 @@ def _routes(obj: Object) -> list[Route]:
 
 def _defaults(obj: Object, hosts: dict[str, None]) -> list[Route]:
     """Where its default backend counts; `hosts` are those that older Ingresses have."""
-    metadata, spec = obj["metadata"], obj.get("spec") or {}
+    metadata = obj["metadata"]
+    spec = obj.get("spec") or {}
     rules = [rule.get("host", "") for rule in spec.get("rules") or ()]
     new = [host for host in dict.fromkeys(rules) if host and host not in hosts] if rules else [""]
     hosts |= dict.fromkeys(rules)

@@ -22,7 +22,8 @@ from kubesim.controllers.controller import Controller, ControllerContext, RetryL
 from kubesim.sim import Simulation
 
 NAME = "metallb"
-NAMESPACE, CONFIG = "metallb-system", "config"
+NAMESPACE = "metallb-system"
+CONFIG = "config"
 ADDRESSES = "192.168.49.100-192.168.49.120"
 LOAD_BALANCER = "LoadBalancer"
 ADDRESS = r"\d+\.\d+\.\d+\.\d+"
@@ -105,7 +106,8 @@ def pool(text: str) -> Iterator[str]:
         try:
             if match["bits"]:
                 network = IPv4Network(match[0], strict=False)
-                first, last = network.network_address, network.broadcast_address
+                first = network.network_address
+                last = network.broadcast_address
             else:
                 last_text = match["last"]
                 if "." not in last_text:

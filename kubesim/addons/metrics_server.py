@@ -11,7 +11,8 @@ from kubesim.api.extension import (
 )
 from kubesim.api.stored import Object
 
-NAMESPACE, SERVICE = "kube-system", "metrics-server"
+NAMESPACE = "kube-system"
+SERVICE = "metrics-server"
 IMAGE = "registry.k8s.io/metrics-server/metrics-server:v0.8.0"
 PORT = 10250
 APP = {"k8s-app": SERVICE}

@@ -31,7 +31,9 @@ from kubesim.controllers.volume.expand_controller import RESIZER, is_growing
 from kubesim.sim import Simulation
 
 DRIVER = "disk.csi.kubesim.dev"
-PROVISION_SECONDS, ATTACH_SECONDS, RESIZE_SECONDS = 2.0, 1.5, 3.0
+PROVISION_SECONDS = 2.0
+ATTACH_SECONDS = 1.5
+RESIZE_SECONDS = 3.0
 ATTACH_FINALIZER = "external-attacher/disk-csi-kubesim-dev"
 DISKS_PER_NODE_MAX = 16
 

@@ -84,7 +84,8 @@ class Provisioner(Controller):
         self.recorder.event(claim, "Normal", "ProvisioningSucceeded", f"Successfully provisioned volume {name}")
 
     def _volume(self, name: str, claim: Object, class_: Object) -> Object:
-        metadata, spec = claim["metadata"], claim["spec"]
+        metadata = claim["metadata"]
+        spec = claim["spec"]
         annotations = {**self._kind.annotations(claim), PROVISIONED_BY: self._kind.provisioner}
         described: dict[str, Any] = {"name": name, "annotations": annotations}
         if self._kind.has_finalizer:

@@ -57,7 +57,8 @@ def is_ip(host: str) -> bool:
 
 def matches(pattern: str, host: str) -> bool:
     """Whether a name, which may begin with `*.`, is that of a host."""
-    pattern, host = pattern.lower().rstrip("."), host.lower().rstrip(".")
+    pattern = pattern.lower().rstrip(".")
+    host = host.lower().rstrip(".")
     first, dot, rest = host.partition(".")
     return pattern == host or bool(first and dot and pattern == f"*.{rest}")
 
@@ -101,10 +102,12 @@ def names_of(certificate: x509.Certificate) -> Names:
 
 def openssl_problem(chain: str, authorities: str, now: datetime) -> str:
     """Why OpenSSL does not trust a chain; "" if one of the `authorities` (PEM) has signed it, or is in it."""
-    presented, trusted = loaded(chain), loaded(authorities)
+    presented = loaded(chain)
+    trusted = loaded(authorities)
     if not presented:  # A server of which no certificate is known has made one itself.
         return "" if authorities else NO_ISSUER if chain == SIGNED else SELF_SIGNED
-    current, path = presented[0], [presented[0]]
+    current = presented[0]
+    path = [presented[0]]
     while current not in trusted:
         issuer = next((each for each in (*trusted, *presented[1:]) if _has_signed(each, current)), None)
         if issuer is None or issuer is current or len(path) > CHAIN_MAX:
@@ -162,7 +165,8 @@ def go_problem(chain: str, authorities: str, host: str, now: datetime) -> str:
     """Why a program in Go does not trust a chain for `host`; "" if it does."""
     if not (presented := loaded(chain)):
         return "" if authorities else "x509: certificate signed by unknown authority"
-    certificate, names = presented[0], names_of(presented[0])
+    certificate = presented[0]
+    names = names_of(presented[0])
     if (ends := certificate.not_valid_after_utc) < now:
         moments = f"{now:%Y-%m-%dT%H:%M:%SZ} is after {ends:%Y-%m-%dT%H:%M:%SZ}"
         return f"x509: certificate has expired or is not yet valid: current time {moments}"
@@ -200,11 +204,13 @@ def make_certificate(
     key = _key(f"{seed}/{common_name}")
     attributes = [x509.NameAttribute(x509.NameOID.ORGANIZATION_NAME, organization)] if organization else []
     subject = x509.Name([*attributes, x509.NameAttribute(x509.NameOID.COMMON_NAME, common_name)])
-    signer, signed_by = key, subject
+    signer = key
+    signed_by = subject
     if issuer is not None:
         loaded_key = serialization.load_pem_private_key(issuer.key.encode(), None)
         assert isinstance(loaded_key, Ed25519PrivateKey), "it was made here"
-        signer, signed_by = loaded_key, loaded(issuer.certificate)[0].subject
+        signer = loaded_key
+        signed_by = loaded(issuer.certificate)[0].subject
     now = now.astimezone(UTC).replace(microsecond=0)
     builder = (
         x509.CertificateBuilder().subject_name(subject).issuer_name(signed_by).public_key(key.public_key())

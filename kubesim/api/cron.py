@@ -205,7 +205,8 @@ def _range(part: str, bounds: Bounds) -> tuple[Sequence[int], bool]:
     ends = span.split("-")
     is_star = ends[0] in ("*", "?")
     if is_star:
-        low, high = bounds.low, bounds.high
+        low = bounds.low
+        high = bounds.high
     else:
         low = high = _number(ends[0], bounds)
         if len(ends) > 2:

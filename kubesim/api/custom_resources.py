@@ -13,7 +13,9 @@ from typing import Any
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 
-ESTABLISHED, NAMES_ACCEPTED, TERMINATING = "Established", "NamesAccepted", "Terminating"
+ESTABLISHED = "Established"
+NAMES_ACCEPTED = "NamesAccepted"
+TERMINATING = "Terminating"
 NAMESPACED = "Namespaced"
 # In the order in which the real server lists them for custom resources.
 VERBS = ("delete", "deletecollection", "get", "list", "patch", "create", "update", "watch")

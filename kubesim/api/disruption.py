@@ -8,7 +8,9 @@ from __future__ import annotations
 from kubesim.api.stored import Object
 
 ALLOWED = "DisruptionAllowed"
-SUFFICIENT_PODS, INSUFFICIENT_PODS, SYNC_FAILED = "SufficientPods", "InsufficientPods", "SyncFailed"
+SUFFICIENT_PODS = "SufficientPods"
+INSUFFICIENT_PODS = "InsufficientPods"
+SYNC_FAILED = "SyncFailed"
 
 
 def with_allowed_condition(status: Object, timestamp: str) -> Object:

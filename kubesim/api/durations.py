@@ -8,7 +8,9 @@ from __future__ import annotations
 from kubesim.sim.clock import parse_timestamp_ns
 
 SECOND = 1_000_000_000
-MINUTE, HOUR, DAY = 60, 3600, 24 * 3600
+MINUTE = 60
+HOUR = 3600
+DAY = 24 * 3600
 YEAR = 365 * DAY
 
 

@@ -58,49 +58,57 @@ class ApiError(Exception):
 class BadRequestError(ApiError):
     """The request is not valid; the message says why."""
 
-    reason, code = "BadRequest", 400
+    reason = "BadRequest"
+    code = 400
 
 
 class UnauthorizedError(ApiError):
     """The credential is missing or not valid."""
 
-    reason, code = "Unauthorized", 401
+    reason = "Unauthorized"
+    code = 401
 
 
 class ForbiddenError(ApiError):
     """The user is not allowed to do this."""
 
-    reason, code = "Forbidden", 403
+    reason = "Forbidden"
+    code = 403
 
 
 class NotFoundError(ApiError):
     """There is no such object."""
 
-    reason, code = "NotFound", 404
+    reason = "NotFound"
+    code = 404
 
 
 class MethodNotSupportedError(ApiError):
     """The resource exists, but not with this verb."""
 
-    reason, code = "MethodNotAllowed", 405
+    reason = "MethodNotAllowed"
+    code = 405
 
 
 class NotAcceptableError(ApiError):
     """The server cannot answer in any of the formats asked for."""
 
-    reason, code = "NotAcceptable", 406
+    reason = "NotAcceptable"
+    code = 406
 
 
 class AlreadyExistsError(ApiError):
     """An object of this name is there already."""
 
-    reason, code = "AlreadyExists", 409
+    reason = "AlreadyExists"
+    code = 409
 
 
 class ConflictError(ApiError):
     """The object has changed since you read it. Read it again, repeat the change, and retry."""
 
-    reason, code = "Conflict", 409
+    reason = "Conflict"
+    code = 409
 
 
 class ExpiredError(ApiError):
@@ -109,7 +117,8 @@ class ExpiredError(ApiError):
     `continue_` is a token for the rest of a list, not consistent with what came before.
     """
 
-    reason, code = "Expired", 410
+    reason = "Expired"
+    code = 410
 
     def __init__(self, message: str, details: dict[str, Any] | None = None, continue_: str = "") -> None:
         super().__init__(message, details)
@@ -123,43 +132,51 @@ class ExpiredError(ApiError):
 class RequestEntityTooLargeError(ApiError):
     """The object or patch is too big."""
 
-    reason, code = "RequestEntityTooLarge", 413
+    reason = "RequestEntityTooLarge"
+    code = 413
 
 
 class UnsupportedMediaTypeError(ApiError):
     """The body's content type is not accepted here."""
 
-    reason, code = "UnsupportedMediaType", 415
+    reason = "UnsupportedMediaType"
+    code = 415
 
 
 class InvalidError(ApiError):
     """The object violates its rules; `details.causes` lists the fields."""
 
-    reason, code = "Invalid", 422
+    reason = "Invalid"
+    code = 422
 
 
 class TooManyRequestsError(ApiError):
     """Refused for now by a disruption budget or flow control; `details.retryAfterSeconds` says when to retry."""
 
-    reason, code = "TooManyRequests", 429
+    reason = "TooManyRequests"
+    code = 429
 
 
 class InternalError(ApiError):
     """The server failed."""
 
-    reason, code = "InternalError", 500
+    reason = "InternalError"
+    code = 500
 
 
 class ServiceUnavailableError(ApiError):
     """The server is not ready."""
 
-    reason, code = "ServiceUnavailable", 503
+    reason = "ServiceUnavailable"
+    code = 503
 
 
 class ServerTimeoutError(ApiError):
     """The server's timeout has passed; the write may or may not have happened."""
 
-    reason, code, definite = "Timeout", 504, False
+    reason = "Timeout"
+    code = 504
+    definite = False
 
 
 class TransportError(Exception):

@@ -13,13 +13,16 @@ from __future__ import annotations
 
 from kubesim.api.resources import Resource
 
-METRICS_GROUP, METRICS_VERSION = "metrics.k8s.io", "v1beta1"
+METRICS_GROUP = "metrics.k8s.io"
+METRICS_VERSION = "v1beta1"
 READ = ("get", "list")
 NODE_METRICS = Resource(METRICS_GROUP, METRICS_VERSION, "NodeMetrics", "nodes", False, verbs=READ, has_generation=False)
 POD_METRICS = Resource(METRICS_GROUP, METRICS_VERSION, "PodMetrics", "pods", verbs=READ, has_generation=False)
 
-CUSTOM_METRICS_GROUP, CUSTOM_METRICS_VERSION = "custom.metrics.k8s.io", "v1beta2"
-EXTERNAL_METRICS_GROUP, EXTERNAL_METRICS_VERSION = "external.metrics.k8s.io", "v1beta1"
+CUSTOM_METRICS_GROUP = "custom.metrics.k8s.io"
+CUSTOM_METRICS_VERSION = "v1beta2"
+EXTERNAL_METRICS_GROUP = "external.metrics.k8s.io"
+EXTERNAL_METRICS_VERSION = "v1beta1"
 
 DISCOVER = "discover"
 

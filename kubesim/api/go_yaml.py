@@ -35,7 +35,10 @@ SCALARS = {
 }
 OCTAL = re.compile(r"^([-+]?)0(?=[0-7])")
 FLOAT_WITHOUT_EXPONENT_MAX = 1e21  # From here on Go's JSON writes one.
-ALIASED_PER_WRITTEN_MAX, ALIASED_ALWAYS, ALIASED_MAX = 99, 1000, 400_000  # In values; the figures are Go's.
+# In values; the figures are Go's.
+ALIASED_PER_WRITTEN_MAX = 99
+ALIASED_ALWAYS = 1000
+ALIASED_MAX = 400_000
 LETTERS_PER_VALUE = 100  # A long text counts as many values.
 
 
@@ -157,9 +160,12 @@ def check_aliases(root: yaml.Node) -> None:
                 raise problem("anchor value contains itself", node)
             written += 1
             return sizes[node]
-        sizes[node], own, children = 0, 1, node.value
+        sizes[node] = 0
+        own = 1
+        children = node.value
         if isinstance(node, yaml.ScalarNode):
-            own, children = 1 + len(node.value) // LETTERS_PER_VALUE, ()
+            own = 1 + len(node.value) // LETTERS_PER_VALUE
+            children = ()
         elif isinstance(node, yaml.MappingNode):
             children = [part for pair in node.value for part in pair]
         written += own

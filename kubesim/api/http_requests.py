@@ -61,7 +61,8 @@ def path_of(request: Request) -> str:
 
 def query_of(request: Request) -> Query:
     """The options that the verb reads."""
-    options, verb = request.options, request.verb
+    options = request.options
+    verb = request.verb
     if verb in COLLECTIONS:
         return _of_collection(options, is_watch=verb == "watch")
     if verb not in WRITES:

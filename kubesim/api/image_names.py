@@ -43,11 +43,13 @@ def split_image(image: str) -> tuple[str, str, str]:
     path = f"{head}{slash}{last}"
     first, _, remainder = path.partition("/")
     if remainder and ("." in first or ":" in first or first == "localhost" or first != first.lower()):
-        registry, repository = first, remainder
+        registry = first
+        repository = remainder
         if registry == DEFAULT_REGISTRY and "/" not in repository:
             repository = f"library/{repository}"
     else:
-        registry, repository = DEFAULT_REGISTRY, path if remainder else f"library/{path}"
+        registry = DEFAULT_REGISTRY
+        repository = path if remainder else f"library/{path}"
     if at:
         return registry, repository, f"@{digest}"
     return registry, repository, f":{tag}" if colon else f":{DEFAULT_TAG}"

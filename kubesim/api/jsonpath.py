@@ -42,7 +42,8 @@ class Step(NamedTuple):
 
 
 Action = tuple[Step, ...]
-RANGE, END = Step("word", "range"), Step("word", "end")
+RANGE = Step("word", "range")
+END = Step("word", "end")
 
 
 def find(obj: Any, path: str) -> list[Any]:
@@ -68,11 +69,13 @@ def _results(actions: Sequence[Action], obj: Any, is_strict: bool, work: WorkLim
     work.spend(1 + len(actions))
     at = 0
     while at < len(actions):
-        action, at = actions[at], at + 1
+        action = actions[at]
+        at = at + 1
         if action[:1] != (RANGE,):
             yield _walk(action, [obj], is_strict, work)
             continue
-        begin, depth = at, 1
+        begin = at
+        depth = 1
         while at < len(actions) and depth:
             depth += (actions[at][:1] == (RANGE,)) - (actions[at][:1] == (END,))
             at += 1
@@ -144,7 +147,8 @@ def _walk(action: Action, values: list[Any], is_strict: bool, work: WorkLimit) -
     for kind, argument in action:
         work.spend(1 + len(values) // VALUES_PER_STEP)
         if kind == "field":
-            before, values = values, [each[argument] for each in values if isinstance(each, dict) and argument in each]
+            before = values
+            values = [each[argument] for each in values if isinstance(each, dict) and argument in each]
             if is_strict and before and not values:
                 raise JsonPathError(f"{argument} is not found")
         elif kind == "text":

@@ -99,13 +99,17 @@ def format_amount(amount: Amount) -> str:
     if nano == 0:
         return "0"
     if format_ == BINARY_SI and abs(nano) >= 1024 * NANO and nano % NANO == 0:
-        number, power = nano // NANO, 0
+        number = nano // NANO
+        power = 0
         while power < 60 and number % 1024 == 0:
-            number, power = number // 1024, power + 10
+            number = number // 1024
+            power = power + 10
         return f"{number}{_BINARY_NAMES[power]}"
-    number, power = nano, -9
+    number = nano
+    power = -9
     while number % 1000 == 0 and (power < 18 or format_ == DECIMAL_EXPONENT):
-        number, power = number // 1000, power + 3
+        number = number // 1000
+        power = power + 3
     if format_ == DECIMAL_EXPONENT:
         return f"{number}e{power}" if power else str(number)
     return f"{number}{_DECIMAL_NAMES[power]}"

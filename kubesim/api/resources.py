@@ -70,7 +70,8 @@ _STORAGE = ("storage.k8s.io", "v1")
 _DEVICES = ("resource.k8s.io", "v1")
 EXTENSIONS = ("api-extensions",)
 _RBAC = ("rbac.authorization.k8s.io", "v1")
-_AUTHENTICATION, _AUTHORIZATION = "authentication.k8s.io", "authorization.k8s.io"
+_AUTHENTICATION = "authentication.k8s.io"
+_AUTHORIZATION = "authorization.k8s.io"
 _ADMISSION = ("admissionregistration.k8s.io", "v1")
 _FLOW = ("flowcontrol.apiserver.k8s.io", "v1")
 

@@ -116,7 +116,8 @@ def compile_terms(terms: Iterable[NodeSelectorTerm]) -> NodePredicate:
 
 def holds(requirement: NodeSelectorRequirement, value: str | None) -> bool:
     """One requirement on a label's value; None when the node has no such label."""
-    operator, values = requirement.operator, requirement.values
+    operator = requirement.operator
+    values = requirement.values
     match operator:
         case "In":
             return value in values

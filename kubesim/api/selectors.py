@@ -24,8 +24,14 @@ from kubesim.api.views.meta import LabelSelector, LabelSelectorRequirement
 
 _TOKEN = re.compile(r"\s*(?:(==|!=|[=!<>(),])|([^\s=!<>(),]+))")
 _SPECIAL = "=!<>(),"
-EQUALS, NOT_EQUALS = "=", "!="
-IN, NOT_IN, EXISTS, DOES_NOT_EXIST, GREATER, LESS = "In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt"
+EQUALS = "="
+NOT_EQUALS = "!="
+IN = "In"
+NOT_IN = "NotIn"
+EXISTS = "Exists"
+DOES_NOT_EXIST = "DoesNotExist"
+GREATER = "Gt"
+LESS = "Lt"
 _WORD_OPERATORS = {
     "in": IN, "notin": NOT_IN, "=": EQUALS, "==": EQUALS, "!=": NOT_EQUALS, ">": GREATER, "<": LESS,
 }  # fmt: skip
@@ -145,7 +151,8 @@ class Requirement(NamedTuple):
         return self._compares(found)
 
     def _compares(self, found: str | None) -> bool:
-        left, right = whole_number(found), whole_number(self.values[0] if len(self.values) == 1 else None)
+        left = whole_number(found)
+        right = whole_number(self.values[0] if len(self.values) == 1 else None)
         if left is None or right is None:
             return False
         return left > right if self.operator == GREATER else left < right
@@ -250,9 +257,11 @@ def label_selector(selector: LabelSelector | Mapping[str, Any] | None) -> Select
     labels: Mapping[str, str]
     expressions: Iterable[Expression]
     if isinstance(selector, LabelSelector):
-        labels, expressions = selector.match_labels, selector.match_expressions
+        labels = selector.match_labels
+        expressions = selector.match_expressions
     else:
-        labels, expressions = selector.get("matchLabels") or {}, selector.get("matchExpressions") or ()
+        labels = selector.get("matchLabels") or {}
+        expressions = selector.get("matchExpressions") or ()
     return Selector([*_equalities(labels), *map(_requirement, expressions)])
 
 
@@ -273,10 +282,13 @@ def _equalities(labels: Mapping[str, str]) -> list[Requirement]:
 def _requirement(expression: Expression) -> Requirement:
     """A requirement from an entry of matchExpressions."""
     if isinstance(expression, Mapping):
-        key, operator = expression.get("key", ""), expression.get("operator", "")
+        key = expression.get("key", "")
+        operator = expression.get("operator", "")
         values = tuple(expression.get("values") or ())
     else:
-        key, operator, values = expression.key, expression.operator, expression.values
+        key = expression.key
+        operator = expression.operator
+        values = expression.values
     if operator not in _OPERATORS:
         raise ValueError(f'"{operator}" is not a valid label selector operator')
     if operator in (IN, NOT_IN) and not values:

@@ -128,7 +128,8 @@ class Session:
 
 def session_pair(head: dict[str, Any] | None = None) -> tuple[Session, Session]:
     """The two ends of a new session."""
-    there, back = Pipe(), Pipe()
+    there = Pipe()
+    back = Pipe()
     return Session(back, there, head), Session(there, back)
 
 

@@ -20,9 +20,11 @@ import orjson
 from kubesim.api.stored import Object
 
 ISSUER = "https://kubernetes.default.svc.cluster.local"
-DISCOVERY, KEYS = "/.well-known/openid-configuration", "/openid/v1/jwks"
+DISCOVERY = "/.well-known/openid-configuration"
+KEYS = "/openid/v1/jwks"
 # The claims of the tokens that lie in Secrets.
-LEGACY_ISSUER, LEGACY = "kubernetes/serviceaccount", "kubernetes.io/serviceaccount/"
+LEGACY_ISSUER = "kubernetes/serviceaccount"
+LEGACY = "kubernetes.io/serviceaccount/"
 SHA256_PREFIX = bytes.fromhex("3031300d060960864801650304020105000420")  # Says that a SHA-256 hash follows.
 
 

@@ -15,22 +15,22 @@ from typing import Any
 
 import msgspec
 
-TCP, UDP, SCTP = "TCP", "UDP", "SCTP"
+TCP = "TCP"
+UDP = "UDP"
+SCTP = "SCTP"
 # The sites that lessons ask to see whether a Pod reaches the internet. A page that stands in for them answers there.
 SITES = ("example.com", "example.org", "google.com", "info.cern.ch", "kubernetes.io", "neverssl.com")
 SITES_ADDRESS = "203.0.113.81"
 # How a connection ends. LOST: no answer comes, and the sender waits for its timeout.
 # UNTRUSTED: the client did not like the server's certificate; NO_TLS: the server speaks no TLS at this port.
-ANSWERED, CONNECTED, REFUSED, RESET, UNREACHABLE, LOST, UNTRUSTED, NO_TLS = (
-    "answered",
-    "connected",
-    "refused",
-    "reset",
-    "unreachable",
-    "lost",
-    "untrusted",
-    "no TLS",
-)
+ANSWERED = "answered"
+CONNECTED = "connected"
+REFUSED = "refused"
+RESET = "reset"
+UNREACHABLE = "unreachable"
+LOST = "lost"
+UNTRUSTED = "untrusted"
+NO_TLS = "no TLS"
 
 
 def kernel_of(node: str) -> str:

@@ -179,7 +179,10 @@ class Transport(Protocol):
 # A call crosses `sim.network` to the endpoint `kubelet/NODE`. The answer is one end of a `Session`; a refusal is a
 # `KubeletError` with the code and the plain text of the real answer. Upstream: pkg/kubelet/server/server.go.
 
-LOGS, EXEC, ATTACH, PORT_FORWARD = "containerLogs", "exec", "attach", "portForward"
+LOGS = "containerLogs"
+EXEC = "exec"
+ATTACH = "attach"
+PORT_FORWARD = "portForward"
 POD_HTTP = "podHTTP"  # Not the kubelet's: a request to a Pod's own address, which its node delivers.
 
 

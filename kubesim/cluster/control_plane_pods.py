@@ -36,7 +36,8 @@ NAMESPACE = "kube-system"
 VERSION = "v1.36.2"
 ETCD_VERSION = "3.6.8-0"
 REVISIONS_BUMPED = 1_000_000_000  # As `etcdutl snapshot restore --bump-revision`: every watch begins anew.
-SERVICES, PODS_CIDR = "10.96.0.0/12", "10.244.0.0/16"
+SERVICES = "10.96.0.0/12"
+PODS_CIDR = "10.244.0.0/16"
 # By component: the directories and files of its machine that it mounts.
 CERTIFICATES = {"ca-certs": "/etc/ssl/certs", "k8s-certs": "/etc/kubernetes/pki"}
 HOST_PATHS = {
@@ -127,7 +128,8 @@ class ControlPlanePods:
             cluster.runtimes[self.node.name]
         ):
             return
-        process, runs = container.name.removeprefix("kube-"), container.state is ContainerState.RUNNING
+        process = container.name.removeprefix("kube-")
+        runs = container.state is ContainerState.RUNNING
         if process == "etcd":
             if runs:
                 self._restore_etcd(cluster)

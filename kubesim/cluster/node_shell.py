@@ -45,13 +45,15 @@ ETCD_ONLY = (
 
 async def run_shell(cluster: SimCluster, node: NodeConfig, words: list[str], session: Session, *, tty: bool) -> None:
     """Runs a program on the machine of `node` until it, the machine or the session ends."""
-    runtime, host = cluster.runtimes[node.name], cluster.faults.hosts[node.name]
+    runtime = cluster.runtimes[node.name]
+    host = cluster.faults.hosts[node.name]
     files = Files((Volume("", runtime.written_files),))
     manifests = written_manifests(runtime)
 
     def look_at_manifests() -> None:
         nonlocal manifests
-        before, manifests = manifests, written_manifests(runtime)
+        before = manifests
+        manifests = written_manifests(runtime)
         if manifests != before and isinstance(kubelet := cluster.running(f"kubelet/{node.name}"), Kubelet):
             kubelet.read_manifests()
 
@@ -115,7 +117,8 @@ def etcd_tool(cluster: SimCluster, verbs: Sequence[str], shell: Shell, words: Se
         return failed(ETCD_ONLY)
     if not isinstance(cluster.etcd, Balancer):
         return failed("kubesim saves and restores only an etcd of several members here: --etcd-members 3")
-    verb, path = rest[1], shell.path(rest[2])
+    verb = rest[1]
+    path = shell.path(rest[2])
     if verb == "save":
         problem = shell.files.write(path, zlib.compress(msgspec.msgpack.encode(cluster.etcd.cluster.take_snapshot())))
         return failed(f"could not open {rest[2]} ({problem})") if problem else Result(f"Snapshot saved at {rest[2]}\n")

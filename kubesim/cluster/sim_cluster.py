@@ -435,7 +435,8 @@ class SimCluster(Looking):
 # simulated world (kubectl, the observer) is answered by any that runs, and so are kube-proxies, whose watches are
 # shared.
 
-APISERVER, LOAD_BALANCER = "apiserver", "load-balancer"
+APISERVER = "apiserver"
+LOAD_BALANCER = "load-balancer"
 FIRST_ADDRESS = 220  # 192.168.49.220: out of the way of nodes and of etcd.
 ANY_THAT_RUNS = ("kubectl", "observer", "kube-proxy", "network-policy")
 
@@ -502,7 +503,8 @@ class ApiServers(Entrance):
         return LocalFront(self._sim, self.running, transport, credential, login)
 
     def _way(self, source: str) -> Transport:
-        sim, gate = self._sim, self._gate
+        sim = self._sim
+        gate = self._gate
         if not self._entrances or source in ANY_THAT_RUNS:
             return InProcessTransport(sim, self, source=source, gate=gate)
         if source not in self._ways:

@@ -65,7 +65,8 @@ class Waiting:
     async def settle(self, quiet_seconds: float = 30, *, timeout_seconds: float = 3600) -> None:
         """Lets time pass until nothing but heartbeats was written for `quiet_seconds`."""
         await self._instant_over()  # What the caller has just written counts.
-        clock, quiet_ns = self.sim.clock, nanoseconds(quiet_seconds)
+        clock = self.sim.clock
+        quiet_ns = nanoseconds(quiet_seconds)
         deadline_ns = clock.now_ns() + nanoseconds(timeout_seconds)
         while (rest_ns := self._last_change_ns + quiet_ns - clock.now_ns()) > 0:
             if clock.now_ns() >= deadline_ns:

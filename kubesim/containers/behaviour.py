@@ -120,12 +120,15 @@ class Behaviour(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fiel
     def usage_at(self, seconds: float) -> tuple[int, int]:
         """Thousandths of a core and bytes, some seconds after the start, without what requests cost."""
         before = Usage(0.0, self.cpu_milli, self.memory_bytes)
-        cpu, memory = float(self.cpu_milli), float(self.memory_bytes)
+        cpu = float(self.cpu_milli)
+        memory = float(self.memory_bytes)
         for point in self.usage:
             wanted = self.memory_bytes if point.memory_bytes is None else point.memory_bytes
             at = msgspec.structs.replace(point, memory_bytes=wanted)
             if point.after_seconds <= seconds:
-                before, cpu, memory = at, float(at.cpu_milli), float(wanted)
+                before = at
+                cpu = float(at.cpu_milli)
+                memory = float(wanted)
             elif at.ramp:
                 share = (seconds - before.after_seconds) / (at.after_seconds - before.after_seconds)
                 cpu += (at.cpu_milli - before.cpu_milli) * share

@@ -14,13 +14,17 @@ from kubesim.containers.container import Container
 from kubesim.containers.environment import File
 
 FOLDER = "/sys/fs/cgroup"
-PERIOD_US, QUOTA_US_MIN = 100_000, 1000
-SHARES_MIN, SHARES_MAX, SHARES_OF_A_CORE = 2, 262144, 1024
+PERIOD_US = 100_000
+QUOTA_US_MIN = 1000
+SHARES_MIN = 2
+SHARES_MAX = 262144
+SHARES_OF_A_CORE = 1024
 
 
 def cgroup_files(container: Container) -> dict[str, File]:
     """The limits and the weight of a container, by path."""
-    cpu, memory = container.limit("cpu"), container.limit("memory")
+    cpu = container.limit("cpu")
+    memory = container.limit("memory")
     resources = container.spec.resources if container.spec is not None else None
     requested = resources.requests.get("cpu") if resources is not None else None
     quota = max(cpu * PERIOD_US // 1000, QUOTA_US_MIN) if cpu else "max"

@@ -51,7 +51,8 @@ def uses_network(words: tuple[str, ...]) -> bool:
 @lru_cache(maxsize=1024)
 def run_words(words: tuple[str, ...]) -> Outcome | None:
     """How a command ends that is no script; None if it has to be played."""
-    name, rest = words[0].rsplit("/", 1)[-1], words[1:]
+    name = words[0].rsplit("/", 1)[-1]
+    rest = words[1:]
     if name == "sleep":
         return Outcome(sleep_seconds(rest))
     if name == "false":

@@ -95,7 +95,8 @@ def servers_of(known: KnownImage) -> set[str]:
 
 def main_command(main: Main, image: str) -> str:
     """Process 1 as `ps` shows it."""
-    known, words = main.known, main.words
+    known = main.known
+    words = main.words
     if main.is_own and known is not None:
         is_script = not known.entrypoint or PASSES_ON.search(known.entrypoint[-1])
         program = known.server or known.cmd[:1] if is_script else known.entrypoint
@@ -116,7 +117,8 @@ def leaves_message(spec: ContainerSpec) -> bool:
 
 def prompt_of(main: Main) -> Words:
     """The words of process 1 if it reads commands from its input: a shell, or the client of a database."""
-    known, words = main.known, main.words
+    known = main.known
+    words = main.words
     if main.is_own:
         if known is None or not (known.is_base and known.shell) or (known.entrypoint and not known.cmd):
             return ()

@@ -69,7 +69,8 @@ NOTHING = Around()
 
 def foresee(words: Sequence[str], known: KnownImage | None = None, around: Around = NOTHING) -> Foresight:
     """How a program ends that is started with `words`."""
-    text, is_script = " ".join(words), words[0].rsplit("/", 1)[-1] in SHELLS
+    text = " ".join(words)
+    is_script = words[0].rsplit("/", 1)[-1] in SHELLS
     # A script names the variables that it reads; any other program may read all but those that every container has.
     named = tuple(
         (name, value) for name, value in around.variables.items()
@@ -103,7 +104,9 @@ def _played(words: tuple[str, ...], environment: ContainerEnvironment, how: str)
     from kubesim.containers.shell import Interpreter
     from kubesim.containers.shell.files import Files
 
-    files, seconds, cores = Files(), 0.0, 0
+    files = Files()
+    seconds = 0.0
+    cores = 0
     program = Interpreter(environment, files, lambda: 0, unknown=how, foresees=True).command(words)
     slices = 0
     try:

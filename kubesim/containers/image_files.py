@@ -60,9 +60,11 @@ def with_folders(files: Mapping[str, File]) -> dict[str, File]:
 def files_of(known: KnownImage | None) -> Mapping[str, File]:
     """The files of an image by path; None is any."""
     files = {f"{path}/": File(mode=MODES.get(path, DIRECTORY.mode)) for path in FOLDERS}
-    users, release = "root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/home:/bin/false\n", OS_RELEASES[""]
+    users = "root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/home:/bin/false\n"
+    release = OS_RELEASES[""]
     if known is not None:
-        name, number = known.user.partition(":")[0], known.user_id
+        name = known.user.partition(":")[0]
+        number = known.user_id
         if name.isidentifier() and f"{name}:" not in users:
             users += f"{name}:x:{number}:{number}::/home/{name}:/bin/sh\n"
         release = OS_RELEASES.get(known.name, OS_RELEASES.get(known.base, release))

@@ -167,7 +167,8 @@ def user_id(user: str) -> int:
 @lru_cache(maxsize=4096)
 def known_image(image: str) -> KnownImage | None:
     """What the table says of an image, with the variant and the version of its tag."""
-    repository, tag = repository_of(image), split_image(image.partition("@")[0])[2]
+    repository = repository_of(image)
+    tag = split_image(image.partition("@")[0])[2]
     path = repository
     while path not in table():
         _, slash, path = path.partition("/")

@@ -111,10 +111,12 @@ def _is_builtin(name: str) -> bool:
 
 def listens_at(container: Container, port: int, protocol: str = "TCP") -> bool:
     """Whether the program of a container listens at a port, as far as its Pod and its row say."""
-    listener, spec = listener_of(container.main), container.spec
+    listener = listener_of(container.main)
+    spec = container.spec
     if listener is None or spec is None:
         return False
-    variables, is_wanted = container.environment or {}, (port, protocol) in wanted_ports(spec)
+    variables = container.environment or {}
+    is_wanted = (port, protocol) in wanted_ports(spec)
     named = numbers_in((*listener.words, *(variables.get(each.name, each.value or "") for each in spec.env)))
     known = listener.known
     if known is None or not known.ports:
@@ -135,7 +137,8 @@ def listens_at(container: Container, port: int, protocol: str = "TCP") -> bool:
 
 def follows_services(container: Container) -> bool:
     """Whether nothing but a Service says where its program listens."""
-    listener, spec = listener_of(container.main), container.spec
+    listener = listener_of(container.main)
+    spec = container.spec
     if listener is None or spec is None or (listener.known is not None and listener.known.ports):
         return False
     return not container.behaviour.http and not wanted_ports(spec)

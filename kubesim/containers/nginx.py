@@ -21,7 +21,9 @@ from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.web_servers import NGINX_ERROR, NGINX_PAGE, REASONS, TYPES, Readable, Tls
 
-MAIN, FOLDER, ROOT = "/etc/nginx/nginx.conf", "/etc/nginx/conf.d", "/usr/share/nginx/html"
+MAIN = "/etc/nginx/nginx.conf"
+FOLDER = "/etc/nginx/conf.d"
+ROOT = "/usr/share/nginx/html"
 DEFAULT_MAIN = """user  nginx;
 worker_processes  auto;
 
@@ -78,7 +80,8 @@ class Directive(NamedTuple):
 def parse(text: str, path: str) -> tuple[Directive, ...]:
     """The directives of a file; ConfigurationError if it is none."""
     tokens: list[tuple[str, bool, int]] = []  # Text, whether it is a sign, line.
-    place, line = 0, 1
+    place = 0
+    line = 1
     while place < len(text):
         match = TOKEN.match(text, place)
         if match is None:

@@ -79,7 +79,8 @@ class Profile(msgspec.Struct, frozen=True):
 
     def of_main(self, main: Main, around: Around) -> Behaviour:
         """What process 1 does, by its row and its words."""
-        known, words = main.known, main.words
+        known = main.known
+        words = main.words
         own = known.behaviour if known is not None else self.default
         name = known.name if known is not None else ""
         if main.is_own:
@@ -150,7 +151,8 @@ def behaviour_of(spec: ContainerSpec, main: Main, profile: Profile, around: Arou
     """What a container does whose behaviour is not set."""
     if error := start_error(spec, main, around):
         return Behaviour(start_error=error)
-    known, behaviour = main.known, profile.of_main(main, around)
+    known = main.known
+    behaviour = profile.of_main(main, around)
     if spec.stdin and (prompt_of(main) or (main.is_own and known is not None and known.is_base and known.shell)):
         return msgspec.structs.replace(behaviour, run_seconds=None, stop_seconds=None)
     listener = listener_of(main) if known is not None else None

@@ -144,9 +144,11 @@ Program = Generator[Effect, bytes | None, int]  # Returns its exit code.
 Answering = Generator[Effect, bytes | None, HttpAnswer]
 
 Result = TypeVar("Result")
-OUT, ERR = STDOUT, STDERR
+OUT = STDOUT
+ERR = STDERR
 KEPT_BYTES = 8 << 20  # Of what a program holds beyond this, only the count is real.
-FILL_BYTES, FILL_SECONDS = 64 << 20, 0.5
+FILL_BYTES = 64 << 20
+FILL_SECONDS = 0.5
 PREEMPT = Sleep(0.0)  # A time slice is over, and the event loop must run. Compare with `is`: `sleep 0` is equal.
 SLICES_AT_ONCE_MAX = 20  # For a runner that cannot return to the event loop.
 

@@ -59,12 +59,14 @@ def encoded(reply: Reply) -> bytes:
 def decoded(data: bytes) -> tuple[Reply, bytes]:
     """The first answer in RESP, and what follows it."""
     head, _, rest = data.partition(b"\r\n")
-    sign, text = head[:1], head[1:].decode(errors="replace")
+    sign = head[:1]
+    text = head[1:].decode(errors="replace")
     if sign in (b"+", b"-"):
         return Status(text) if sign == b"+" else RedisError(text), rest
     if sign not in (b":", b"$", b"*") or not text.lstrip("-").isdecimal():
         return RedisError(f'Protocol error, got "{sign.decode(errors="replace")}" as reply type byte'), b""
-    number, found = int(text), []
+    number = int(text)
+    found = []
     if sign != b"*":
         return (
             (number, rest)
@@ -149,7 +151,8 @@ class Redis:
         return decoded(dial.reply.body)[1] if dial.reply is not None else b""
 
     def _run(self, typed: str, words: list[str]) -> Reply:
-        verb, now = typed.lower(), self._unix_ns() // NANOSECONDS_PER_SECOND
+        verb = typed.lower()
+        now = self._unix_ns() // NANOSECONDS_PER_SECOND
         self._keys = {key: each for key, each in self._keys.items() if each[2] is None or each[2] > now}
         writes = WRITING.fullmatch(verb)
         if not writes and not READING.fullmatch(verb):
@@ -206,7 +209,8 @@ class Redis:
         return OK
 
     def _info(self) -> dict[str, list[str]]:
-        known, settings = self._environment.known, self.settings
+        known = self._environment.known
+        settings = self.settings
         host, _, port = settings["replicaof"].partition(" ")
         replica = ["role:slave", f"master_host:{host}", f"master_port:{port}", "master_link_status:up"]
         return {
@@ -266,7 +270,8 @@ class Redis:
         wrong = RedisError(f"ERR wrong number of arguments for '{verb}' command")
         if not words or verb[0] not in TYPES or verb.startswith("set"):
             return wrong
-        kind, rest = TYPES[verb[0]], words[1:]
+        kind = TYPES[verb[0]]
+        rest = words[1:]
         found = self._value(words[0], kind, [] if kind == "list" else {})
         before = len(found)
         match [verb, *rest]:

@@ -53,13 +53,17 @@ if TYPE_CHECKING:
 
 HTDOCS = "/usr/local/apache2/htdocs"
 PAUSE = Running(1, "65535", "/pause")
-WORKERS, WORKER_PIDS = 2, 28  # How many nginx has, and how far their numbers are from that of their master.
+# How many nginx has, and how far their numbers are from that of their master.
+WORKERS = 2
+WORKER_PIDS = 28
 TLS_PORT = 443  # Known servers speak TLS there, and at 8443 and the like.
 KUBELET_PORT = 10250
 ANY = (80, 8080)  # Where a program of which nothing is known but its answers listens.
 PLAIN = {"Content-Type": "text/plain; charset=utf-8"}
 GO_WANTS_TLS = HttpAnswer(400, PLAIN, b"Client sent an HTTP request to an HTTPS server.\n")
-MESSAGE_BYTES, LOG_BYTES, LOG_LINES = 4096, 2048, 80
+MESSAGE_BYTES = 4096
+LOG_BYTES = 2048
+LOG_LINES = 80
 
 
 class ExecError(Exception):
@@ -150,7 +154,8 @@ class RunningContainer:
         """Whether process 1 is a script that we play, so that its files are what they would be."""
         from kubesim.containers.shell.programs import is_played
 
-        main, behaviour = self.container.main, self.container.behaviour
+        main = self.container.main
+        behaviour = self.container.behaviour
         if main.is_own or behaviour.log or behaviour.start_error or not self._profile.interprets_commands:
             return False
         return is_played(main.known, main.words) or bool(missing(main.known, main.words[0]))
@@ -179,7 +184,8 @@ class RunningContainer:
     def entrypoint(self, environment: ContainerEnvironment) -> Program:
         """The program that is process 1, to be run from its beginning."""
         assert self.container.spec is not None, "a started container has a specification"
-        clock, unknown = self._clock.unix_ns, self._as_main()
+        clock = self._clock.unix_ns
+        unknown = self._as_main()
         self._main_shell = self._interpreter(environment, clock, tty=self.container.spec.tty, unknown=unknown)
         return self._main_shell.command(self.container.main.words)
 
@@ -205,13 +211,16 @@ class RunningContainer:
 
     def reload(self) -> None:
         """SIGHUP: nginx reads its configuration again and has new workers, unless that has an error."""
-        before, self._nginx = self._nginx, None
+        before = self._nginx
+        self._nginx = None
         try:
             if self._site() is None:
                 return
-            self._reloads, said = self._reloads + 1, "[notice] 1#1: signal 1 (SIGHUP) received, reconfiguring"
+            self._reloads = self._reloads + 1
+            said = "[notice] 1#1: signal 1 (SIGHUP) received, reconfiguring"
         except ConfigurationError as error:
-            self._nginx, said = before, f"[emerg] 1#1: {error}"
+            self._nginx = before
+            said = f"[emerg] 1#1: {error}"
         now_ns = self._clock.unix_ns()
         self.log(self.bare).append(now_ns, ERR, f"{date_of(now_ns):%Y/%m/%d %H:%M:%S} {said}\n".encode())
 
@@ -220,7 +229,8 @@ class RunningContainer:
         first = self._runtime.first_processes(self.container)
         found = [] if 1 in first else [PAUSE]
         for pid, inside in first.items():
-            text, user = main_command(inside.container.main, inside.container.image), inside.bare.user_id
+            text = main_command(inside.container.main, inside.container.image)
+            user = inside.bare.user_id
             found.append(Running(pid, str(user or "root"), text))
             for number in range(WORKERS * text.startswith("nginx: master")):
                 worker = pid + WORKER_PIDS + WORKERS * inside._reloads + number
@@ -270,7 +280,8 @@ class RunningContainer:
             from kubesim.containers.redis import Redis
             from kubesim.containers.sql import SqlServer
 
-            environment, clock = self.environment or self.bare, self._clock.unix_ns
+            environment = self.environment or self.bare
+            clock = self._clock.unix_ns
             if listener.serves == "redis":
                 words = listener.words or (listener.known.cmd if listener.known is not None else ())
                 self._database = ServeBytes(0, Redis(self.files, environment, words, clock).answer, TCP)
@@ -280,13 +291,15 @@ class RunningContainer:
 
     def page(self, port: int) -> Page | None:
         """What answers HTTP at a port; None if nothing does, or not yet."""
-        container, spec = self.container, self.container.spec
+        container = self.container
+        spec = self.container.spec
         if not self._is_up() or spec is None:
             return None
         server = self._servers.get((TCP, port))
         if isinstance(server, ServeHttp):
             return page_of(server, lambda: self._runtime.count_request(container))
-        listener, told = listener_of(container.main), container.behaviour.http
+        listener = listener_of(container.main)
+        told = container.behaviour.http
         page = self._own_page(listener, port) if listener is not None else None
         if told and (self.listens(port) or port in (*(each.port for each in told), *(() if spec.ports else ANY))):
             page = page or self._unknown_page()
@@ -297,7 +310,8 @@ class RunningContainer:
 
     def show(self, environment: ContainerEnvironment) -> str:
         """What volumes have now; returns why its server cannot start with that, or ""."""
-        self.environment, self._nginx = environment, None
+        self.environment = environment
+        self._nginx = None
         self.files.show(environment)
         for name in self.files.entries(TEMPLATES):
             if name.endswith(".template") and (text := self.files.read(f"{TEMPLATES}/{name}")):
@@ -430,7 +444,8 @@ class RunningContainer:
             self.environment = environment
         if self.container.spec is not None:
             environment.main_command = main_command(self.container.main, self.container.image)
-            environment.row, environment.running = self.container.main.known, self._running
+            environment.row = self.container.main.known
+            environment.running = self._running
             environment.explains_empty_log = self.container.explains_empty_log
             environment.files = environment.files | cgroup_files(self.container) | self._files_of_others()
         return Interpreter(environment, self.files, unix_ns, is_terminal=tty, unknown=unknown)
@@ -440,7 +455,8 @@ class RunningContainer:
         return ENDS if self.container.ends else SERVES
 
     def _source(self, environment: ContainerEnvironment) -> Source:
-        container, spec = self.container, self.container.spec
+        container = self.container
+        spec = self.container.spec
         if container.behaviour.log:
             return printed_lines(container.behaviour.log, self._started_unix_ns)
         if spec is None or not self._profile.interprets_commands or (spec.stdin and prompt_of(container.main)):
@@ -466,7 +482,8 @@ class RunningContainer:
 
 def bare_environment(container: Container) -> ContainerEnvironment:
     """What process 1 finds, without its Pod and the content of volumes."""
-    spec, known = container.spec or ContainerSpec(image=container.image), container.main.known
+    spec = container.spec or ContainerSpec(image=container.image)
+    known = container.main.known
     context = spec.security_context or {}
     return ContainerEnvironment(
         variables=dict(container.environment or {}), image=spec.image, row=known,

@@ -73,11 +73,11 @@ def _trapped(script: str, handler: str, behaviour: Behaviour) -> Behaviour:
     """A shell with a trap for SIGTERM: it ends if the handler does, once the command before it is through."""
     function = re.search(rf"\b{re.escape(handler)}\s*\(\)\s*\{{([^}}]*)\}}", script) if handler.isidentifier() else None
     body = function[1] if function else handler
-    end, rest = re.search(r"\bexit\b\s*(\d*)", body), script.replace(body, "", 1)
-    waits, loops = (
-        re.search(r"\bwait\b", rest),
-        LOOP.search(rest),
-    )  # `wait` is the only command that a signal interrupts.
+    end = re.search(r"\bexit\b\s*(\d*)", body)
+    rest = script.replace(body, "", 1)
+    # `wait` is the only command that a signal interrupts.
+    waits = re.search(r"\bwait\b", rest)
+    loops = LOOP.search(rest)
     pauses, own = ([sleep_seconds((each,)) for each in SLEEP.findall(text)] for text in (rest, body))
     if handler in ("", "-") or not (waits or (loops and None not in pauses)):
         return _ignoring(behaviour)

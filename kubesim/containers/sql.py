@@ -176,7 +176,8 @@ class SqlServer:
             return Table()  # Users, privileges, settings.
         named = re.search(r"\b(?:from|into|table|update|exists)\s+(\w+)\.", statement, re.IGNORECASE)
         if named and named[1] in self._databases() and named[1] not in SYSTEM[self._dialect]:
-            database, statement = named[1], statement.replace(f" {named[1]}.", " ")
+            database = named[1]
+            statement = statement.replace(f" {named[1]}.", " ")
         if not database and not named and not plain.startswith("select"):
             return Table(error="ERROR 1046 (3D000): No database selected")
         for pattern, replacement in AS_SQLITE if plain.startswith("create") else ():
@@ -210,7 +211,8 @@ class SqlServer:
         """Statements reach no file, no chance and only the cluster's clock, and they end."""
         import sqlite3
 
-        now, version = f"{date_of(self._unix_ns()):%Y-%m-%d %H:%M:%S}", self._known.version if self._known else ""
+        now = f"{date_of(self._unix_ns()):%Y-%m-%d %H:%M:%S}"
+        version = self._known.version if self._known else ""
         constants = {
             "now": now, "current_timestamp": now, "current_date": now[:10], "current_time": now[11:],
             "database": database, "current_database": database,

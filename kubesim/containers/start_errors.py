@@ -22,11 +22,9 @@ from kubesim.containers.known_images import Demand, KnownImage
 
 RUNC_BYTES = 3 << 20  # What runc itself needs in a container's cgroup.
 INIT_KILLED = "container init was OOM-killed (memory limit too low?)"
-READ_ONLY, DENIED, NOT_PERMITTED = (
-    (30, "Read-only file system"),
-    (13, "Permission denied"),
-    (1, "Operation not permitted"),
-)
+READ_ONLY = (30, "Read-only file system")
+DENIED = (13, "Permission denied")
+NOT_PERMITTED = (1, "Operation not permitted")
 
 
 def runc_words(why: str) -> str:
@@ -36,7 +34,8 @@ def runc_words(why: str) -> str:
 
 def start_error(spec: ContainerSpec, main: Main, around: Around) -> str:
     """runc's reason why process 1 cannot be started; "" if it can."""
-    limit, mounted = spec.resources.limits.get("memory") if spec.resources is not None else None, around.mounted
+    limit = spec.resources.limits.get("memory") if spec.resources is not None else None
+    mounted = around.mounted
     if limit is not None and 0 < value(limit) < RUNC_BYTES:
         return INIT_KILLED
     if not (main.is_direct or around.plugins or spec.working_dir):

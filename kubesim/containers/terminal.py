@@ -224,7 +224,8 @@ class Terminal(Runner):
         if isinstance(effect, Read):
             return await self.read(effect)
         if isinstance(effect, Sleep):
-            now, left = asyncio.get_running_loop().time, effect.seconds
+            now = asyncio.get_running_loop().time
+            left = effect.seconds
             due = now() + (left or 0)
             while self._steps_left is None and not self.is_stopped() and not await self.woken(left):
                 left = None if left is None else max(0.0, due - now())  # What is typed meanwhile does not end it.
@@ -251,7 +252,8 @@ class Terminal(Runner):
         self._editor.begin(None)
         if self._lines:
             return self._lines.pop(0)
-        rest, self._buffer = self._buffer, b""
+        rest = self._buffer
+        self._buffer = b""
         return rest
 
     def hang_up(self) -> None:
@@ -263,7 +265,8 @@ class Terminal(Runner):
         if frame is None and (self._ended or self._tty):
             self.hang_up()
         elif frame is None:
-            self._ended, self._steps_left = True, STEPS_ALONE_MAX
+            self._ended = True
+            self._steps_left = STEPS_ALONE_MAX
         elif frame.channel == STDIN:
             if self._tty:
                 for event in self._editor.type(frame.data):
@@ -282,7 +285,8 @@ class Terminal(Runner):
 
 # -- what is typed ----------------------------------------------------------------------------------------
 
-INTERRUPT, END = b"\x03", b"\x04"
+INTERRUPT = b"\x03"
+END = b"\x04"
 KEY = re.compile(r"\033(?:\[[0-9;]*[A-Za-z~]|O[A-Z]|.)|\r\n?|.", re.DOTALL)
 KEYS = {  # Of terminals, as the letter that does the same with Ctrl.
     "\033[A": "\x10", "\033[B": "\x0e", "\033[C": "\x06", "\033[D": "\x02", "\033[H": "\x01", "\033[F": "\x05",
@@ -305,26 +309,32 @@ class LineEditor:
 
     def begin(self, editing: Editing | None) -> None:
         """A shell asks for a line, or with None another program: that has only the keys of the kernel."""
-        self._editing, self._back = editing, 0
+        self._editing = editing
+        self._back = 0
 
     def type(self, data: bytes) -> list[bytes]:
         """Takes keys; returns the lines that were ended, and `INTERRUPT` and `END`."""
         text = self._decoder.decode(data)
         if match := re.search(r"\033(?:O|\[[0-9;]*)?$", self._key + text):  # The rest of a key is still to come.
-            text, self._key = (self._key + text)[: match.start()], match[0]
+            text = (self._key + text)[: match.start()]
+            self._key = match[0]
         else:
-            text, self._key = self._key + text, ""
+            text = self._key + text
+            self._key = ""
         events = [self._press(KEYS.get(key, key)) for key in KEY.findall(text)]
         return [event for event in events if event is not None]
 
     def _press(self, key: str) -> bytes | None:
         if key in ("\r", "\n", "\r\n"):
             self._show("\r\n")
-            line, self._text, self._place = f"{self._text}\n".encode(), "", 0
+            line = f"{self._text}\n".encode()
+            self._text = ""
+            self._place = 0
             return line
         if key == "\x03":
             self._show("^C\r\n")
-            self._text, self._place = "", 0
+            self._text = ""
+            self._place = 0
             return INTERRUPT
         if key == "\x04" and not self._text:
             return END
@@ -361,7 +371,8 @@ class LineEditor:
     def _complete(self, editing: Editing) -> None:
         """Adds what all possible words have in common, or shows them."""
         before = self._text[: self._place]
-        word, found = before.rpartition(" ")[2], editing.complete(before)
+        word = before.rpartition(" ")[2]
+        found = editing.complete(before)
         more = common_beginning(found)[len(word) :] if found else ""
         if len(found) == 1 and not found[0].endswith(("/", "=")):
             more += " "
@@ -381,7 +392,8 @@ class LineEditor:
             self._move(len(text) + len(end), place, text)
         else:
             self._move(self._place, place)
-        self._text, self._place = text, place
+        self._text = text
+        self._place = place
 
     def _move(self, begin: int, end: int, text: str = "") -> None:
         """Moves the cursor, by writing again what is to its right."""

@@ -209,7 +209,8 @@ def page_in_arguments(name: str, words: Sequence[str], files: Readable, folder: 
 
     `name` is that of its row, if it has one; `folder` is where it runs.
     """
-    options, program = options_of(words), name or "".join(words[:1]).rpartition("/")[2]
+    options = options_of(words)
+    program = name or "".join(words[:1]).rpartition("/")[2]
     number = next((word for word in words if word.isdigit()), "")
     if program == "http-echo" and ("text" in options or "listen" in options):
         text = options.get("text", "hello-world")

@@ -87,7 +87,8 @@ async def apply(session: Session) -> None:
     printer = Printer(session)
     _check(session)
     prunable = await _prunable(session)
-    infos, applied = await from_files(session), []
+    infos = await from_files(session)
+    applied = []
     if not infos and not session.failures:
         raise KubectlError("no objects passed to apply")
     session.failures[:] = [(0, error) for _, error in session.failures]  # Those of reading are printed first.
@@ -108,7 +109,8 @@ async def apply(session: Session) -> None:
 
 
 def _check(session: Session) -> None:
-    command, dry_run = session.command, session.dry_run
+    command = session.command
+    dry_run = session.dry_run
     check_files(session)
     check_all(session)
     on_server, is_forced, prunes = map(command.switch, ("server-side", "force", "prune"))
@@ -286,7 +288,8 @@ async def _take_over(session: Session, info: Info, obj: Object) -> Object:
 
 async def _inherit_fields(session: Session, live: Info) -> bool:
     """Rewrites managedFields, if client-side apply still has an entry there. Returns whether it had."""
-    obj, manager = live.object, _manager(session)
+    obj = live.object
+    manager = _manager(session)
     former = _annotation_owners(obj, "Update")
     if not former:
         return False
@@ -397,7 +400,8 @@ async def diff(session: Session) -> int:
     try:
         _check(session)
         versions = [(info, *await _before_and_after(session, info)) for info in await from_files(session)]
-        texts, results = [_difference(session, *each) for each in versions], [after for _, _, after in versions]
+        texts = [_difference(session, *each) for each in versions]
+        results = [after for _, _, after in versions]
         for info in await _left_over(session, await _prunable(session), results):
             texts.append(_difference(session, info, info.object, {}))
     except FAILURES as error:
@@ -433,7 +437,8 @@ async def _dry_run(session: Session, info: Info, *, locks: bool) -> tuple[Object
 def _difference(session: Session, info: Info, before: Object, after: Object) -> str:
     from difflib import unified_diff
 
-    command, row = session.command, info.resource
+    command = session.command
+    row = info.resource
     if row.gvk == ("v1", "Secret") and not command.switch("show-secrets"):
         before, after = _masked(before, after, "before"), _masked(after, before, "after")
     shown = [obj if command.switch("show-managed-fields") else without_managers(obj) for obj in (before, after)]

@@ -34,7 +34,8 @@ async def _review(session: Session, row: kinds.Resource, **fields: Object) -> Ob
 
 async def whoami(session: Session) -> None:
     """The user and the groups that the server sees."""
-    printer, review = Printer(session, is_typed=True), await _review(session, kinds.SELF_SUBJECT_REVIEWS)
+    printer = Printer(session, is_typed=True)
+    review = await _review(session, kinds.SELF_SUBJECT_REVIEWS)
     if printer.format:
         printer.print(review)
         return
@@ -121,17 +122,24 @@ async def reconcile(session: Session) -> None:
 
 
 async def _reconcile(session: Session, info: Info, printer: Printer) -> None:
-    wanted, now = info.object, {}
+    wanted = info.object
+    now = {}
     with suppress(NotFoundError):
         now = await session.send("get", *info[:3])
     part, flag = ("subjects", "subjects") if info.resource.kind.endswith("Binding") else ("rules", "permissions")
-    old, new, extra = now.get(part) or [], wanted.get(part) or [], []
+    old = now.get(part) or []
+    new = wanted.get(part) or []
+    extra = []
     if not isinstance(new, list) or not all(isinstance(each, dict) for each in new):
         raise KubectlError(f"{info.source}: {part} of {info.text} must be a list of objects")
     if not now:
-        how, result, missing = "create", wanted, new
+        how = "create"
+        result = wanted
+        missing = new
     elif _in_go(now.get("roleRef", {}), "subjects") != _in_go(wanted.get("roleRef", {}), "subjects"):
-        how, result, missing = "recreate", wanted, []
+        how = "recreate"
+        result = wanted
+        missing = []
     else:
         missing = _beyond(old, new, part)
         extra = _beyond(new, old, part) if session.command.switch(f"remove-extra-{flag}") else []
@@ -204,7 +212,8 @@ def _in_go(item: Object, part: str) -> str:
 
 async def decide(session: Session) -> None:
     """`certificate approve` and `deny`: a condition on the request. A controller signs what is approved."""
-    names, verb = session.command.arguments, session.command.verb.path[-1]
+    names = session.command.arguments
+    verb = session.command.verb.path[-1]
     decision, opposite = ("Approved", "Denied") if verb == "approve" else ("Denied", "Approved")
     if not names and not has_files(session):
         raise KubectlError("one or more CSRs must be specified as <name> or -f <filename>")

@@ -131,7 +131,8 @@ async def named(session: Session, words: Sequence[str], *, all_by_default: bool 
 def _kinds_and_names(words: Sequence[str]) -> list[tuple[str, str]]:
     slashes = ["/" in word for word in words]
     if not any(slashes):
-        kinds, names = words[0], list(words[1:])
+        kinds = words[0]
+        names = list(words[1:])
         while kinds.endswith(",") and names:
             kinds += names.pop(0)
         if "" in names or not kinds.strip(","):
@@ -230,7 +231,8 @@ def has_files(session: Session) -> bool:
 
 async def from_files(session: Session) -> list[Info]:
     """The objects of -f and -k that -l chooses."""
-    command, selector = session.command, parsed_selector(selectors(session).label_selector)
+    command = session.command
+    selector = parsed_selector(selectors(session).label_selector)
     infos: list[Info] = []
     for document in _kustomized(session) if command.flag("kustomize") else await documents(session):
         with continuing(session, document):
@@ -241,7 +243,8 @@ async def from_files(session: Session) -> list[Info]:
 
 def _kustomized(session: Session) -> list[Document]:
     """`-k` runs the verb `kustomize`, which like every verb is imported by its name."""
-    command, folder = session.command, session.command.flag("kustomize")
+    command = session.command
+    folder = session.command.flag("kustomize")
     if command.values("filename"):
         raise KubectlError("only one of -f or -k can be specified")
     if command.switch("recursive"):
@@ -260,7 +263,8 @@ def parsed_selector(text: str) -> Selector:
 async def info_of(session: Session, document: Document, earlier: Sequence[Info] = ()) -> Info:
     """A document with its resource and namespace. In a step, an `earlier` one may define its kind."""
     obj, source, place, manifest = document
-    name, namespace = obj["metadata"].get("name") or "", obj["metadata"].get("namespace") or ""
+    name = obj["metadata"].get("name") or ""
+    namespace = obj["metadata"].get("namespace") or ""
     resource = await resource_of(session, obj)
     if resource is None and session.is_step:
         resource = _about_to_be_defined(obj, earlier)
@@ -331,7 +335,8 @@ def _about_to_be_defined(obj: Object, earlier: Sequence[Info]) -> Resource | Non
     group, _, version = obj["apiVersion"].partition("/")
     for definition in (info.object for info in earlier if info.resource == CUSTOM_RESOURCE_DEFINITIONS):
         if (field(definition, "spec.group"), field(definition, "spec.names.kind")) == (group, obj["kind"]):
-            plural, is_namespaced = field(definition, "spec.names.plural"), field(definition, "spec.scope") != "Cluster"
+            plural = field(definition, "spec.names.plural")
+            is_namespaced = field(definition, "spec.scope") != "Cluster"
             return Resource(group, version, obj["kind"], plural, is_namespaced, custom=True)
     return None
 

@@ -41,11 +41,13 @@ POLL_SECONDS = 1
 
 async def patch(session: Session) -> None:
     """Sends the patch of the command line."""
-    command, printer = session.command, Printer(session, tells_dry_run=False)
+    command = session.command
+    printer = Printer(session, tells_dry_run=False)
     patch_type = PATCH_TYPES.get(command.flag("type").lower())
     if patch_type is None:
         raise KubectlError(f"--type must be one of [json merge strategic], not {quoted(command.flag('type'))}")
-    content, part = _patch_of(session, patch_type), command.flag("subresource")
+    content = _patch_of(session, patch_type)
+    part = command.flag("subresource")
     if session.is_step and not isinstance(content, list if patch_type == JSON_PATCH else dict):
         raise KubectlError(f"patch needs -p with {'a list of operations' if patch_type == JSON_PATCH else 'an object'}")
     if command.switch("local") and command.arguments:
@@ -65,7 +67,8 @@ async def patch(session: Session) -> None:
 
 
 def _patch_of(session: Session, patch_type: str) -> Any:
-    text, path = session.command.flag("patch"), session.command.flag("patch-file")
+    text = session.command.flag("patch")
+    path = session.command.flag("patch-file")
     if text and path:
         raise KubectlError("cannot specify --patch and --patch-file together")
     if not text and not path:
@@ -133,9 +136,12 @@ def _taken(session: Session, present: dict[str, str], changes: Changes) -> list[
 
 
 async def _change_metadata(session: Session, what: str, outcome: Callable[[Session, Info, Changes], str]) -> None:
-    command, printer = session.command, Printer(session)
+    command = session.command
+    printer = Printer(session)
     names, words = names_and_changes(command.arguments, what)
-    changes, lists, version = _changes(words, what), command.switch("list"), command.flag("resource-version")
+    changes = _changes(words, what)
+    lists = command.switch("list")
+    version = command.flag("resource-version")
     if lists and printer.format:
         raise KubectlError("--list and --output may not be specified together")
     if not names and not has_files(session):
@@ -149,7 +155,8 @@ async def _change_metadata(session: Session, what: str, outcome: Callable[[Sessi
     patch = with_fields({"metadata": {f"{what}s": changes}}, {"resourceVersion": version or None}, "metadata")
     for info in infos:
         with continuing(session, info):
-            done, obj = outcome(session, info, changes), merged(info.object, patch)
+            done = outcome(session, info, changes)
+            obj = merged(info.object, patch)
             if lists:
                 head = f"Listing {what}s for {info.resource.kind}.{info.resource.group}/{info.name}:\n"
                 lines = [f"{key}={value}\n" for key, value in sorted(obj["metadata"][f"{what}s"].items())]
@@ -183,7 +190,8 @@ def _changes(words: Sequence[str], what: str) -> Changes:
 
 async def scale(session: Session) -> None:
     """Sets one number, through the subresource `scale`."""
-    command, printer = session.command, Printer(session)
+    command = session.command
+    printer = Printer(session)
     replicas = int(command.flag("replicas"))
     if replicas < 0 and not session.is_step:
         raise KubectlError("The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0")
@@ -209,11 +217,13 @@ async def scale(session: Session) -> None:
 
 async def _precondition(session: Session, info: Info) -> Object:
     """Checks --current-replicas and --resource-version; returns what makes a patch fail if they no longer hold."""
-    count, version = int(session.command.flag("current-replicas")), session.command.flag("resource-version")
+    count = int(session.command.flag("current-replicas"))
+    version = session.command.flag("resource-version")
     if count < 0 and not version:
         return {}
     present = await session.send("get", *info[:3], subresource="scale")
-    replicas, revision = field(present, "spec.replicas") or 0, present["metadata"]["resourceVersion"]
+    replicas = field(present, "spec.replicas") or 0
+    revision = present["metadata"]["resourceVersion"]
     if count >= 0 and count != replicas:
         raise KubectlError(f"Expected replicas to be {count}, was {replicas}")
     if version and version != revision:

@@ -123,7 +123,9 @@ def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) 
         raise KubectlError(f"the built-in kubectl does not have {stranger}; the real one does")
     if stranger and not verb.path:
         raise KubectlError(f'unknown command {quoted(stranger)} for "kubectl"{suggestions(verb, stranger)}')
-    words, queue, has_dashes = list(verb.path), iter(others), False
+    words = list(verb.path)
+    queue = iter(others)
+    has_dashes = False
     flags: dict[str, tuple[str, ...]] = {}
     known = (tolerated or {}) | verb.flags
     for part in queue:
@@ -149,7 +151,9 @@ def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) 
 
 def find_verb(parts: Sequence[str]) -> tuple[Verb, list[str], str]:
     """The verb, all other words, and the first word that is neither flag nor verb. Flags may stand before a verb."""
-    verb, others, at = root(), list(parts), 0
+    verb = root()
+    others = list(parts)
+    at = 0
     while at < len(others) and others[at] != "--" and verb.children:
         part = others[at]
         if part.startswith("-"):
@@ -183,7 +187,8 @@ def _short(known: dict[str, Flag], part: str, queue: Iterator[str]) -> Iterator[
     """`-it`, `-owide`, `-o=wide`, `-o wide`."""
     letters = part[1:]
     while letters:
-        flag, behind = _by_letter(known, letters[0]), letters[1:]
+        flag = _by_letter(known, letters[0])
+        behind = letters[1:]
         if flag is None:
             raise ValueError(f"unknown shorthand flag: '{letters[0]}' in -{letters}")
         if flag.bare and not behind.startswith("="):
@@ -242,7 +247,8 @@ def _typos(word: str, name: str) -> int:
     """Levenshtein's distance."""
     row = list(range(len(name) + 1))
     for letter in word:
-        above, row = row, [row[0] + 1]
+        above = row
+        row = [row[0] + 1]
         for at, other in enumerate(name):
             row.append(min(above[at] + (letter != other), above[at + 1] + 1, row[at] + 1))
     return row[-1]

@@ -17,7 +17,8 @@ from kubesim.kubectl.terminal import Terminal
 from kubesim.kubectl.verbs import Flag, Verb
 
 PATIENCE_SECONDS = 3
-FILES, NO_FILES = ":0", ":4"
+FILES = ":0"
+NO_FILES = ":4"
 FILE_FLAGS = ("filename", "kustomize", "kubeconfig", "cert", "key", "custom", "client-key", "client-certificate")
 WORDS = {
     "output": "custom-columns= go-template= json jsonpath= kyaml name wide yaml",
@@ -64,7 +65,8 @@ complete -c kubectl -a '(__kubectl_words)'
 
 async def completion(session: Session) -> None:
     """`kubectl completion bash`"""
-    command, shells = session.command, session.command.arguments
+    command = session.command
+    shells = session.command.arguments
     if len(shells) != 1:
         raise command.misused("Too many arguments. Expected only the shell type." if shells else "Shell not specified.")
     if shells[0] not in SCRIPTS:
@@ -81,7 +83,8 @@ async def for_scripts(program: Program, words: Sequence[str], terminal: Terminal
 async def completions(program: Program, words: Sequence[str], terminal: Terminal) -> list[str] | None:
     """What the last of the words behind `kubectl` may become; None: the name of a file."""
     *before, last = words
-    verb, head = find_verb(before)[0], ""
+    verb = find_verb(before)[0]
+    head = ""
     flag = _flag_named(verb, before[-1]) if before else None
     if flag is not None and not flag.bare:
         before.pop()
@@ -125,7 +128,8 @@ async def _values(session: Session, flag: Flag) -> Iterable[str]:
 
 
 async def _arguments(session: Session, last: str) -> Iterable[str]:
-    verb, given = session.command.verb, session.command.arguments
+    verb = session.command.verb
+    given = session.command.arguments
     if verb.children and not given:
         return verb.children
     if verb.path[:1] == ("config",):

@@ -42,7 +42,8 @@ HIDDEN = {**{f"{name}-data": "DATA+OMITTED" for name in FILES}, "token": "REDACT
 
 async def view(session: Session) -> None:
     """The kubeconfig, without its secrets unless --raw or --flatten is given."""
-    command, config = session.command, session.config
+    command = session.command
+    config = session.config
     if command.arguments:
         raise command.misused(f"unexpected arguments: [{' '.join(command.arguments)}]")
     if command.switch("minify"):
@@ -66,7 +67,8 @@ async def view(session: Session) -> None:
 def _minified(config: Object, name: str) -> Object:
     if not name:
         raise KubectlError("current-context must exist in order to minify")
-    names, kept = {"context": name, **(entry_of(config, "context", name) or {})}, {}
+    names = {"context": name, **(entry_of(config, "context", name) or {})}
+    kept = {}
     for section in FIELDS:
         kept[f"{section}s"] = [each for each in config.get(f"{section}s") or () if each["name"] == names.get(section)]
         if names.get(section) and not kept[f"{section}s"]:
@@ -88,7 +90,9 @@ async def get_names(session: Session) -> None:
 
 async def get_contexts(session: Session) -> None:
     """A table of contexts; the current one has a star."""
-    command, config, output = session.command, session.config, session.command.flag("output")
+    command = session.command
+    config = session.config
+    output = session.command.flag("output")
     if output not in ("", "name"):
         words = "is not available in kubectl config get-contexts; resetting to default output format"
         raise KubectlError(f"--output {output} {words}")
@@ -131,7 +135,8 @@ async def set_context(session: Session) -> None:
 async def set_cluster(session: Session) -> None:
     """Makes a cluster, or changes fields of one. It has an authority or is not checked, never both."""
     command, (name,) = session.command, _arguments(session.command, 1)
-    authority, is_insecure = command.flag("certificate-authority"), command.switch("insecure-skip-tls-verify")
+    authority = command.flag("certificate-authority")
+    is_insecure = command.switch("insecure-skip-tls-verify")
     if authority and is_insecure:
         raise KubectlError("you cannot specify a certificate authority and insecure mode at the same time")
     gone = ["insecure-skip-tls-verify", "certificate-authority", "certificate-authority-data"] * bool(
@@ -145,7 +150,8 @@ async def set_cluster(session: Session) -> None:
 async def set_credentials(session: Session) -> None:
     """Makes a user, or changes fields of one. It has a token or a password, never both."""
     command, (name,) = session.command, _arguments(session.command, 1)
-    has_token, has_password = bool(command.flag("token")), bool(command.flag("username") or command.flag("password"))
+    has_token = bool(command.flag("token"))
+    has_password = bool(command.flag("username") or command.flag("password"))
     if has_token and has_password:
         raise KubectlError(
             "you cannot specify more than one authentication method at the same time: --token, --username/--password"
@@ -157,11 +163,10 @@ async def set_credentials(session: Session) -> None:
 
 def _given(session: Session, section: str, name: str) -> Object:
     """The fields that flags set. A file is embedded, or named as seen from the kubeconfig."""
-    command, absolute = session.command, session.terminal.absolute
-    keys, files = (
-        [key for key in FIELDS[section] if key in command.flags],
-        [key for key in FILES if key in FIELDS[section]],
-    )
+    command = session.command
+    absolute = session.terminal.absolute
+    keys = [key for key in FIELDS[section] if key in command.flags]
+    files = [key for key in FILES if key in FIELDS[section]]
     fields: Object = {key: (command.switch(key) if key in SWITCHES else command.flag(key)) or None for key in keys}
     if command.switch("embed-certs") and not any(map(fields.get, files)):
         raise KubectlError(f"you must specify a --{' or --'.join(files)} to embed")
@@ -179,7 +184,8 @@ def _given(session: Session, section: str, name: str) -> Object:
 async def rename_context(session: Session) -> None:
     """The current context stays the current one."""
     old, new = _arguments(session.command, 2)
-    context, cannot = entry_of(session.config, "context", old), f"cannot rename the context {quoted(old)}"
+    context = entry_of(session.config, "context", old)
+    cannot = f"cannot rename the context {quoted(old)}"
     if context is None:
         raise KubectlError(f"{cannot}, it's not in {_where(session)}")
     if entry_of(session.config, "context", new) is not None:
@@ -206,10 +212,12 @@ async def delete(session: Session) -> None:
 
 async def set_property(session: Session) -> None:
     """`set users.ann.token abc` and `unset users.ann`. A name may have dots in it."""
-    command, verb = session.command, session.command.verb.path[-1]
+    command = session.command
+    verb = session.command.verb.path[-1]
     path, text = _arguments(command, 2) if verb == "set" else (*_arguments(command, 1), "")
     sections, _, name = path.partition(".")
-    section, key = sections[:-1], name.rpartition(".")[2]
+    section = sections[:-1]
+    key = name.rpartition(".")[2]
     if path == CURRENT:
         _set_current(session, text)
     elif section not in FIELDS:

@@ -58,13 +58,16 @@ async def _send(session: Session, pod: Object, there: str, here: str) -> None:
 
 
 def _pack(terminal: Terminal, archive: tarfile.TarFile, path: str, name: str) -> None:
-    entry, inside = tarfile.TarInfo(name), terminal.list_folder(path)
+    entry = tarfile.TarInfo(name)
+    inside = terminal.list_folder(path)
     if inside is None:
         data = terminal.read_file(path)
-        entry.size, entry.mode = len(data), 0o755 if data.startswith(b"#!") else 0o644
+        entry.size = len(data)
+        entry.mode = 0o755 if data.startswith(b"#!") else 0o644
         archive.addfile(entry, BytesIO(data))
     elif not inside:
-        entry.type, entry.mode = tarfile.DIRTYPE, 0o755
+        entry.type = tarfile.DIRTYPE
+        entry.mode = 0o755
         archive.addfile(entry)
     for each in inside or ():
         _pack(terminal, archive, f"{path}/{each}", f"{name}/{each}")

@@ -82,7 +82,8 @@ async def create_one(session: Session, obj: Object, failure: str = "", done: str
 
 async def send_new(session: Session, obj: Object) -> Object:
     """Creates an object that was made from flags."""
-    resource, obj = resources.resource_of(obj), with_cause(session, obj)
+    resource = resources.resource_of(obj)
+    obj = with_cause(session, obj)
     if resource.namespaced and not session.is_step:
         obj = with_fields(obj, filled(namespace=session.command.flag("namespace")), "metadata")
     if session.command.switch("save-config"):
@@ -109,8 +110,10 @@ def namespace(_session: Session, name: str) -> Object:
 @creates("deployment:")
 def deployment(session: Session, name: str) -> Object:
     """A Deployment with a container for each image, named after it."""
-    command, labels = session.command, {"app": name}
-    images, port = command.values("image"), int(command.flag("port"))
+    command = session.command
+    labels = {"app": name}
+    images = command.values("image")
+    port = int(command.flag("port"))
     if len(images) > 1 and command.rest:
         raise KubectlError("cannot specify multiple --image options and command")
     containers: list[Object] = [
@@ -130,7 +133,8 @@ def deployment(session: Session, name: str) -> Object:
 
 async def job(session: Session) -> None:
     """A Job of an image, or one run of a CronJob."""
-    command, name = session.command, name_of(session.command)
+    command = session.command
+    name = name_of(session.command)
     if bool(command.flag("image")) == bool(command.flag("from")):
         raise KubectlError("either --image or --from must be specified")
     if command.flag("image"):
@@ -141,7 +145,8 @@ async def job(session: Session) -> None:
     for info in await select(session, [command.flag("from")]):
         if info.resource != resources.CRON_JOBS:
             raise KubectlError(f"unknown object type *v1.{info.resource.kind}")
-        template, uid = info.object["spec"]["jobTemplate"], info.object["metadata"]["uid"]
+        template = info.object["spec"]["jobTemplate"]
+        uid = info.object["metadata"]["uid"]
         given = template.get("metadata", {})
         metadata = {
             "labels": given.get("labels"),
@@ -171,12 +176,11 @@ def _job_spec(command: Command, name: str, restart: str) -> Object:
 
 async def service(session: Session) -> None:
     """A Service for the Pods with the label app=NAME; the verb's last word is its type."""
-    command, name = session.command, name_of(session.command)
-    kind, address, external = (
-        SERVICE_TYPES[command.verb.path[-1]],
-        command.flag("clusterip"),
-        command.flag("external-name"),
-    )
+    command = session.command
+    name = name_of(session.command)
+    kind = SERVICE_TYPES[command.verb.path[-1]]
+    address = command.flag("clusterip")
+    external = command.flag("external-name")
     if not command.values("tcp") and address != "None" and kind != "ExternalName":
         raise KubectlError("at least one tcp port specifier must be provided")
     if kind == "ExternalName" and dns_subdomain(external):
@@ -204,7 +208,8 @@ def _service_port(text: str) -> Object:
 @creates("ingress:")
 def ingress(session: Session, name: str) -> Object:
     """An Ingress. A path that ends with `*` is a prefix."""
-    command, default = session.command, session.command.flag("default-backend")
+    command = session.command
+    default = session.command.flag("default-backend")
     if not default and not command.values("rule"):
         raise KubectlError(
             "not enough information provided: every ingress has to either specify a default-backend (which catches "
@@ -249,7 +254,8 @@ def _backend(text: str) -> Object:
 @creates("quota:")
 def quota(session: Session, name: str) -> Object:
     """A ResourceQuota."""
-    hard, scopes = amounts_in(session.command.flag("hard")), session.command.flag("scopes")
+    hard = amounts_in(session.command.flag("hard"))
+    scopes = session.command.flag("scopes")
     return new(resources.RESOURCE_QUOTAS, name, spec=filled(hard=hard, scopes=scopes and scopes.split(",")))
 
 
@@ -257,7 +263,8 @@ def quota(session: Session, name: str) -> Object:
 def disruption_budget(session: Session, name: str) -> Object:
     """A PodDisruptionBudget."""
     command = session.command
-    least, most = command.flag("min-available"), command.flag("max-unavailable")
+    least = command.flag("min-available")
+    most = command.flag("max-unavailable")
     if not command.flag("selector"):
         raise KubectlError("a selector must be specified")
     if least and most:

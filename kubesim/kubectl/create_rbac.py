@@ -28,7 +28,8 @@ BOUND_KINDS = ("Node", "Pod", "Secret")
 
 async def role(session: Session) -> None:
     """A Role or a ClusterRole, with one rule for each API group."""
-    command, name = session.command, name_of(session.command)
+    command = session.command
+    name = name_of(session.command)
     resource = ROLES if command.verb.path[-1] == "role" else CLUSTER_ROLES
     verbs, kinds, names, urls = (
         list(dict.fromkeys(command.values(flag))) for flag in ("verb", "resource", "resource-name", "non-resource-url")
@@ -87,9 +88,11 @@ def _url_rule(verbs: list[str], urls: list[str]) -> Object:
 
 async def binding(session: Session) -> None:
     """A RoleBinding or a ClusterRoleBinding."""
-    command, name = session.command, name_of(session.command)
+    command = session.command
+    name = name_of(session.command)
     resource = ROLE_BINDINGS if command.verb.path[-1] == "rolebinding" else CLUSTER_ROLE_BINDINGS
-    local, shared = command.flag("role"), command.flag("clusterrole")
+    local = command.flag("role")
+    shared = command.flag("clusterrole")
     if bool(local) == bool(shared):
         raise KubectlError("exactly one of clusterrole or role must be specified")
     reference = {"apiGroup": ROLES.group, "kind": "Role" if local else "ClusterRole", "name": local or shared}
@@ -106,7 +109,9 @@ def service_account(_session: Session, name: str) -> Object:
 
 async def token(session: Session) -> None:
     """Asks for a token of a ServiceAccount; nothing is stored."""
-    command, printer, account = session.command, Printer(session, is_typed=True), name_of(session.command)
+    command = session.command
+    printer = Printer(session, is_typed=True)
+    account = name_of(session.command)
     seconds = command.seconds("duration")
     kind, name, uid = (command.flag(f"bound-object-{word}") for word in ("kind", "name", "uid"))
     for is_wrong, words in (

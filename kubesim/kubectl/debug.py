@@ -65,7 +65,9 @@ async def debug(session: Session) -> None:
 
 
 def _check(command: Command, *, has_target: bool) -> None:
-    image, copy, policy = command.flag("image"), command.flag("copy-to"), command.flag("image-pull-policy")
+    image = command.flag("image")
+    copy = command.flag("copy-to")
+    policy = command.flag("image-pull-policy")
     is_vague = not image and not command.flag("container")
     only_copies = [name for name in ("replace", "same-node", "set-image") if command.flag(name) not in ("", "false")]
     problems = {
@@ -103,7 +105,9 @@ async def _in_pod(session: Session, info: Info) -> tuple[str, str]:
 
 
 async def _in_copy(session: Session, info: Info) -> tuple[str, str]:
-    command, images, name = session.command, _pairs(session.command, "set-image"), session.command.flag("container")
+    command = session.command
+    images = _pairs(session.command, "set-image")
+    name = session.command.flag("container")
     spec = with_fields(info.object["spec"], {"ephemeralContainers": None})
     spec = spec if command.switch("same-node") else with_fields(spec, {"nodeName": None})
     if "share-processes" in command.flags:
@@ -143,7 +147,8 @@ def _left_alone(pod: Object, command: Command) -> Object:
 
 
 async def _on_node(session: Session, info: Info) -> tuple[str, str]:
-    profile, container = session.command.flag("profile"), session.command.flag("container") or "debugger"
+    profile = session.command.flag("profile")
+    container = session.command.flag("container") or "debugger"
     revision = (await session.client.list(PODS, session.namespace)).revision
     name = f"node-debugger-{info.name}-{_suffix(info, revision)}"
     _tell(session, f"Creating debugging pod {name} with container {container} on node {info.name}.")
@@ -164,7 +169,8 @@ async def _on_node(session: Session, info: Info) -> tuple[str, str]:
 
 def _container(session: Session, before: Object, target: Info) -> Object:
     """A container with what the flags and the profile say."""
-    command, profile = session.command, session.command.flag("profile")
+    command = session.command
+    profile = session.command.flag("profile")
     security = {} if (profile, target.resource) == ("general", NODES) else PROFILES[profile]
     given = {
         "image": command.flag("image"),

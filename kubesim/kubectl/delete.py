@@ -52,7 +52,8 @@ async def delete(session: Session) -> None:
 def _grace(session: Session) -> int:
     """The grace period; negative for the object's own."""
     command = session.command
-    grace, is_forced = int(command.flag("grace-period")), command.switch("force")
+    grace = int(command.flag("grace-period"))
+    is_forced = command.switch("force")
     if session.is_step:
         return 0 if is_forced and grace < 0 else 1 if command.switch("now") else grace
     if command.switch("now") and grace != -1:
@@ -76,7 +77,8 @@ def delete_options(session: Session, grace: int) -> Object:
     """DeleteOptions with the policy of --cascade."""
     word = session.command.flag("cascade", "background")
     if word in BOOLEANS:
-        old, word = word, "background" if BOOLEANS[word] else "orphan"
+        old = word
+        word = "background" if BOOLEANS[word] else "orphan"
         if not session.is_step:
             session.err(
                 f"warning: --cascade={old} is deprecated (boolean value) and can be replaced with --cascade={word}.\n"
@@ -117,7 +119,8 @@ async def _gone(session: Session, info: Info) -> None:
 
 async def replace(session: Session) -> None:
     """Puts the objects of files in the place of the live ones."""
-    command, printer = session.command, Printer(session)
+    command = session.command
+    printer = Printer(session)
     check_files(session)
     if command.switch("force"):
         await _replace_by_force(session, printer)
@@ -141,7 +144,8 @@ async def replace(session: Session) -> None:
 async def _replace_by_force(session: Session, printer: Printer) -> None:
     if session.dry_run:
         raise KubectlError("--dry-run can not be used when --force is set")
-    infos, deleted = await from_files(session), []
+    infos = await from_files(session)
+    deleted = []
     if session.failures:
         return
     options = delete_options(session, int(session.command.flag("grace-period")) or 1)

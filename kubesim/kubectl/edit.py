@@ -41,7 +41,8 @@ class RejectedError(KubectlError):
 
 async def edit(session: Session) -> None:
     """Edits live objects."""
-    command, printer = session.command, Printer(session)
+    command = session.command
+    printer = Printer(session)
     found = await select(session, command.arguments, all_by_default=True)
     infos = [info._replace(object=without_managers(info.object)) for info in found]
 
@@ -91,7 +92,8 @@ async def edit_and_create(session: Session, info: Info, printer: Printer) -> Non
 async def _converse(session: Session, infos: list[Info], head: str, save: Save) -> None:
     if not infos:
         raise KubectlError("edit cancelled, no objects found")
-    objects, is_json = [info.object for info in infos], session.command.flag("output") == "json"
+    objects = [info.object for info in infos]
+    is_json = session.command.flag("output") == "json"
     whole = objects[0] if len(objects) == 1 else {"apiVersion": "v1", "kind": "List", "metadata": {}, "items": objects}
     name, text = (
         ("kubectl-edit.json", to_json(whole, indent=4) + "\n") if is_json else ("kubectl-edit.yaml", to_yaml(whole))
@@ -146,7 +148,8 @@ def _original(infos: list[Info], obj: Object) -> Info:
 
 
 async def _send(session: Session, info: Info, patch: Object) -> Object:
-    which, part = f'{info.resource.qualified} "{info.name}"', session.command.flag("subresource")
+    which = f'{info.resource.qualified} "{info.name}"'
+    part = session.command.flag("subresource")
     try:
         return await session.send("patch", *info[:3], patch, subresource=part, patch_type=patch_type_of(info.resource))
     except InvalidError as error:

@@ -65,7 +65,8 @@ def _of_server(error: Exception) -> str:
 
 def _invalid(error: InvalidError) -> str:
     details = error.details or {}
-    kind, name = details.get("kind", ""), details.get("name", "")
+    kind = details.get("kind", "")
+    name = details.get("name", "")
     causes = list({f"{each.get('field', '')}: {each.get('message', '')}": None for each in details.get("causes") or ()})
     head = f"The {kind} {quoted(name)} is invalid" if kind or name else "The request is invalid"
     if not causes:

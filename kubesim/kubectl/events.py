@@ -23,12 +23,14 @@ HEAD = ["NAMESPACE", "LAST SEEN", "TYPE", "REASON", "OBJECT", "MESSAGE"]
 
 async def events(session: Session) -> None:
     """Lists events, or with -w prints them as they come."""
-    command, options = session.command, await _about(session)
+    command = session.command
+    options = await _about(session)
     types = {word.title() for word in command.values("types")}
     if types - {"Normal", "Warning"}:
         raise KubectlError("valid --types are Normal or Warning")
     namespace = "" if command.switch("all-namespaces") else session.namespace
-    printer, columns = Printer(session, is_typed=True), Columns()
+    printer = Printer(session, is_typed=True)
+    columns = Columns()
     head = [] if command.switch("no-headers") else [HEAD]
 
     def wanted(found: Iterable[Stored]) -> list[Object]:

@@ -44,7 +44,8 @@ async def explain(session: Session) -> None:
     if place is None:
         raise KubectlError(f"couldn't find resource for {quoted(asked)}")
     document = await session.page(place["serverRelativeURL"])
-    schemas, gvk = document["components"]["schemas"], {"group": group, "kind": row.kind, "version": version}
+    schemas = document["components"]["schemas"]
+    gvk = {"group": group, "kind": row.kind, "version": version}
     schema = next((each for each in schemas.values() if gvk in each.get("x-kubernetes-group-version-kind", ())), None)
     if schema is None:
         raise KubectlError(f"GVR ({asked}) not found in OpenAPI schema")
@@ -86,7 +87,8 @@ class Explainer:
         return next((part for part in self._parts(schema) if "properties" in part), {})
 
     def _fields(self, schema: Object, above: tuple[Object, ...]) -> Iterator[str]:
-        holder, indent = self._holder(schema), "  " * (len(above) + 1)
+        holder = self._holder(schema)
+        indent = "  " * (len(above) + 1)
         if any(holder is each for each in above):  # The schema of a schema has itself in it.
             return
         for name, field in sorted(holder.get("properties", {}).items()):

@@ -90,7 +90,8 @@ def _check(session: Session, output: str, *, watches: bool) -> None:
 async def raw(session: Session) -> None:
     """`--raw` of get, create, replace and delete: sends the file of -f to a path, and prints the answer as it comes."""
     command = session.command
-    url, files = command.flag("raw"), command.values("filename")
+    url = command.flag("raw")
+    files = command.values("filename")
     if command.arguments:
         raise KubectlError("arguments may not be passed when --raw is specified")
     if command.switch("watch") or command.switch("watch-only") or command.flag("selector"):
@@ -161,7 +162,8 @@ def _sorted(table: Object, path: str) -> Object:
 async def _watch(session: Session, info: Info, show: Callable[[Object], None] | None) -> None:
     """Prints what there is and then every change, until the server ends the watch; without `show` as a table."""
     command = session.command
-    rows, columns = Rows(session, info, with_kind=command.switch("show-kind")), Columns()
+    rows = Rows(session, info, with_kind=command.switch("show-kind"))
+    columns = Columns()
     with_events = command.switch("output-watch-events")
 
     def print_event(event: str, answer: Object, objects: Sequence[Object], order: str = "") -> None:
@@ -344,7 +346,8 @@ def _columns_in_file(session: Session, path: str) -> tuple[list[str], list[str]]
             f"invalid template, missing {'spec' if lines else 'header'} line. Expected format is one line of space "
             "separated headers, one line of space separated column specs."
         )
-    heads, paths = lines[0].split(), lines[1].split()
+    heads = lines[0].split()
+    paths = lines[1].split()
     if len(heads) != len(paths):
         raise KubectlError(f"number of headers ({len(heads)}) and field specifications ({len(paths)}) don't match")
     return heads, paths

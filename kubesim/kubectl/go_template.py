@@ -120,7 +120,8 @@ class Template:
     def _tokens(self) -> deque[Term]:
         tokens: deque[Term] = deque()
         while (found := TOKEN.match(self._text, self._at)) is not None:
-            kind, self._at = found.lastgroup or "", found.end()
+            kind = found.lastgroup or ""
+            self._at = found.end()
             if kind == "close":
                 return tokens
             if kind == "word" and found[0] not in (*FUNCTIONS, *KEYWORDS, *CONSTANTS, "and", "or"):
@@ -193,7 +194,8 @@ class Template:
         """Returns `break` or `continue` if one of them ended it."""
         for node in nodes:
             self._work.spend(1 + len(variables.maps) // 16)
-            value, jump = self._value(node.pipeline, dot, variables), ""
+            value = self._value(node.pipeline, dot, variables)
+            jump = ""
             if node.kind == "text":
                 write(node.text)
             elif node.kind == "command" and node.names:

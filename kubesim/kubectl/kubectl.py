@@ -94,7 +94,9 @@ class Kubectl:
         objects: list[Object] = []
         code = await self.main(split(line), terminal, objects)
         output = Output(terminal.printed[STDOUT].decode(errors="replace"))
-        output.code, output.objects, output.stderr = code, objects, terminal.printed[STDERR].decode(errors="replace")
+        output.code = code
+        output.objects = objects
+        output.stderr = terminal.printed[STDERR].decode(errors="replace")
         if check and code and any(each and not each.startswith("Warning: ") for each in output.stderr.splitlines()):
             raise KubectlError(output.stderr.strip(), code)
         return output
@@ -112,7 +114,8 @@ class Kubectl:
             session = Session(self, parse_words(words), terminal)
             failures = session.failures
             if objects is not None:
-                session.objects, session.wants_objects = objects, True
+                session.objects = objects
+                session.wants_objects = True
             code = await _carry_out(session)
         except FAILURES as error:
             last, code = [error], error.code if isinstance(error, KubectlError) else 1
@@ -171,7 +174,8 @@ async def apply_object(client: Client, resource: Resource, manifest: Object, nam
 
 
 async def _carry_out(session: Session) -> int:
-    command, function = session.command, session.command.verb.function
+    command = session.command
+    function = session.command.verb.function
     for flag in (flag for name, flag in command.verb.flags.items() if name in command.flags):
         if flag.help.startswith(DEPRECATED) and not session.is_step:
             session.err(f"Flag --{flag.name} has been deprecated, {flag.help.removeprefix(DEPRECATED)}\n")

@@ -119,7 +119,8 @@ def build(session: Session, folder: str) -> list[Object]:
     _follow_names(items)
 
     def rank(obj: Object) -> tuple[int, str, str, str, str]:
-        group, metadata = obj["apiVersion"].rpartition("/")[0], obj["metadata"]
+        group = obj["apiVersion"].rpartition("/")[0]
+        metadata = obj["metadata"]
         place = ORDER.index(obj["kind"] if obj["kind"] in ORDER else "")
         return place, group or "~", obj["kind"], metadata.get("namespace") or "~", metadata["name"]
 
@@ -160,7 +161,8 @@ def _gather(
 
 
 def _read_plan(session: Session, folder: str) -> tuple[str, Object]:
-    names, where = session.terminal.list_folder(folder), posixpath.normpath(session.terminal.absolute(folder))
+    names = session.terminal.list_folder(folder)
+    where = posixpath.normpath(session.terminal.absolute(folder))
     if names is None:
         raise KubectlError(f"must build at directory: not a valid directory: {where}")
     name = next((name for name in FILES if name in names), "")
@@ -205,7 +207,9 @@ def _check_unique(items: list[Item]) -> None:
 
 
 def _generate(session: Session, folder: str, kind: str, wish: Object, items: list[Item]) -> None:
-    name, options, behavior = wish["name"], wish["options"], wish.get("behavior", "create")
+    name = wish["name"]
+    options = wish["options"]
+    behavior = wish.get("behavior", "create")
     files, env_files = ([_below(folder, path) for path in wish.get(key, ())] for key in ("files", "envs"))
     literals = [re.sub(r"""(?s)^([^=]*=)(["'])(.*)\2$""", r"\1\3", text) for text in wish.get("literals", ())]
     data = entries(session, files, literals, env_files, folder)
@@ -281,7 +285,8 @@ def _transform(plan: Object, item: Item) -> None:
         item.rename(plan["namespace"])
     elif kind not in NEVER_RENAMED:
         item.rename(plan.get("namePrefix", "") + item.name + plan.get("nameSuffix", ""))
-    obj, row = item.object, BY_KIND.get((item.object["apiVersion"], kind))
+    obj = item.object
+    row = BY_KIND.get((item.object["apiVersion"], kind))
     if "namespace" in plan and (row is None or row.namespaced):
         obj = with_fields(obj, {"namespace": plan["namespace"]}, "metadata")
     for wish in [*plan.get("labels", ()), {"pairs": plan.get("commonLabels"), "includeSelectors": True}]:
@@ -297,7 +302,9 @@ def _transform(plan: Object, item: Item) -> None:
 
 
 def _labeled(obj: Object, wish: Object) -> Object:
-    labels, kind, selects = wish["pairs"], obj["kind"], wish.get("includeSelectors")
+    labels = wish["pairs"]
+    kind = obj["kind"]
+    selects = wish.get("includeSelectors")
     in_templates = selects or wish.get("includeTemplates")
     for path in ("metadata", *(TEMPLATES.get(kind, ()) if in_templates else ())):
         obj = with_fields(obj, labels, *path.split("."), "labels")

@@ -31,7 +31,8 @@ LINES_WITH_SELECTOR = 10
 async def logs(session: Session) -> None:
     """Prints logs one after the other; with -f side by side."""
     command = session.command
-    name, options = _container_named(command), _options(command)
+    name = _container_named(command)
+    options = _options(command)
     sources = [(pod, each) for pod in await _pods(session) for each in _containers(session, pod, name)]
     if not command.switch("follow"):
         for pod, container in sources:
@@ -66,7 +67,9 @@ def _container_named(command: Command) -> str:
 
 def _options(command: Command) -> Object:
     """PodLogOptions."""
-    seconds, moment, limit = round(command.seconds("since")), command.flag("since-time"), command.number("limit-bytes")
+    seconds = round(command.seconds("since"))
+    moment = command.flag("since-time")
+    limit = command.number("limit-bytes")
     tail = int(command.flag("tail", str(LINES_WITH_SELECTOR) if command.flag("selector") else "-1"))
     try:
         moment = moment and format_seconds(int(parse_timestamp(moment)))
@@ -138,7 +141,9 @@ async def read_log(
     session: Session, pod: Object, options: Object, write: Callable[[bytes], None] | None = None, prefix: bytes = b""
 ) -> None:
     """Hands a log to `write`, or prints it: whole lines only, so that those of several logs do not mix."""
-    write, metadata, rest = write or partial(session.terminal.write, STDOUT), pod["metadata"], b""
+    write = write or partial(session.terminal.write, STDOUT)
+    metadata = pod["metadata"]
+    rest = b""
     with closing(
         await session.client.connect(metadata["name"], "log", metadata["namespace"], verb="get", **options)
     ) as log:

@@ -173,7 +173,8 @@ def _objects(node: yaml.Node, content: Any, source: str, known: Object | None = 
     if kind != "List" and not (kind.endswith("List") and "items" in content):
         yield Manifest(_checked(content, where), source, node)
         return
-    items, found = content.get("items"), _child(node, "items")
+    items = content.get("items")
+    found = _child(node, "items")
     if not items or found is None:
         return
     if not isinstance(items, list):

@@ -40,7 +40,8 @@ OBSTACLES = {
 
 async def taint(session: Session) -> None:
     """`key=value:Effect` adds a taint, `key:Effect-` and `key-` remove."""
-    command, printer = session.command, Printer(session, is_typed=True, tells_dry_run=False)
+    command = session.command
+    printer = Printer(session, is_typed=True, tells_dry_run=False)
     names, words = names_and_changes(command.arguments, "taint", "=:")
     if not names:
         raise KubectlError("one or more resources must be specified as <resource> <name>")
@@ -127,7 +128,8 @@ async def cordon(session: Session) -> None:
 
 
 async def _cordon(session: Session, verb: str) -> list[Info]:
-    command, printer = session.command, Printer(session)
+    command = session.command
+    printer = Printer(session)
     if not command.arguments and not command.flag("selector"):
         raise command.misused(f"USAGE: {command.verb.name} NODE [flags]")
     if command.arguments and command.flag("selector"):
@@ -178,7 +180,8 @@ async def _leaving(session: Session, node: str) -> tuple[list[Stored], list[str]
             noted.setdefault(flag, []).append(pod.key)
         if "ignore-daemonsets" not in flags:
             leaving.append(pod)
-    problems, warnings = [], []
+    problems = []
+    warnings = []
     for flag, keys in noted.items():
         way, doing = ("ignore", "ignoring") if flag == "ignore-daemonsets" else ("override", "deleting")
         warnings.append(f"{doing} {OBSTACLES[flag]}: {', '.join(keys)}")
@@ -200,10 +203,8 @@ def _flags_needed(pod: Object) -> list[str]:
 
 
 def _is_overdue(session: Session, pod: Stored) -> bool:
-    seconds, due = (
-        int(session.command.flag("skip-wait-for-delete-timeout")),
-        field(pod.object, "metadata.deletionTimestamp"),
-    )
+    seconds = int(session.command.flag("skip-wait-for-delete-timeout"))
+    due = field(pod.object, "metadata.deletionTimestamp")
     return seconds > 0 and due is not None and session.now_ns() - parse_timestamp_ns(due) > seconds * 10**9
 
 
@@ -228,10 +229,8 @@ async def _evict(session: Session, pod: Stored) -> str | Exception:
     try:
         async with asyncio.timeout(seconds or None):
             await _ask_to_leave(session, pod, doing)
-            doing, late = (
-                f'waiting for pod "{pod.name}" in namespace "{pod.namespace}" to terminate',
-                "context deadline exceeded",
-            )
+            doing = f'waiting for pod "{pod.name}" in namespace "{pod.namespace}" to terminate'
+            late = "context deadline exceeded"
             if not session.dry_run:
                 await _until_gone(session, pod)
     except NotFoundError:

@@ -40,7 +40,8 @@ def _of_maps(original: Any, modified: Object, current: Object, node: Node | None
     original = original if isinstance(original, dict) else {}
     patch: Object = {name: None for name in original if name not in modified}
     for name, value in modified.items():
-        present, child = current.get(name), node.child(name) if node is not None else None
+        present = current.get(name)
+        child = node.child(name) if node is not None else None
         strategies = child.patch_strategies if child is not None else ()
         if isinstance(value, dict) and isinstance(present, dict) and "replace" not in strategies:
             if inner := _of_maps(original.get(name), value, present, child, retains="retainKeys" in strategies):

@@ -36,7 +36,8 @@ async def pods_of(session: Session, info: Info, doing: str) -> list[Object]:
     """A Pod itself, or those that an object selects, the one first that has been ready longest. Waits for one."""
     if info.resource == PODS:
         return [info.object]
-    kind, chosen = info.resource.kind, info.object.get("spec", {}).get("selector")
+    kind = info.resource.kind
+    chosen = info.object.get("spec", {}).get("selector")
     in_go = f"*{info.resource.version}.{kind}"
     if kind not in (*WORKLOADS, "ReplicationController", "Service"):
         raise KubectlError(f"cannot {doing} {in_go}: selector for {in_go} not implemented")
@@ -55,7 +56,8 @@ async def pods_of(session: Session, info: Info, doing: str) -> list[Object]:
 
 
 def _rank(pod: Object) -> tuple[bool, int, bool, bool, str, str]:
-    status, metadata = pod["status"], pod["metadata"]
+    status = pod["status"]
+    metadata = pod["metadata"]
     ready = [each for each in status.get("conditions", ()) if (each["type"], each["status"]) == ("Ready", "True")]
     since = "".join(each.get("lastTransitionTime") or "" for each in ready)
     phase = {"Running": 0, "Unknown": 1, "Pending": 2}.get(status["phase"], 0)

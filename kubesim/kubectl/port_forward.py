@@ -63,7 +63,8 @@ def ports_of(word: str, target: Object, pod: Object) -> tuple[int, int]:
 
 def _port(obj: Object, word: str) -> Object:
     """A port of a Service or Pod, by name or number. A container may listen at one that it does not declare."""
-    kind, name = obj["kind"], obj["metadata"]["name"]
+    kind = obj["kind"]
+    name = obj["metadata"]["name"]
     ports = [port for holder in (obj["spec"], *containers_of(obj).values()) for port in holder.get("ports", ())]
     found = [port for port in ports if word in (port.get("name"), str(port.get("port") or port["containerPort"]))]
     if found:
@@ -80,14 +81,17 @@ class Forward:
 
     def __init__(self, session: Session, pod: Object, local: int, remote: int, lost: asyncio.Event) -> None:
         self._session = session
-        self._local, self._remote = local, remote
+        self._local = local
+        self._remote = remote
         self._lost = lost
-        name, namespace = pod["metadata"]["name"], pod["metadata"]["namespace"]
+        name = pod["metadata"]["name"]
+        namespace = pod["metadata"]["namespace"]
         self._connect = partial(session.client.connect, name, "portforward", namespace, port=remote)
 
     async def open(self, ports: AsyncExitStack) -> bool:
         """Listens at every address of --address; whether one could be had."""
-        session, problems = self._session, []
+        session = self._session
+        problems = []
         addresses = ",".join(session.command.values("address")).replace("localhost", "127.0.0.1,::1").split(",")
         for address in addresses:
             try:

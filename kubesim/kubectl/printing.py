@@ -18,7 +18,8 @@ GO_TEMPLATES = ("go-template", "go-template-file", "template", "templatefile")
 JSON_PATHS = ("jsonpath", "jsonpath-as-json", "jsonpath-file")
 WHOLE = ("json", "yaml", "kyaml")
 DRY_RUN = {"": "", "client": " (dry run)", "server": " (server dry run)"}
-CELL_WIDTH_MIN, PADDING = 6, 3
+CELL_WIDTH_MIN = 6
+PADDING = 3
 
 
 class Printer:

@@ -23,7 +23,8 @@ from kubesim.kubectl.terminal import Serve, Terminal
 from kubesim.sim import Tasks
 
 BROKEN_PIPE = 141  # What a shell reports of a program that SIGPIPE has ended.
-DOWNLOAD_SECONDS, DOWNLOAD_BYTES_MAX = 30, 64 << 20
+DOWNLOAD_SECONDS = 30
+DOWNLOAD_BYTES_MAX = 64 << 20
 PIECE_BYTES = 1 << 16
 
 
@@ -57,7 +58,8 @@ class ProcessTerminal(Terminal):
 
     async def read(self) -> bytes:
         """Waits for some bytes of standard input."""
-        loop, is_readable = asyncio.get_running_loop(), asyncio.Event()
+        loop = asyncio.get_running_loop()
+        is_readable = asyncio.Event()
         with suppress(OSError):  # A plain file cannot be waited for, and need not be.
             loop.add_reader(0, is_readable.set)
             try:

@@ -92,7 +92,8 @@ class RemoteFront:
         raise refusal
 
     async def _exchange(self, http: HttpRequest) -> Reply:
-        access, url = self._access, urlsplit(self._access.server)
+        access = self._access
+        url = urlsplit(self._access.server)
         headers = [("Host", access.address), *http.headers.items(), *await self._credentials.headers()]
         headers.append(("Content-Length", str(len(http.body or b""))))
         query = f"?{urlencode(http.query)}" if http.query else ""

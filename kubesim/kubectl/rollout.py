@@ -69,7 +69,8 @@ async def status(session: Session) -> None:
 def _tell_status(session: Session, obj: Object) -> bool:
     if not obj:
         raise KubectlError("object has been deleted")
-    wanted, running = session.command.flag("revision"), annotations_of(obj).get(DEPLOYMENT_REVISION, "0")
+    wanted = session.command.flag("revision")
+    running = annotations_of(obj).get(DEPLOYMENT_REVISION, "0")
     if obj["kind"] == "Deployment" and wanted not in ("0", running):
         raise KubectlError(f"desired revision ({wanted}) is different from the running revision ({running})")
     if field(obj, "spec.updateStrategy.type") == "OnDelete":
@@ -90,7 +91,8 @@ def _tell_status(session: Session, obj: Object) -> bool:
 def _of_deployment(name: str, spec: Object, counts: Object) -> str:
     if any(each.get("reason") == "ProgressDeadlineExceeded" for each in counts.get("conditions", ())):
         raise KubectlError(f"{name} exceeded its progress deadline")
-    updated, waiting = counts["updatedReplicas"], f"Waiting for {name} rollout to finish:"
+    updated = counts["updatedReplicas"]
+    waiting = f"Waiting for {name} rollout to finish:"
     if updated < spec["replicas"]:
         return f"{waiting} {updated} out of {spec['replicas']} new replicas have been updated..."
     if counts["replicas"] > updated:
@@ -101,7 +103,8 @@ def _of_deployment(name: str, spec: Object, counts: Object) -> str:
 
 
 def _of_daemon_set(name: str, _spec: Object, counts: Object) -> str:
-    wanted, waiting = counts["desiredNumberScheduled"], f"Waiting for {name} rollout to finish:"
+    wanted = counts["desiredNumberScheduled"]
+    waiting = f"Waiting for {name} rollout to finish:"
     if counts["updatedNumberScheduled"] < wanted:
         return f"{waiting} {counts['updatedNumberScheduled']} out of {wanted} new pods have been updated..."
     if counts["numberAvailable"] < wanted:
@@ -110,7 +113,8 @@ def _of_daemon_set(name: str, _spec: Object, counts: Object) -> str:
 
 
 def _of_stateful_set(_name: str, spec: Object, counts: Object) -> str:
-    updated, rolling = counts["updatedReplicas"], spec["updateStrategy"].get("rollingUpdate")
+    updated = counts["updatedReplicas"]
+    rolling = spec["updateStrategy"].get("rollingUpdate")
     if counts["readyReplicas"] < spec["replicas"]:
         return f"Waiting for {spec['replicas'] - counts['readyReplicas']} pods to be ready..."
     if rolling is not None:
@@ -130,7 +134,8 @@ def _of_stateful_set(_name: str, spec: Object, counts: Object) -> str:
 
 async def pause(session: Session) -> None:
     """`pause` and `resume`."""
-    printer, pauses = Printer(session, is_typed=True), session.command.words[1] == "pause"
+    printer = Printer(session, is_typed=True)
+    pauses = session.command.words[1] == "pause"
     for info in await _workloads(session, reads=not session.is_step):
         with continuing(session, info):
             if info.resource != DEPLOYMENTS:
@@ -178,7 +183,8 @@ async def _set_in_spec(session: Session, info: Info, fields: Object) -> Object:
 
 async def history(session: Session) -> None:
     """Lists the revisions, or describes one."""
-    printer, wanted = Printer(session, is_typed=True), session.command.number("revision")
+    printer = Printer(session, is_typed=True)
+    wanted = session.command.number("revision")
     for info in await _workloads(session):
         with continuing(session, info):
             revisions = await _revisions(session, info, "history viewer")
@@ -213,7 +219,8 @@ async def undo(session: Session) -> None:
 
 
 async def _roll_back(session: Session, info: Info, wanted: int) -> str:
-    row, is_deployment = info.resource, info.resource == DEPLOYMENTS
+    row = info.resource
+    is_deployment = info.resource == DEPLOYMENTS
     revisions = await _revisions(session, info, "rollbacker")
     if wanted and wanted not in revisions:
         raise KubectlError(f"unable to find specified revision {wanted} in history")
@@ -230,15 +237,14 @@ async def _roll_back(session: Session, info: Info, wanted: int) -> str:
     template = with_fields(_template(old), {"pod-template-hash": None}, "metadata", "labels")
     if template == info.object["spec"]["template"]:
         return f"skipped rollback (current template already matches revision {wanted})"
-    patch, patch_type = old.get("data"), STRATEGIC_MERGE_PATCH
+    patch = old.get("data")
+    patch_type = STRATEGIC_MERGE_PATCH
     if is_deployment:
         notes = {key: text for key, text in annotations_of(info.object).items() if key.startswith(KEPT)}
         notes |= {key: text for key, text in annotations_of(old).items() if not key.startswith(KEPT)}
         values = {"/spec/template": template, "/metadata/annotations": notes}
-        patch, patch_type = (
-            [{"op": "replace", "path": path, "value": value} for path, value in values.items()],
-            JSON_PATCH,
-        )
+        patch = [{"op": "replace", "path": path, "value": value} for path, value in values.items()]
+        patch_type = JSON_PATCH
     with failing(session, f"failed restoring revision {wanted}:"):
         await session.send("patch", row, info.namespace, info.name, patch, patch_type=patch_type)
     return "rolled back"

@@ -40,7 +40,8 @@ SERVICE_NAME_LENGTH_MAX = 63
 
 async def run(session: Session) -> None:
     """Makes a bare Pod, and attaches to it if asked to."""
-    command, printer = session.command, Printer(session, is_typed=True)
+    command = session.command
+    printer = Printer(session, is_typed=True)
     attaches = command.switch("attach" if "attach" in command.flags else "stdin")
     _check_run(session, attaches=attaches)
     pod = _pod(command)
@@ -133,7 +134,8 @@ async def _attach(session: Session, info: Info) -> None:
     from kubesim.kubectl.streams import attach_when_started
 
     command = session.command
-    seconds, restart = command.seconds("pod-running-timeout"), command.flag("restart")
+    seconds = command.seconds("pod-running-timeout")
+    restart = command.flag("restart")
     async with in_time(deadline(seconds)):
         pod = await until(session, info, lambda pod: _has_ended(pod) or has_condition("ready", "true", pod))
     await attach_when_started(session, info.namespace, info.name, pod["spec"]["containers"][0]["name"])
@@ -166,13 +168,15 @@ async def expose(session: Session) -> None:
 
 
 def _service(command: Command, info: Info) -> Object:
-    obj, row = typed(info.resource, info.object), info.resource
+    obj = typed(info.resource, info.object)
+    row = info.resource
     if row.kind not in SELECTORS:
         raise KubectlError(f"cannot expose a {row.kind}.{row.group}".removesuffix("."))
     path, problem = SELECTORS[row.kind]
     own = field(obj, path)
     if own and field(obj, "spec.selector.matchExpressions"):
-        own, problem = None, "couldn't convert expressions to map-based selector format"
+        own = None
+        problem = "couldn't convert expressions to map-based selector format"
     if not (selector := labels_in(command.flag("selector")) or own):
         raise KubectlError(f"couldn't retrieve selectors via --selector flag or introspection: {problem}")
     if not (ports := _ports(command, obj)) and command.flag("cluster-ip") != "None":

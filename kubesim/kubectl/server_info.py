@@ -35,7 +35,8 @@ DUMPED = (
 
 async def version(session: Session) -> None:
     """The client's version is printed also if the server cannot be reached."""
-    command, output = session.command, session.command.flag("output")
+    command = session.command
+    output = session.command.flag("output")
     if command.arguments:
         raise KubectlError(f"extra arguments: [{' '.join(command.arguments)}]")
     if output not in ("", "json", "yaml"):
@@ -68,7 +69,9 @@ async def api_versions(session: Session) -> None:
 
 async def api_resources(session: Session) -> None:
     """The kinds that the server has, each in its preferred version."""
-    command, output, by = session.command, session.command.flag("output"), session.command.flag("sort-by")
+    command = session.command
+    output = session.command.flag("output")
+    by = session.command.flag("sort-by")
     if output not in ("", "json", "kyaml", "name", "wide", "yaml"):
         allowed = "allowed formats are: json,kyaml,name,wide,yaml"
         raise KubectlError(f"unable to match a printer suitable for the output format {quoted(output)}, {allowed}")
@@ -121,7 +124,8 @@ def _resource_row(each: Object) -> list[str]:
 
 async def cluster_info(session: Session) -> None:
     """The addresses of the control plane and of the Services that are labelled as the cluster's."""
-    server, namespace = session.login.cluster["server"], session.command.flag("namespace") or "kube-system"
+    server = session.login.cluster["server"]
+    namespace = session.command.flag("namespace") or "kube-system"
     try:
         services = await session.client.list(kinds.SERVICES, namespace, Options("kubernetes.io/cluster-service=true"))
         session.say(f"Kubernetes control plane is running at {server}")
@@ -133,7 +137,8 @@ async def cluster_info(session: Session) -> None:
 
 
 def _link(server: str, service: Object) -> str:
-    ports, name = service["spec"].get("ports") or [{}], service["metadata"]["name"]
+    ports = service["spec"].get("ports") or [{}]
+    name = service["metadata"]["name"]
     for balancer in service["status"]["loadBalancer"].get("ingress", ()):
         return "".join(f"http://{balancer.get('ip') or balancer['hostname']}:{port['port']} " for port in ports)
     named = f"{name}:{ports[0].get('name', '')}"
@@ -143,7 +148,8 @@ def _link(server: str, service: Object) -> str:
 
 async def dump(session: Session) -> None:
     """Nodes, workloads, events and logs: on standard output, or as files in a folder."""
-    command, output = session.command, session.command.flag("output")
+    command = session.command
+    output = session.command.flag("output")
     folder = "" if command.flag("output-directory") == "-" else command.flag("output-directory")
     if output not in ("json", "yaml"):
         raise KubectlError("the built-in kubectl dumps only as json or yaml")

@@ -187,7 +187,8 @@ class Session:
             self.log("W", "helpers.go:731", "--dry-run is deprecated and can be replaced with --dry-run=client.")
             return "client"
         if word in BOOLEANS:
-            old, word = word, "client" if BOOLEANS[word] else "none"
+            old = word
+            word = "client" if BOOLEANS[word] else "none"
             words = f"--dry-run={old} is deprecated (boolean value) and can be replaced with --dry-run={word}."
             self.log("W", "helpers.go:745", words)
         if word not in ("none", "client", "server"):
@@ -245,7 +246,8 @@ class Way:
 
     def _transport(self, request: Request) -> Transport:
         """A step that needs nothing of the front goes past it, so that a plain run does not import it."""
-        session, resource = self._session, request.resource
+        session = self._session
+        resource = request.resource
         is_plain = session.is_step and "watch" in resource.verbs and not resource.stored_as
         if (is_plain or session.program.make_front is None) and session.login.user == OWN_USER:
             return session.program.client.transport

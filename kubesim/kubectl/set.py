@@ -79,7 +79,8 @@ def _containers(session: Session, info: Info, pattern: str) -> list[Object]:
 
 
 def _with_containers(info: Info, changed: list[Object]) -> Object:
-    path, by_name = _pod_spec_path(info), {each["name"]: each for each in changed}
+    path = _pod_spec_path(info)
+    by_name = {each["name"]: each for each in changed}
     spec = field(info.object, path)
     lists = {name: [by_name.get(each["name"], each) for each in spec[name]] for name in LISTS if name in spec}
     return with_fields(info.object, lists, *path.split("."))
@@ -151,7 +152,8 @@ async def selector(session: Session) -> None:
     if not session.command.arguments:
         raise KubectlError("one selector is required")
     *names, text = session.command.arguments
-    wanted, version = selector_in(text), session.command.flag("resource-version")
+    wanted = selector_in(text)
+    version = session.command.flag("resource-version")
 
     def change(info: Info) -> Object:
         if info.resource != SERVICES:
@@ -240,7 +242,9 @@ async def _variables(session: Session, words: list[str]) -> tuple[dict[str, Obje
 
 
 async def _references(session: Session, kind: str, name: str) -> dict[str, Object]:
-    resource, keys, found = await resource_for(session, kind), session.command.values("keys"), {}
+    resource = await resource_for(session, kind)
+    keys = session.command.values("keys")
+    found = {}
     reference = next((word for word, row in REFERENCES.items() if row == resource), None)
     if reference is None or not name:
         raise KubectlError("unsupported resource specified in --from")
@@ -268,12 +272,15 @@ def _changed_env(
 
 async def _line_of(session: Session, info: Info, container: Object, variable: Object) -> str:
     """One variable for --list; with --resolve, a reference is looked up."""
-    name, resolves = variable["name"], session.command.switch("resolve")
+    name = variable["name"]
+    resolves = session.command.switch("resolve")
     kind = next(iter(variable.get("valueFrom", ())), "")
     source = field(variable, f"valueFrom.{kind}")
-    value, origin = variable.get("value", ""), ""
+    value = variable.get("value", "")
+    origin = ""
     if kind in REFERENCES:
-        origin, value = f"{REFERENCES[kind].singular} {source['name']}, key {source['key']}", None
+        origin = f"{REFERENCES[kind].singular} {source['name']}, key {source['key']}"
+        value = None
         with continuing(session, info):
             holder = await session.send("get", REFERENCES[kind], session.namespace, source["name"]) if resolves else {}
             value = holder.get("data", {}).get(source["key"])
@@ -281,7 +288,8 @@ async def _line_of(session: Session, info: Info, container: Object, variable: Ob
             value = b64decode(value).decode(errors="surrogateescape")
     elif kind == "fieldRef":
         path = source["fieldPath"]
-        origin, value = f"field path {path}", field(info.object, path) if path.startswith("metadata.") else None
+        origin = f"field path {path}"
+        value = field(info.object, path) if path.startswith("metadata.") else None
     elif kind == "resourceFieldRef":
         amount = quantity.milli(field(container, f"resources.{source['resource']}") or 0)
         origin = f"resource field {source.get('containerName', '')}/{source['resource']}".replace(" /", " ")

@@ -32,7 +32,8 @@ RECORDED = (
 
 async def execute(session: Session) -> None:
     """Starts a program in a container; its exit code is kubectl's."""
-    command, words = session.command, session.command.arguments
+    command = session.command
+    words = session.command.arguments
     if not command.has_dashes and len(words) + has_files(session) > 1:
         raise command.misused("exec [POD] [COMMAND] is not supported anymore. Use exec [POD] -- [COMMAND] instead")
     if not words and not has_files(session):
@@ -95,7 +96,9 @@ async def attach_when_started(session: Session, namespace: str, name: str, conta
 
 
 async def _attach(session: Session, pod: Object, name: str) -> None:
-    stdin, quiet, metadata = session.command.switch("stdin"), session.command.switch("quiet"), pod["metadata"]
+    stdin = session.command.switch("stdin")
+    quiet = session.command.switch("quiet")
+    metadata = pod["metadata"]
     try:
         container = container_of(session, pod, name)
     except KubectlError as error:
@@ -129,7 +132,8 @@ def _has_terminal(session: Session) -> bool:
 
 
 async def _join(session: Session, pod: Object, how: str, options: Object, terminal: Terminal) -> None:
-    metadata, tty = pod["metadata"], options["tty"]
+    metadata = pod["metadata"]
+    tty = options["tty"]
     with failing(session, "unable to upgrade connection:"):
         process = await session.client.connect(
             metadata["name"], how, metadata["namespace"], stdout=True, stderr=not tty, **options

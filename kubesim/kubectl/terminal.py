@@ -41,7 +41,8 @@ class Terminal:
 
     async def read(self) -> bytes:
         """Waits for some bytes of standard input; none at its end."""
-        data, self._stdin = self._stdin, b""
+        data = self._stdin
+        self._stdin = b""
         return data
 
     def raw(self) -> AbstractContextManager[None]:

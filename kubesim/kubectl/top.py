@@ -18,7 +18,8 @@ from kubesim.kubectl.printing import Columns
 from kubesim.kubectl.session import Session
 
 METRICS = "metrics.k8s.io"
-CPU, MEMORY = "CPU(cores)", "MEMORY(bytes)"
+CPU = "CPU(cores)"
+MEMORY = "MEMORY(bytes)"
 
 
 class Usage(NamedTuple):
@@ -47,7 +48,8 @@ def usage_of(measured: Iterable[Object]) -> Usage:
 
 async def nodes(session: Session) -> None:
     """Nodes, with their share of what can be allocated. One that was not measured is `<unknown>`."""
-    command, measured = session.command, await _measured(session, "nodes", "--selector")
+    command = session.command
+    measured = await _measured(session, "nodes", "--selector")
     if not measured:
         raise KubectlError("metrics not available yet")
     whole = "capacity" if command.switch("show-capacity") else "allocatable"
@@ -57,7 +59,8 @@ async def nodes(session: Session) -> None:
     }
     rows = [["NAME", CPU, "CPU(%)", MEMORY, "MEMORY(%)"]]
     for each in measured:
-        used, has = usage_of([each]), room.pop(each["metadata"]["name"], {})
+        used = usage_of([each])
+        has = room.pop(each["metadata"]["name"], {})
         shares = (used.milli_cores, milli(has.get("cpu", 0))), (used.memory, value(has.get("memory", 0)))
         cpu, memory = (f"{int(part / all_of * 100) if all_of else 0}%" for part, all_of in shares)
         rows.append([each["metadata"]["name"], used.cells()[0], cpu, used.cells()[1], memory])
@@ -67,7 +70,8 @@ async def nodes(session: Session) -> None:
 async def pods(session: Session) -> None:
     """Pods, or with --containers each of their containers."""
     command = session.command
-    everywhere, apart = command.switch("all-namespaces"), command.switch("containers")
+    everywhere = command.switch("all-namespaces")
+    apart = command.switch("containers")
     measured = await _measured(session, "pods" if everywhere else f"namespaces/{session.namespace}/pods", "selector")
     if not measured:
         if (await session.client.list(PODS, session.namespace, selectors(session))).items:
@@ -86,7 +90,8 @@ async def pods(session: Session) -> None:
 
 
 async def _measured(session: Session, path: str, selector_word: str) -> list[Object]:
-    command, names = session.command, session.command.arguments
+    command = session.command
+    names = session.command.arguments
     chosen = {"labelSelector": command.flag("selector"), "fieldSelector": command.flag("field-selector")}
     if names[1:]:
         raise command.misused(f"{command.verb.path[-1]} [NAME | -l label]")

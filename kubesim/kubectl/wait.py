@@ -33,7 +33,8 @@ EXAMPLE = "--for=jsonpath='{.status.readyReplicas}'"
 
 async def wait(session: Session) -> None:
     """Waits until every object meets every condition; --timeout is for all of them together."""
-    command, printer = session.command, Printer(session)
+    command = session.command
+    printer = Printer(session)
     words = [word.lower() if word.lower() in ("create", "delete") else word for word in command.values("for")]
     if not words:
         raise KubectlError("unrecognized condition: []")
@@ -117,7 +118,8 @@ def _has_value(path: str, wanted: str, obj: Object) -> bool:
 
 async def until(session: Session, info: Info, holds: Holds) -> Object:
     """Watches one object until `holds`, and returns it. Waits on while the apiserver is away."""
-    options, is_first = Options(field_selector=f"metadata.name={info.name}"), True
+    options = Options(field_selector=f"metadata.name={info.name}")
+    is_first = True
     while True:
         with suppress(ExpiredError, TransportError):
             found = await session.client.list(info.resource, info.namespace, options)

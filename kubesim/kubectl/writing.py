@@ -202,7 +202,8 @@ def selector_in(text: str) -> Object:
         requirements = sorted(parse_requirements(text))
     except ValueError as error:
         raise KubectlError(f'couldn\'t parse the selector string "{text}": {error}') from None
-    labels, expressions = {}, []
+    labels = {}
+    expressions = []
     for key, operator, values in requirements:
         if operator == "=":
             labels[key] = values[0]

@@ -42,7 +42,8 @@ class Containerd(SimulatedRuntime):
     def pull_error(self, image: str, refusal: Refusal) -> CriError:
         """A registry's refusal: every layer of the call adds its own words."""
         name = normalised(image)
-        code, words = ("NotFound" if refusal.kind in ("no-tag", "no-repository") else "Unknown"), why(image, refusal)
+        code = "NotFound" if refusal.kind in ("no-tag", "no-repository") else "Unknown"
+        words = why(image, refusal)
         if code == "NotFound" and split_image(image)[0] == DEFAULT_REGISTRY and refusal.kind == "no-repository":
             code = "Unknown"  # Docker Hub does not say whether a repository exists.
         step = words if refusal.kind == "limit" else f'failed to resolve reference "{name}": {words}'
@@ -55,11 +56,16 @@ class Containerd(SimulatedRuntime):
 
     def not_started(self, container: Container, why: str) -> CriError:
         """The task cannot be made; the container has ended before it began."""
-        words, clock = task_words(why), self._sim.clock
-        container.state, container.exit_code = ContainerState.EXITED, START_ERROR
-        container.reason, container.message = "StartError", words
-        container.started_at, container.started_ns = NEVER, clock.now_ns()
-        container.finished_at, container.finished_ns = clock.timestamp(), clock.now_ns()
+        words = task_words(why)
+        clock = self._sim.clock
+        container.state = ContainerState.EXITED
+        container.exit_code = START_ERROR
+        container.reason = "StartError"
+        container.message = words
+        container.started_at = NEVER
+        container.started_ns = clock.now_ns()
+        container.finished_at = clock.timestamp()
+        container.finished_ns = clock.now_ns()
         return CriError("Unknown", words)
 
     def exec_error(self, word: str, why: str, number: str) -> ExecError:

@@ -17,7 +17,8 @@ from kubesim.runtime.layers import Manifest
 from kubesim.runtime.registry import Refusal, host_of
 from kubesim.runtime.simulated_runtime import SimulatedRuntime
 
-NOT_FOUND, NOT_EXECUTABLE = 127, 126
+NOT_FOUND = 127
+NOT_EXECUTABLE = 126
 
 
 class CriDockerd(SimulatedRuntime):
@@ -52,8 +53,10 @@ class CriDockerd(SimulatedRuntime):
         )
         clock = self._sim.clock
         missing = "not found" in why or "no such file" in why
-        container.state, container.exit_code = ContainerState.EXITED, NOT_FOUND if missing else NOT_EXECUTABLE
-        container.reason, container.message = "ContainerCannotRun", words
+        container.state = ContainerState.EXITED
+        container.exit_code = NOT_FOUND if missing else NOT_EXECUTABLE
+        container.reason = "ContainerCannotRun"
+        container.message = words
         container.started_at = container.finished_at = clock.timestamp()
         container.started_ns = container.finished_ns = clock.now_ns()
         return CriError("Unknown", f'failed to start container "{container.id}": Error response from daemon: {words}')

@@ -78,7 +78,8 @@ def play_probe(
         program = inside.program(words, environment, tty=False, unknown=SUCCEEDS)
     except ExecError as error:
         return PlayedProbe(0, "", 0.0, str(error))
-    misses, known = inside.files.misses, container.main.known
+    misses = inside.files.misses
+    known = container.main.known
     played = _played(inside, program, environment.pod_ip)
     if played is not None and played.code and inside.files.misses > misses and not inside.plays_entrypoint():
         return None if known is None or not known.is_complete else played  # Its own program may have written that file.
@@ -99,7 +100,8 @@ def environment_in(container: Container, sandbox: Sandbox) -> ContainerEnvironme
 
 
 def _played(inside: RunningContainer, program: Program, address: str) -> PlayedProbe | None:
-    printed, seconds = "", 0.0
+    printed = ""
+    seconds = 0.0
     slices = 0
     try:
         for _ in range(STEPS_MAX):

@@ -47,7 +47,8 @@ class Manifest(msgspec.Struct, frozen=True):
 @lru_cache(maxsize=4096)
 def library_manifest(image: str) -> Manifest:
     """An image that the user has not published: that of the library, or a small one."""
-    name, tag = normalised(image), split_image(image)[2]
+    name = normalised(image)
+    tag = split_image(image)[2]
     known = known_image(image)
     size, base = (known.size_bytes, known.base) if known else (UNKNOWN_IMAGE_BYTES, "")
     digest = tag[1:] if tag.startswith("@") else f"sha256:{_hash(name)}"

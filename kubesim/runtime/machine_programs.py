@@ -35,8 +35,11 @@ from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock
 from kubesim.sim.clock import format_seconds
 
-ID, ID_LENGTH = re.compile("[0-9a-f]{64}"), 13  # Tables show the beginning.
-CELL_MIN, PADDING = 20, 3
+# Tables show the beginning.
+ID = re.compile("[0-9a-f]{64}")
+ID_LENGTH = 13
+CELL_MIN = 20
+PADDING = 3
 CRICTL_ONLY = "crictl: kubesim plays `crictl ps`, `pods`, `images` and `logs`\n"
 Row = tuple[str, ...]
 HEADS: dict[str, Row] = {
@@ -45,7 +48,8 @@ HEADS: dict[str, Row] = {
     "images": ("IMAGE", "TAG", "IMAGE ID", "SIZE"),
 }
 NAMES = ("kubelet", "kubelet.service")
-INACTIVE, NO_UNIT = 3, 4
+INACTIVE = 3
+NO_UNIT = 4
 STATUS_LINES = 10
 COMMAND = "/usr/bin/kubelet --kubeconfig=/etc/kubernetes/kubelet.conf --config=/var/lib/kubelet/config.yaml"
 SYSTEMCTL_ONLY = (
@@ -101,7 +105,8 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
             return Result("", f"FATA[0000] {runtime.unavailable()}\n", 1)
         if verb == "logs":
             return _logs(runtime, rest)
-        now_ns, head = clock.now_ns(), HEADS[verb]
+        now_ns = clock.now_ns()
+        head = HEADS[verb]
         if verb == "ps":
             rows = _containers(runtime, now_ns, options.get("p", ""), is_named, is_all="a" in options)
         elif verb == "pods":
@@ -198,7 +203,8 @@ def _ago(age_ns: int) -> str:
 
 def human_duration(seconds: int) -> str:
     """Docker's words for a time span."""
-    minutes, hours = seconds // 60, round(seconds / 3600)
+    minutes = seconds // 60
+    hours = round(seconds / 3600)
     if seconds < 2:
         return "1 second" if seconds else "Less than a second"
     if seconds < 60:
@@ -254,11 +260,13 @@ def journalctl_of(journal: Journal) -> Tool:
         if options.get("u", NAMES[0]) not in NAMES:
             yield Write(OUT, b"-- No entries --\n")
             return 0
-        lines, seen = journal.lines(journal.count - int(wanted)), journal.count
+        lines = journal.lines(journal.count - int(wanted))
+        seen = journal.count
         yield Write(OUT, "".join(reversed(lines) if "r" in options else lines).encode())
         while "f" in options:
             yield Sleep(1.0)
-            lines, seen = journal.lines(seen), journal.count
+            lines = journal.lines(seen)
+            seen = journal.count
             if lines:
                 yield Write(OUT, "".join(lines).encode())
         return 0
@@ -269,9 +277,12 @@ def journalctl_of(journal: Journal) -> Tool:
 def _status(journal: Journal, unix_ns: int) -> str:
     since = datetime.fromtimestamp(journal.since_ns // NANOSECONDS_PER_SECOND, UTC)
     ago = _span((unix_ns - journal.since_ns) // NANOSECONDS_PER_SECOND)
-    sign, state, process = "○", "inactive (dead)", ""
+    sign = "○"
+    state = "inactive (dead)"
+    process = ""
     if journal.is_active:
-        sign, state = "●", "active (running)"
+        sign = "●"
+        state = "active (running)"
         process = (
             f"   Main PID: {KUBELET_PID} (kubelet)\n"
             f"     CGroup: /system.slice/kubelet.service\n             └─{KUBELET_PID} {COMMAND}\n"
@@ -310,7 +321,8 @@ def log_files(runtime: RuntimeService) -> dict[str, File]:
 
 def log_of(runtime: RuntimeService, pod: RuntimePod, container: Container) -> ContainerLog:
     """What a container has printed until now."""
-    inside, sandbox = runtime.running_container(container), pod.sandbox()
+    inside = runtime.running_container(container)
+    sandbox = pod.sandbox()
     assert sandbox is not None, "a container is in one"
     return inside.log(inside.environment or environment_in(container, sandbox))
 

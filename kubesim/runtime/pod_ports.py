@@ -43,7 +43,8 @@ NO_HTTP = (
 )
 
 
-LOOPBACK, ANY_ADDRESS = "127.0.0.1", "0.0.0.0"
+LOOPBACK = "127.0.0.1"
+ANY_ADDRESS = "0.0.0.0"
 
 
 class PodPorts:

@@ -70,9 +70,12 @@ class Processes:
 
     def start(self, container: Container) -> None:
         """It runs from now on."""
-        behaviour, clock, loop = container.behaviour, self._sim.clock, self._sim.loop
+        behaviour = container.behaviour
+        clock = self._sim.clock
+        loop = self._sim.loop
         container.state = ContainerState.RUNNING
-        container.started_at, container.started_ns = clock.timestamp(), clock.now_ns()
+        container.started_at = clock.timestamp()
+        container.started_ns = clock.now_ns()
         too_much = self._seconds_until_oom(container)
         if behaviour.exits_by_itself(container.attempt) and (
             too_much is None or (behaviour.run_seconds or 0) <= too_much
@@ -112,7 +115,8 @@ class Processes:
         if behaviour.has_trap and late < timeout_seconds:
             self._sim.loop.call_later(late, trap, container)
         if stop_signal(container) == "SIGKILL":
-            stop_seconds, timeout_seconds = None, 0.0
+            stop_seconds = None
+            timeout_seconds = 0.0
         killed = stop_seconds is None or stop_seconds > timeout_seconds
         process = self._processes.setdefault(container.id, Process())
         if process.ended is None:
@@ -203,7 +207,8 @@ class Processes:
         if container.cpu_milliseconds:
             cpu += round(self._rate(container, now_ns))
         memory += added_memory(container)
-        cpu_limit, memory_limit = container.limit("cpu"), container.limit("memory")
+        cpu_limit = container.limit("cpu")
+        memory_limit = container.limit("memory")
         return ContainerStats(
             cpu if cpu_limit is None else min(cpu, cpu_limit),
             memory if memory_limit is None else min(memory, memory_limit),
@@ -226,7 +231,8 @@ class Processes:
 
     def count_cpu(self, container: Container, milliseconds: float) -> None:
         """It has computed for so long."""
-        second, spent = self._sim.clock.now_ns() // NANOSECONDS_PER_SECOND, container.cpu_milliseconds
+        second = self._sim.clock.now_ns() // NANOSECONDS_PER_SECOND
+        spent = container.cpu_milliseconds
         spent[second] = spent.get(second, 0.0) + milliseconds
         if len(spent) > RATE_SECONDS + 1:
             del spent[next(iter(spent))]
@@ -260,8 +266,11 @@ class Processes:
 def end(container: Container, clock: Clock, code: int, reason: str, message: str) -> None:
     """Writes down how it ended."""
     container.state = ContainerState.EXITED
-    container.finished_at, container.finished_ns = clock.timestamp(), clock.now_ns()
-    container.exit_code, container.reason, container.message = code, reason, message
+    container.finished_at = clock.timestamp()
+    container.finished_ns = clock.now_ns()
+    container.exit_code = code
+    container.reason = reason
+    container.message = message
 
 
 def wanted_memory(container: Container, when_ns: int) -> int:
@@ -278,7 +287,8 @@ def added_memory(container: Container) -> int:
 
 def memory_at(container: Container, when_ns: int) -> int:
     """Its memory at a moment to come, as far as its behaviour says."""
-    limit, wanted = container.limit("memory"), wanted_memory(container, when_ns)
+    limit = container.limit("memory")
+    wanted = wanted_memory(container, when_ns)
     return wanted if limit is None else min(wanted, limit)
 
 
@@ -360,7 +370,8 @@ def seconds_until_over(containers: Sequence[Container], limit: int, now_ns: int)
 
     points = [0.0, *sorted(changes)]
     for begin, end in zip(points, [*points[1:], points[-1] + HORIZON_SECONDS], strict=True):
-        low, high = total(begin), total(end - 1e-6)
+        low = total(begin)
+        high = total(end - 1e-6)
         if low > limit:
             return begin
         if high > limit:
@@ -416,7 +427,8 @@ class Dependencies:
 
     async def _reaches(self, sandbox: Sandbox, service: str) -> bool:
         """Whether a Service answers."""
-        network, kernel = self._sim.network, kernel_of(self._node)
+        network = self._sim.network
+        kernel = kernel_of(self._node)
         if network.handler(kernel) is None or not sandbox.ip:
             return True
         name, _, port = service.partition(":")

@@ -205,7 +205,8 @@ class Registries:
 
     def _deleted(self, image: str) -> str | None:
         """Whether a tag or its whole repository was taken away."""
-        registry, repository = split_image(image)[0], repository_of(image)
+        registry = split_image(image)[0]
+        repository = repository_of(image)
         for name in self._missing:
             if ":" in name.rpartition("/")[2]:
                 if normalised(name) == normalised(image):

@@ -69,9 +69,13 @@ from kubesim.sim import Simulation
 HealthListener = Callable[[bool], None]
 NONE: Mapping[str, str] = MappingProxyType({})
 NO_FILES: Mapping[str, File] = MappingProxyType({})
-HANG_UP, KILL, ENDED_BY_SIGTERM = 1, 9, 143
+HANG_UP = 1
+KILL = 9
+ENDED_BY_SIGTERM = 143
 TEARDOWN_SECONDS = 1.0  # Of a sandbox and its network: half of that on an idle machine, up to ten on a busy one.
-FIRST_SHARED_PID, SHARED_PIDS = 20, 40  # Of the containers of a Pod that shares its processes.
+# Of the containers of a Pod that shares its processes.
+FIRST_SHARED_PID = 20
+SHARED_PIDS = 40
 
 
 class RuntimeService(ImageService):
@@ -126,7 +130,8 @@ class RuntimeService(ImageService):
     def update_pod_cidr(self, pod_cidr: str) -> None:
         """Where the addresses of new sandboxes come from."""
         if pod_cidr != self._pod_cidr:
-            self._pod_cidr, self._network = pod_cidr, PodNetwork(pod_cidr)
+            self._pod_cidr = pod_cidr
+            self._network = PodNetwork(pod_cidr)
             self.on_pod_cidr(pod_cidr)
 
     # -- sandboxes ------------------------------------------------------------------------------------
@@ -212,13 +217,15 @@ class RuntimeService(ImageService):
         self, sandbox: Sandbox, spec: ContainerSpec, annotation: str, around: Around
     ) -> tuple[Main, Behaviour, bool]:
         """Process 1 of a new container, what it will do, and whether it is run step by step."""
-        manifest, profile = self.images.manifest(spec.image), self._profile
+        manifest = self.images.manifest(spec.image)
+        profile = self._profile
         try:
             told = told_behaviour(spec, annotation, profile, manifest.behaviour if manifest is not None else None)
         except BehaviourError as error:
             raise CriError("InvalidArgument", str(error)) from None
         known = own_image(told) if told is not None and told.image is not None else known_image(spec.image)
-        main, context = main_of(known, spec.command, spec.args), spec.security_context or {}
+        main = main_of(known, spec.command, spec.args)
+        context = spec.security_context or {}
         if told is not None and not profile.interprets_commands:
             return main, told, False
         if not main.is_own:
@@ -328,7 +335,8 @@ class RuntimeService(ImageService):
     def first_processes(self, container: Container) -> dict[int, RunningContainer]:
         """The containers whose processes one sees, by the number of their first."""
         pod = self.pod_status(container.pod_uid)
-        sandbox, spec = pod.sandbox(), container.spec
+        sandbox = pod.sandbox()
+        spec = container.spec
         found = {1: container}
         if sandbox is not None and sandbox.shares_processes:
             numbered = enumerate(pod.containers)
@@ -480,7 +488,8 @@ class RuntimeService(ImageService):
         self.is_up = True
         for listener in tuple(self._health):
             listener(True)
-        untold, self._untold = self._untold, {}
+        untold = self._untold
+        self._untold = {}
         for container in untold.values():
             self._tell(container)
 

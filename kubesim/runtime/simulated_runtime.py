@@ -257,7 +257,8 @@ def probe_answer(container: Container, kind: str, now_ns: int) -> ProbeAnswer:
 
 
 def _fails(container: Container, kind: str, age_seconds: float) -> bool:
-    behaviour, workload = container.behaviour, container.workload
+    behaviour = container.behaviour
+    workload = container.workload
     if workload is not None:
         healthy = workload.is_alive(age_seconds) if kind == "liveness" else workload.is_ready(age_seconds)
         return not healthy
@@ -271,7 +272,8 @@ def _fails(container: Container, kind: str, age_seconds: float) -> bool:
 
 def http_status(runtime: RuntimeService, container: Container, port: int, path: str, *, tls: bool) -> int | None:
     """The status with which it answers a GET."""
-    inside, sandbox = runtime.running_container(container), runtime.pod_status(container.pod_uid).sandbox()
+    inside = runtime.running_container(container)
+    sandbox = runtime.pod_status(container.pod_uid).sandbox()
     page = inside.page(port)
     if page is None:
         return None if inside.listens(port) else 0

@@ -22,7 +22,8 @@ from kubesim.runtime.log_reader import LogReader
 from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.sim import Clock
 
-KILLED, SERVER_ERROR = 137, 500
+KILLED = 137
+SERVER_ERROR = 500
 
 
 class StreamingServer:
@@ -85,7 +86,8 @@ class StreamingServer:
         self, container: Container, environment: ContainerEnvironment, session: Session, *, stdin: bool
     ) -> None:
         """The shell that is process 1, for as long as a client is attached; when it ends, the container does."""
-        inside, spec = self._runtime.running_container(container), container.spec
+        inside = self._runtime.running_container(container)
+        spec = container.spec
         assert spec is not None, "a started container has a specification"
         terminal = Terminal(
             session, stdin=stdin, tty=spec.tty, log=inside.log(environment), unix_ns=self._clock.unix_ns,

@@ -136,7 +136,8 @@ def says_absent(name: str) -> bool:
     name = re.sub(r"[._-]+", "-", name.lower())
     if DENIAL.search(name):
         return True
-    found, place = set(), 0
+    found = set()
+    place = 0
     while place < len(name):
         if (match := WORD.match(name, place)) is None:
             return False
@@ -155,7 +156,8 @@ SQUEEZED = frozenset(squeezed(name) for name in NAMES if len(name) >= SLIP_LENGT
 
 def could_be(repository: str, tag: str) -> bool:
     """Whether a tag begins with no version, or with one that could be there."""
-    known, version = known_image(repository), re.match(r"v?(\d+(?:\.\d+)?)", tag)
+    known = known_image(repository)
+    version = re.match(r"v?(\d+(?:\.\d+)?)", tag)
     return known is None or not known.versions or version is None or is_version(version[1], versions_of(known.versions))
 
 
@@ -212,6 +214,7 @@ def is_slip(word: str, known: str) -> bool:
     if word == known or abs(len(word) - len(known)) > 1:
         return False
     start = next((at for at, pair in enumerate(zip(word, known, strict=False)) if pair[0] != pair[1]), len(known))
-    rest, right = word[start:], known[start:]
+    rest = word[start:]
+    right = known[start:]
     swapped = rest[:2] == right[:2][::-1] and rest[2:] == right[2:]
     return swapped or rest[1:] == right or rest == right[1:] or rest[1:] == right[1:]

@@ -114,7 +114,9 @@ class Faults:
         self._say("repair", source, target=target)
         for a, b in self._directions(source, target, False):
             link = self._network.link(a, b)
-            link.partitioned, link.loss, link.latency_seconds = False, 0.0, 0.0
+            link.partitioned = False
+            link.loss = 0.0
+            link.latency_seconds = 0.0
         self._network.tidy()
 
     def hold(self, source: str, target: str, *, one_way: bool = False) -> None:
@@ -180,7 +182,8 @@ class Faults:
         freed = []
         for a, b in directions:
             link = self._network.link(a, b)
-            held, link.held = link.held, None
+            held = link.held
+            link.held = None
             if held is not None:
                 held.set_result(None)
                 freed.append((a, b))

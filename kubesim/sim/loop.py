@@ -178,7 +178,8 @@ class SimLoop(asyncio.SelectorEventLoop):
     def virtual(self) -> None:
         """From here on time jumps to the next timer whenever nothing is ready."""
         self._advance_paced()
-        self.mode, self._limit_ns = Mode.VIRTUAL, None
+        self.mode = Mode.VIRTUAL
+        self._limit_ns = None
         self._callbacks_this_instant = 0  # While time stood still, many were fine.
 
     def pace(self, speed: float, *, work_takes_time: bool = True) -> None:
@@ -190,14 +191,17 @@ class SimLoop(asyncio.SelectorEventLoop):
         if not speed > 0:
             raise ValueError(f"a speed is more than 0 virtual seconds per second, not {speed}")
         self._advance_paced()
-        self.mode, self._limit_ns, self.speed = Mode.PACED, None, speed
+        self.mode = Mode.PACED
+        self._limit_ns = None
+        self.speed = speed
         self._work_takes_time = work_takes_time
         self._pace_origin = (self.now_ns, wall.monotonic_ns())
 
     def pause(self) -> None:
         """Time stands still; requests that need none are still answered."""
         self._advance_paced()
-        self.mode, self._limit_ns = Mode.PAUSED, None
+        self.mode = Mode.PAUSED
+        self._limit_ns = None
 
     def step(self, nanoseconds: int) -> None:
         """While paused: lets time jump from timer to timer until `nanoseconds` from now, then stand still."""
@@ -328,7 +332,9 @@ class SimLoop(asyncio.SelectorEventLoop):
 
     def _release_due(self) -> None:
         """Moves every timer that is due into the ready queue, in order."""
-        timers, ready, now_ns = self._timers, self._ready, self.now_ns
+        timers = self._timers
+        ready = self._ready
+        now_ns = self.now_ns
         while timers and timers[0][0] <= now_ns:
             handle = heappop(timers)[2]
             handle._scheduled = False  # type: ignore[attr-defined]
@@ -443,6 +449,7 @@ class Later(asyncio.TimerHandle):
         """As asyncio's, without its debugging: every `asyncio.sleep` that is over cancels its timer once more."""
         if not self._cancelled:
             self._cancelled = True
-            self._callback, self._args = nothing, ()
+            self._callback = nothing
+            self._args = ()
             if self._scheduled:
                 self._loop._timer_cancelled_count += 1

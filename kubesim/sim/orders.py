@@ -77,7 +77,9 @@ class PriorityOrder:
 
     def _highest(self, ready: deque[asyncio.Handle]) -> tuple[int, object]:
         """Position and task of the callback to run next; callbacks without a task go before all tasks."""
-        best, chosen, highest = 0, None, float("-inf")
+        best = 0
+        chosen = None
+        highest = float("-inf")
         for index, handle in enumerate(ready):
             task = getattr(handle._callback, "__self__", None)  # type: ignore[attr-defined]
             if not isinstance(task, asyncio.Task):
@@ -86,7 +88,9 @@ class PriorityOrder:
             if priority is None:
                 priority = self._priorities[task] = self._random.random()
             if priority > highest:
-                best, chosen, highest = index, task, priority
+                best = index
+                chosen = task
+                highest = priority
         return best, chosen
 
 

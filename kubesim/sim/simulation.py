@@ -117,7 +117,8 @@ def collecting_rarely() -> Iterator[None]:
     A run keeps its history, so its heap grows and hardly anything on it dies; looking through all of it again
     and again would cost a quarter of the time.
     """
-    thresholds, was_enabled = gc.get_threshold(), gc.isenabled()
+    thresholds = gc.get_threshold()
+    was_enabled = gc.isenabled()
     if was_enabled and thresholds[0] == ALLOCATIONS_BETWEEN_COLLECTIONS:
         yield  # Around many runs. To freeze again would hide the garbage of the earlier ones.
         return

@@ -28,7 +28,9 @@ from kubesim.sim.loop import NANOSECONDS_PER_SECOND, OWNER, SimLoop
 from kubesim.sim.network import LIFE
 
 TURN_SECONDS_MAX = 120.0  # Real ones.
-POLLS_MAX, POLLS_SECONDS = 1000, 0.001  # What never rests takes that long for so many rounds or turns.
+# What never rests takes that long for so many rounds or turns.
+POLLS_MAX = 1000
+POLLS_SECONDS = 0.001
 LAST_WAITS_MAX = 200  # Of a killed thread. One that catches every error is then left asleep.
 
 Call = Callable[..., Any]
@@ -102,7 +104,8 @@ class Turns:
         self.polls = 0
         self.ended = Lock()
         self.thread = thread
-        self._go, self._over = allocate_lock(), allocate_lock()
+        self._go = allocate_lock()
+        self._over = allocate_lock()
         self._is_waiting = True
         self._last_waits = 0
         for lock in (self._go, self._over, self.ended):
@@ -145,10 +148,13 @@ class Turns:
     def wait(self, seconds: float | None = None, file: int | None = None, event: int = EVENT_READ) -> None:
         """Ends the turn until `wake`, until the virtual seconds are over, or until the file is ready."""
         self._die_if_killed()
-        loop, self.polls = self.threads.loop, 0
-        add, remove = loop.add_reader, loop.remove_reader
+        loop = self.threads.loop
+        self.polls = 0
+        add = loop.add_reader
+        remove = loop.remove_reader
         if event != EVENT_READ:
-            add, remove = loop.add_writer, loop.remove_writer
+            add = loop.add_writer
+            remove = loop.remove_writer
         timer = None
         if seconds is not None:  # Rounded up: what wakes a little early would wait for 0 ns again and again.
             timer = loop.call_at_ns(loop.now_ns + math.ceil(seconds * NANOSECONDS_PER_SECOND), self.wake)
@@ -188,7 +194,8 @@ class Lock:
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
         """As that of `threading.Lock`; the time-out is in virtual seconds."""
-        thread, threads = running(), owner()
+        thread = running()
+        threads = owner()
         if threads is None or not blocking:
             return self._real.acquire(blocking, timeout)
         ends = threads.loop.time() + timeout
@@ -213,7 +220,8 @@ class Lock:
         for thread in self._waiting:
             thread.wake()
 
-    __enter__, __exit__ = acquire, release
+    __enter__ = acquire
+    __exit__ = release
 
 
 # -- what stands in for the standard library: each is given the process and the real call ------------------------------
@@ -221,9 +229,13 @@ class Lock:
 
 def start(threads: Threads, real: Call, thread: threading.Thread) -> None:
     """The first turn of a new thread is part of its starter's, which may wait for it without blocking."""
-    turns, run, context = Turns(threads, thread), thread.run, copy_context()
+    turns = Turns(threads, thread)
+    run = thread.run
+    context = copy_context()
     vars(thread).update(kubesim_turns=turns, run=lambda: context.run(turns.live, run))
-    is_daemon, thread.daemon = thread.daemon, True  # Python itself is not to wait for it at its end.
+    # Python itself is not to wait for it at its end.
+    is_daemon = thread.daemon
+    thread.daemon = True
     token = OWNER.set(None)  # The real start really has to wait.
     try:
         real(thread)

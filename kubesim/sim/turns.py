@@ -38,7 +38,8 @@ class TurnLoop(SimLoop):
     def turn(self, passed_seconds: float) -> float:
         """Does what became due in so many real seconds. The result is the real seconds until more is due."""
         passed_ns = int(passed_seconds * self.speed * NANOSECONDS_PER_SECOND) if self.mode is Mode.PACED else 0
-        self._paced_until_ns, self._is_replaying = self.now_ns + passed_ns, False
+        self._paced_until_ns = self.now_ns + passed_ns
+        self._is_replaying = False
         self._deadline = wall.monotonic() + TURN_SECONDS
         self.run_forever()
         has_background_work = bool(self._background)
@@ -51,7 +52,9 @@ class TurnLoop(SimLoop):
 
     def run_to(self, until_ns: int) -> None:
         """Does everything up to and at that virtual time, however long it takes."""
-        self._paced_until_ns, self._is_replaying, self._deadline = until_ns, True, math.inf
+        self._paced_until_ns = until_ns
+        self._is_replaying = True
+        self._deadline = math.inf
         self.run_forever()
 
     def call_in_background(self, callback: Callable[[], object]) -> None:
@@ -114,7 +117,8 @@ class TurnLoop(SimLoop):
 
     def _go_on(self) -> None:
         """Nothing is ready: on to the next timer, or the turn is over."""
-        when_ns, until_ns = self._next_timer_ns(), self._until_ns()
+        when_ns = self._next_timer_ns()
+        until_ns = self._until_ns()
         if when_ns is not None and when_ns <= self.now_ns:
             self._release_due()
         elif self._at_end:

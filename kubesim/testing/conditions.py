@@ -21,7 +21,8 @@ PRESENT: ContextVar[SimCluster] = ContextVar("kubesim_present_cluster")
 
 def always(holds: Holds, what: str = "") -> None:
     """Fails the test as soon as `holds` is false, from now on to its end."""
-    cluster, text = present(), what or source_of(holds)
+    cluster = present()
+    text = what or source_of(holds)
 
     def see(_: object = None) -> None:
         if not holds(cluster):
@@ -39,7 +40,8 @@ def never(happens: Holds, what: str = "") -> None:
 
 async def eventually(holds: Holds, within: float = 300, what: str = "") -> None:
     """Lets time pass until `holds`; fails the test after `within` virtual seconds."""
-    cluster, text = present(), what or source_of(holds)
+    cluster = present()
+    text = what or source_of(holds)
     try:
         await cluster.run_until(lambda: bool(holds(cluster)), timeout_seconds=within, what=text)
     except NotReachedError as error:
@@ -48,7 +50,8 @@ async def eventually(holds: Holds, within: float = 300, what: str = "") -> None:
 
 async def until(holds: Holds, event: Holds, within: float = 300, what: str = "") -> None:
     """Lets time pass until `event`, and fails the test if `holds` is false before that."""
-    cluster, text = present(), what or f"{source_of(holds)}, until {source_of(event)}"
+    cluster = present()
+    text = what or f"{source_of(holds)}, until {source_of(event)}"
     is_over = False
 
     def see(_: object = None) -> None:
@@ -65,7 +68,8 @@ async def until(holds: Holds, event: Holds, within: float = 300, what: str = "")
 
 def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -> None:
     """From now on: whenever `cause` becomes true, `effect` is true at most `within` virtual seconds later."""
-    cluster, text = present(), what or f"{source_of(cause)} leads to {source_of(effect)}"
+    cluster = present()
+    text = what or f"{source_of(cause)} leads to {source_of(effect)}"
     due: asyncio.TimerHandle | None = None
     was_true = False
 

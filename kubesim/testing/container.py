@@ -38,7 +38,9 @@ if TYPE_CHECKING:
     from kubesim.testing.paired_front import PairedFront
 
 # No server listens at these ports, so a child process, which is outside of the container, is refused.
-HOST, PLAIN_PORT, TLS_PORT = "127.0.0.1", 1, 2
+HOST = "127.0.0.1"
+PLAIN_PORT = 1
+TLS_PORT = 2
 ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 KUBECONFIG = {
     "apiVersion": "v1",
@@ -130,7 +132,8 @@ class Container(Threads):
         import time_machine
 
         self.loop.polls_first = True
-        chance, outer = self._cluster.sim.chance.stream(f"random/{self._client.name}"), random.getstate()
+        chance = self._cluster.sim.chance.stream(f"random/{self._client.name}")
+        outer = random.getstate()
         random.seed(chance.getrandbits(64))
         try:
             with (
@@ -250,7 +253,8 @@ def patiently(real: Call, event: int = EVENT_READ) -> Call:
     """A method of a socket that ends the thread's turn where it would block."""
 
     def call(end: socket.socket, *arguments: Any) -> Any:
-        seconds, thread = end.gettimeout(), running()
+        seconds = end.gettimeout()
+        thread = running()
         if seconds == 0:
             return real(end, *arguments)
         if thread is None:

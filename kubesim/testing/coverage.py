@@ -36,7 +36,8 @@ class Coverage(msgspec.Struct, frozen=True, rename="camel"):
 
     def __str__(self) -> str:
         shares = {name: share for name, share in self.families.items() if share.tried or share.left}
-        begun, left = sum(share.tried > 0 for share in shares.values()), sum(share.left for share in shares.values())
+        begun = sum(share.tried > 0 for share in shares.values())
+        left = sum(share.left for share in shares.values())
         head = f"{self.test}: {self.runs} run{'s' * (self.runs != 1)}"
         lines = [f"{head}, {begun} of {len(shares)} families, faults at {self.writes_hit} of {self.writes} writes"]
         if not self.families:

@@ -56,7 +56,8 @@ def drawn_between(first: Ending, second: Ending) -> Drawn:
         if len(prefix) > len(head.partition(" ")[0]):
             names[prefix] = None
     by_name = Drawn(tuple(sorted(names, key=len, reverse=True)), frozenset(), frozenset(common))
-    first, second = by_name.left_out(first), by_name.left_out(second)
+    first = by_name.left_out(first)
+    second = by_name.left_out(second)
     texts = {
         (head, path)
         for head in first.keys() & second.keys()
@@ -70,7 +71,8 @@ def with_periodic(drawn: Drawn, early: Ending, late: Ending) -> Drawn:
     """Learns from two moments of one run what changes as time passes."""
     heads = {head for head in (*early, *late) if len(early.get(head, ())) != len(late.get(head, ()))}
     drawn = drawn._replace(periodic=frozenset(head.partition(" ")[0] for head in heads))
-    early, late = drawn.left_out(early), drawn.left_out(late)
+    early = drawn.left_out(early)
+    late = drawn.left_out(late)
     fields = {
         (head, path)
         for head in early

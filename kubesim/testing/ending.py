@@ -72,11 +72,13 @@ def plain(value: Any, drawn: str = "") -> Any:
 
 def compare(undisturbed: Ending, disturbed: Ending, drawn: Drawn) -> str:
     """How the end of a run with faults differs from that of one without; "" if it does not."""
-    before, after = drawn.left_out(undisturbed), drawn.left_out(disturbed)
+    before = drawn.left_out(undisturbed)
+    after = drawn.left_out(disturbed)
     lines: dict[str, str] = {}
     found: list[tuple[str, Difference]] = []
     for head in sorted({*before, *after}):
-        old, new = before.get(head, ()), after.get(head, ())
+        old = before.get(head, ())
+        new = after.get(head, ())
         if len(old) != len(new):
             lines[head] = f"there {'is' if len(new) == 1 else 'are'} {len(new)} instead of {len(old)}"
         else:
@@ -91,7 +93,8 @@ def is_dealt(head: str, difference: Difference, found: Sequence[tuple[str, Diffe
     """Whether objects of one kind have the same texts or large numbers there, only dealt out in another order."""
     kind = head.partition(" ")[0]
     alike = [each for name, each in found if name.partition(" ")[0] == kind and each.path == difference.path]
-    olds, news = [each.old for each in alike], [each.new for each in alike]
+    olds = [each.old for each in alike]
+    news = [each.new for each in alike]
     return all(map(is_drawable, (*olds, *news))) and sorted(map(str, olds)) == sorted(map(str, news))
 
 

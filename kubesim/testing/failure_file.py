@@ -19,7 +19,8 @@ import msgspec
 from kubesim.api.files import read_file
 from kubesim.testing.fault import TEXTS, Fault
 
-REPLAY, UNTIL = "KUBESIM_REPLAY", "KUBESIM_REPLAY_UNTIL"
+REPLAY = "KUBESIM_REPLAY"
+UNTIL = "KUBESIM_REPLAY_UNTIL"
 FOLDER = Path(".kubesim")
 
 

@@ -17,7 +17,8 @@ from kubesim.testing import fault as verbs
 from kubesim.testing.fault import Fault, Faults, Seen
 
 WRITES_MAX = 200  # Of one run: what comes later is more of the same.
-ORDERS, ORDERS_OF_ALL = 1_000_000, 33
+ORDERS = 1_000_000
+ORDERS_OF_ALL = 33
 RESTART_SECONDS = 1.0
 AWAY_SECONDS = 5.0
 OUTAGE_SECONDS = 10.0

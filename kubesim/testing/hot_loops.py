@@ -17,7 +17,9 @@ from kubesim.testing.errors import BrokenInvariantError
 
 HOT_WRITES = 40  # To one object, while no other client has changed anything.
 HOT_SECONDS = 15  # Within which they count: what writes less often has a timer.
-QUICK_WRITES, PACE_SECONDS = 10, 0.1  # After so many of one write in a row, each takes that long.
+# After so many of one write in a row, each takes that long.
+QUICK_WRITES = 10
+PACE_SECONDS = 0.1
 ENDLESS_OBJECTS = 500  # Made while no other client has changed anything.
 FAILURES_AT_ONCE = 600  # The same write, refused at one instant; more than ENDLESS_OBJECTS, which say more.
 

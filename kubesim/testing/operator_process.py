@@ -166,7 +166,8 @@ class OperatorProcess:
         """Carries out one write of the operator, with whatever goes wrong at it."""
         write = self._noted(request)
         self.writes.append(write)
-        number, what = write.number, f"{request.verb} {request.resource.singular} {name_of(request)}".rstrip()
+        number = write.number
+        what = f"{request.verb} {request.resource.singular} {name_of(request)}".rstrip()
         self._leadership.check(replica, what)
         await self._refuse(number, request, what)
         if self._planned:

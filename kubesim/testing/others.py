@@ -73,7 +73,8 @@ class Others:
 
     def disturb(self, fault: Fault) -> None:
         """Begins a fault, which ends by itself."""
-        faults, later = self._cluster.faults, self._cluster.sim.loop.call_later
+        faults = self._cluster.faults
+        later = self._cluster.sim.loop.call_later
         self._cluster.whole_at = self._cluster.sim.clock.now() + fault.seconds + RETURN_SECONDS
         if fault.name == WEBHOOKS:
             self._disturb_webhooks(fault)
@@ -93,13 +94,15 @@ class Others:
         is_slow = fault.verb == OTHER_SLOW or any(hook.get("failurePolicy") == "Ignore" for hook in self._webhooks())
         self._cut = [network.link("apiserver", f"net/{node.name}") for node in self._cluster.nodes]
         for link in self._cut:
-            link.partitioned, link.latency_seconds = not is_slow, 2 * LATENCY_SECONDS
+            link.partitioned = not is_slow
+            link.latency_seconds = 2 * LATENCY_SECONDS
         network.tidy()
 
     def _mend(self) -> None:
         while self._cut:
             link = self._cut.pop()
-            link.partitioned, link.latency_seconds = False, 0.0
+            link.partitioned = False
+            link.latency_seconds = 0.0
         self._cluster.sim.network.tidy()
 
     def _webhooks(self) -> list[Object]:

@@ -39,7 +39,9 @@ from kubesim.testing.steps import still_there
 from kubesim.testing.story import Story
 
 QUIET_SECONDS = 30
-SETTLE_SECONDS, RESTLESS_SECONDS = 900, 60  # The latter where even a run without faults is never quiet.
+# The latter where even a run without faults is never quiet.
+SETTLE_SECONDS = 900
+RESTLESS_SECONDS = 60
 PATIENCE_SECONDS = 660
 LATER_SECONDS = 7  # The run with other draws begins so much later, so that its dates differ, too.
 GENERATIONS_MAX = 20
@@ -128,7 +130,8 @@ class Play:
             failure = self._failure or error
         assert self._story is not None, "set as soon as there is a cluster"
         assert self._process is not None
-        seen, steps = self._process.seen(order, waits=not self._has_usual_life), self._process.steps.told
+        seen = self._process.seen(order, waits=not self._has_usual_life)
+        steps = self._process.steps.told
         end = (self._difference, self._later, self._left, self._is_restless)
         return Run(failure, self._story, seen, self._ending, steps, self._has_usual_life, *end)
 
@@ -145,7 +148,8 @@ class Play:
                 await allow(cluster, self._subject.name, self._subject.rules)
             await cluster.run_for(1 + LATER_SECONDS * self._draws)
             process = OperatorProcess(cluster, self._subject.name, self._planned, self._fail)
-            self._story, self._process = story, process
+            self._story = story
+            self._process = process
             try:
                 await self._play(cluster, process, order)
             except BaseException as error:
@@ -255,7 +259,8 @@ class Play:
         return self._baseline is None and bool(self._left)
 
     def _what_stays(self, cluster: SimCluster, process: OperatorProcess) -> BrokenInvariantError | None:
-        roots, keeps = process.steps.roots, self._subject.keeps
+        roots = process.steps.roots
+        keeps = self._subject.keeps
         for resource, key in roots:
             if (stored := cluster.get(resource, key)) is not None and stored.uid == roots[resource, key].uid:
                 return still_there(resource, stored)

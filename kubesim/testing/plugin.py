@@ -253,7 +253,8 @@ def a_world_for_each_example(item: pytest.Function) -> Iterator[None]:
     from hypothesis import HealthCheck, settings
 
     test = getattr(item.obj, "__func__", item.obj)
-    inner, before = test.hypothesis.inner_test, test._hypothesis_internal_use_settings
+    inner = test.hypothesis.inner_test
+    before = test._hypothesis_internal_use_settings
 
     @wraps(inner)
     def example(*arguments: Any, **named: Any) -> None:
@@ -273,4 +274,5 @@ def a_world_for_each_example(item: pytest.Function) -> Iterator[None]:
     try:
         yield
     finally:
-        test.hypothesis.inner_test, test._hypothesis_internal_use_settings = inner, before
+        test.hypothesis.inner_test = inner
+        test._hypothesis_internal_use_settings = before

@@ -40,7 +40,9 @@ if TYPE_CHECKING:
     import kopf
 
 RESTART_SECONDS = 10.0
-SHORT_SECONDS, SHORT_LIVES_MAX = 5.0, 4  # So many in a row are a crash loop.
+# So many in a row are a crash loop.
+SHORT_SECONDS = 5.0
+SHORT_LIVES_MAX = 4
 ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=.*", re.DOTALL)
 
 Make = Callable[..., "Program"]
@@ -125,9 +127,11 @@ class Program:
     async def run(self) -> None:
         """Raises the program's error if it ends before its first request, or again and again."""
         HANDLERS.set(self.handlers)
-        clock, short_lives = self._cluster.sim.clock, 0
+        clock = self._cluster.sim.clock
+        short_lives = 0
         while True:
-            container, began = Container(self._cluster, self._client), clock.now()
+            container = Container(self._cluster, self._client)
+            began = clock.now()
             container.arguments = [*self._words[self._words[0] == "-m" :]]
             container.environment.update(self._variables)
             error = await self._live(container)

@@ -74,5 +74,6 @@ def texts_of(schema: Object) -> SearchStrategy[str]:
         return st.from_regex(str(schema["pattern"])).filter(str.isprintable)
     if schema.get("format") in FORMATS:
         return FORMATS[schema["format"]]
-    least, most = schema.get("minLength", 0), schema.get("maxLength")
+    least = schema.get("minLength", 0)
+    most = schema.get("maxLength")
     return TEXTS.map(lambda text: text.ljust(least, "a")[:most])

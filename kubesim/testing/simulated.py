@@ -126,7 +126,8 @@ def carry_out(name: str, search: Search, strategies: dict[str, Any], examples: i
         failure = search.find(drawn_from(strategies, examples))
     if failure is not None:
         fail(report(name, failure, search.runs), reason_of(failure))
-    coverage, tell = search.coverage(name), COVERED.get(None)
+    coverage = search.coverage(name)
+    tell = COVERED.get(None)
     if tell is not None or coverage.families or coverage.questions:
         (tell or print)(coverage)
 
@@ -376,7 +377,8 @@ class Search:
             for faults, arguments in smaller(failure):
                 found = self.play(faults, arguments)
                 if found.reason and type(found.reason) is type(failure.reason):
-                    failure, is_smaller = found, True
+                    failure = found
+                    is_smaller = True
                     break
                 if self.runs >= limit:
                     break

@@ -95,7 +95,8 @@ class Steps:
         await asyncio.sleep(DETOUR_SECONDS)
 
     async def _make_and_grow(self, request: Request, wait_seconds: float) -> Response:
-        small, wanted = smaller(request.body), request.body
+        small = smaller(request.body)
+        wanted = request.body
         assert small is not None, "its size can be smaller"
         client = self._client()
         try:

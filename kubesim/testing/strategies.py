@@ -18,7 +18,8 @@ from kubesim.sim import Faults
 NAMES = st.from_regex(r"[a-z]([a-z0-9]{0,6}[a-z0-9])?", fullmatch=True)
 CPU_MILLI = st.sampled_from([10, 50, 100, 250, 500, 800, 1000, 1500])
 MEMORY_MI = st.sampled_from([16, 64, 128, 512, 1024])
-CRASHES, CUTS = ("crash", "restart"), ("partition", "repair")
+CRASHES = ("crash", "restart")
+CUTS = ("partition", "repair")
 EFFECTS = st.sampled_from(["NoSchedule", "PreferNoSchedule", "NoExecute"])
 
 

@@ -53,7 +53,8 @@ def play_test(target: str, runs: Sequence[Planned]) -> list[Outcome]:
 
     from kubesim.testing.sweep_session import Session
 
-    session, told = Session(runs), io.StringIO()
+    session = Session(runs)
+    told = io.StringIO()
     with redirect_stdout(told), redirect_stderr(told):
         pytest.main(["-q", "-p", "no:cacheprovider", "-p", "no:xdist", "--capture=no", target], plugins=[session])
     if len(session.outcomes) < len(runs):

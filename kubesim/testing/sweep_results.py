@@ -80,8 +80,11 @@ def summaries_of(outcomes: Sequence[Outcome]) -> list[Summary]:
 
 # A figure of a sweep as a picture: a dot for each run, a column for each combination of settings.
 
-COLUMN, HEIGHT = 120, 300
-LEFT, TOP, BOTTOM = 70, 40, 40
+COLUMN = 120
+HEIGHT = 300
+LEFT = 70
+TOP = 40
+BOTTOM = 40
 LINES = 5
 
 
@@ -95,13 +98,15 @@ def plot(outcomes: Sequence[Outcome], figure: str) -> str:
         known = sorted({name for outcome in outcomes for name in outcome.figures})
         raise ValueError(f'no run has a figure "{figure}"; there is {", ".join(known) or "none at all"}')
     values = [outcome.figures[figure] for column in columns.values() for outcome in column]
-    least, most = min(values), max(values)
+    least = min(values)
+    most = max(values)
     scale = HEIGHT / ((most - least) or 1)
 
     def y(value: float) -> float:
         return round(TOP + HEIGHT - (value - least) * scale, 1)
 
-    width, height = LEFT + COLUMN * len(columns), TOP + HEIGHT + BOTTOM
+    width = LEFT + COLUMN * len(columns)
+    height = TOP + HEIGHT + BOTTOM
     parts = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" font-family="sans-serif"',
         ' font-size="12">',

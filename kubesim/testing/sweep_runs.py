@@ -151,7 +151,8 @@ def on_dask(work: Work, chunks: Iterable[Chunk], address: str) -> Iterator[list[
 
     with Client(address) as client:
         ahead = CHUNKS_AHEAD * max(1, len(client.nthreads()))
-        waiting, running = iter(chunks), deque[tuple[object, Chunk]]()
+        waiting = iter(chunks)
+        running = deque[tuple[object, Chunk]]()
         while True:
             while len(running) < ahead and (chunk := next(waiting, None)) is not None:
                 running.append((client.submit(work, chunk, pure=False), chunk))

@@ -183,7 +183,8 @@ def rule_of(words: Sequence[str]) -> Rewrite | None:
     given = rest[1:] if rest[:1] == [kind] and len(rest) > 2 else rest
     if len(given) < 2:
         raise ValueError("few arguments for a name rule")
-    old, new = given[0], given[1]
+    old = given[0]
+    new = given[1]
     if kind == "regex":
         LimitedMatcher().compile(old)
     if kind in ("exact", "suffix"):

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from kubesim.api.stored import Object
 
-NAMESPACE, NAME, SERVICE = "kube-system", "coredns", "kube-dns"
+NAMESPACE = "kube-system"
+NAME = "coredns"
+SERVICE = "kube-dns"
 ADDRESS = "10.96.0.10"
 IMAGE = "registry.k8s.io/coredns/coredns:v1.14.2"
 LABELS = {"k8s-app": SERVICE}

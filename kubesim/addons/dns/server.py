@@ -52,9 +52,19 @@ from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, Simulation
 # plugin/kubernetes (parse.go, kubernetes.go) and plugin/backend_lookup.go. Left out: IPv6, zone transfers, pods
 # verified.
 
-A, CNAME, NS, PTR, SOA, SRV, TXT = "A", "CNAME", "NS", "PTR", "SOA", "SRV", "TXT"
-NOERROR, NXDOMAIN, SERVFAIL, REFUSED = "NOERROR", "NXDOMAIN", "SERVFAIL", "REFUSED"
-SCHEMA_VERSION, SCHEMA_TTL_SECONDS = "1.1.0", 28800
+A = "A"
+CNAME = "CNAME"
+NS = "NS"
+PTR = "PTR"
+SOA = "SOA"
+SRV = "SRV"
+TXT = "TXT"
+NOERROR = "NOERROR"
+NXDOMAIN = "NXDOMAIN"
+SERVFAIL = "SERVFAIL"
+REFUSED = "REFUSED"
+SCHEMA_VERSION = "1.1.0"
+SCHEMA_TTL_SECONDS = 28800
 TTL_SECONDS = 30  # `ttl 30` of the Corefile.
 WEIGHT = 100  # Of a Service's SRV records together.
 NO_PORT = -1  # Of a Service or an endpoint without ports: it has addresses, but no SRV record.
@@ -242,7 +252,9 @@ CHAIN_MAX = 7  # CNAMEs that are followed.
 OUTSIDE = "203.0.113.80"  # The address of most names outside the cluster; nothing answers there.
 OUTSIDE_DOMAINS = ("com", "org", "net", "io", "dev", "local.test", "example")
 DOMAIN = "cluster.local"
-TIMEOUT_SECONDS, ATTEMPTS = 5.0, 2  # Of a resolver, for each question.
+# Of a resolver, for each question.
+TIMEOUT_SECONDS = 5.0
+ATTEMPTS = 2
 PORT = 53
 
 
@@ -345,7 +357,8 @@ class ClusterResolver:
         if question.name == "localhost":
             return Addresses(("127.0.0.1",), question.name)
         hops: tuple[Hop, ...] = ()
-        reason, exists = NXDOMAIN, Answer(NXDOMAIN)
+        reason = NXDOMAIN
+        exists = Answer(NXDOMAIN)
         for full in candidates(question):
             failure, answer, told = await self._ask(full, question, kernel)
             hops = (*hops, *told)
@@ -390,7 +403,8 @@ class ClusterResolver:
 
 def candidates(question: Name) -> list[str]:
     """The full names to try, in order. One with a last dot is full already."""
-    name, searches = question.name, question.searches
+    name = question.name
+    searches = question.searches
     if name.endswith("."):
         return [name.rstrip(".")]
     if searches is None:

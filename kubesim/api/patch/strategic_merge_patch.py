@@ -88,7 +88,9 @@ def _merge_ordered(result: Object, patch: Object, directive: str, node: Node | N
     """Merges one list and puts it into the order that a directive asks for; returns the rest of the patch."""
     name = directive.removeprefix(ORDER_PREFIX)
     rest = {key: value for key, value in patch.items() if key not in (directive, name)}
-    order, items, original = patch[directive], patch.get(name), result.get(name)
+    order = patch[directive]
+    items = patch.get(name)
+    original = result.get(name)
     if not isinstance(order, list):
         raise BadRequestError(BAD_ORDER_LIST)
     if not isinstance(items or [], list) or not isinstance(original or [], list):
@@ -207,7 +209,8 @@ def merge_maps(original: ListOfMaps, patch: ListOfMaps, key: str, merge: Merge) 
 def order_items(items: list[Any], patch_order: list[Any], server_order: list[Any], key: str) -> list[Any]:
     """The items that are in `patch_order` in that order, the others put between them by the server's order."""
     patch_places = _places(patch_order, key)
-    ours, others = [], []
+    ours = []
+    others = []
     for item in items:
         place = patch_places.get(_identity(item, key))
         if place is None:
@@ -279,13 +282,15 @@ def _merged_in_place(original: ListOfMaps, patch: ListOfMaps, key: str, merge: M
         places[item[key]] = place
     if len(places) != len(original):
         return None
-    merged, last = list(original), -1
+    merged = list(original)
+    last = -1
     for change in patch:
         if not isinstance(change, dict) or DIRECTIVE in change or isinstance(value := change.get(key), CONTAINERS):
             return None
         if (at := places.get(value, -1)) <= last:
             return None
-        merged[at], last = merge(original[at], change), at
+        merged[at] = merge(original[at], change)
+        last = at
     return merged
 
 
@@ -319,7 +324,9 @@ def _deletes(item: Any) -> bool:
 
 def _special_items(original: ListOfMaps, patch: ListOfMaps, key: str) -> tuple[ListOfMaps, ListOfMaps]:
     """Carries out the items that only bear `$patch`; returns what is left of both lists."""
-    remaining, changes, replace = list(original), [], False
+    remaining = list(original)
+    changes = []
+    replace = False
     for item in patch:
         directive = item.get(DIRECTIVE) if isinstance(item, dict) else None
         if directive is None:

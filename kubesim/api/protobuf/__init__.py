@@ -82,7 +82,8 @@ def decode_envelope(envelope: Envelope) -> Object:
 
 def encode(obj: Object) -> bytes:
     """The body of an object; KeyError if its kind has no message."""
-    api_version, kind = obj.get("apiVersion", ""), obj["kind"]
+    api_version = obj.get("apiVersion", "")
+    kind = obj["kind"]
     return envelope(api_version, kind, message(struct_of(api_version, kind)).encode(obj))
 
 

@@ -27,7 +27,10 @@ from kubesim.sim.clock import format_seconds, parse_timestamp_ns
 #
 # Upstream: protobuf.dev, "Encoding".
 
-VARINT, FIXED64, BYTES, FIXED32 = 0, 1, 2, 5
+VARINT = 0
+FIXED64 = 1
+BYTES = 2
+FIXED32 = 5
 MASK = (1 << 64) - 1
 VARINT_BITS_MAX = 70
 
@@ -36,7 +39,8 @@ Value = int | bytes
 
 def fields(data: bytes) -> Iterator[tuple[int, Value]]:
     """The numbers and values of a message, undecoded; ValueError if it ends too early."""
-    index, end = 0, len(data)
+    index = 0
+    end = len(data)
     while index < end:
         key, index = read_varint(data, index)
         wire = key & 7
@@ -207,7 +211,8 @@ def _read_raw(value: Value) -> Any:
     return orjson.loads(raw) if raw else None
 
 
-_ONE, _TWO = key(1, VARINT), key(2, VARINT)
+_ONE = key(1, VARINT)
+_TWO = key(2, VARINT)
 _NUMBER = Codec(VARINT, varint, signed, int, empty=True)
 _RAW = Codec(BYTES, _raw, _read_raw)
 
@@ -241,7 +246,9 @@ MARSHALLERS: dict[str, Codec] = {
 
 Object = dict[str, Any]
 SCHEMA = "apiextensions.v1.JSONSchemaProps"
-ONE, LIST, MAP = "one", "list", "map"
+ONE = "one"
+LIST = "list"
+MAP = "map"
 
 
 class Slot(NamedTuple):
@@ -326,13 +333,19 @@ def slot_of(field: Field) -> Slot:
     read: Callable[[Value], Any]
     if simple.startswith("map["):
         codec = codec_of(simple.partition("]")[2])
-        write, read, holds = _map_writer(field.number, codec), _map_reader(codec), MAP
+        write = _map_writer(field.number, codec)
+        read = _map_reader(codec)
+        holds = MAP
     elif simple.startswith("[]") and simple != "[]byte" and (simple == type_ or simple != "[]string"):
         codec = codec_of(simple[2:])
-        write, read, holds = _list_writer(field.number, codec), _list_reader(codec), LIST
+        write = _list_writer(field.number, codec)
+        read = _list_reader(codec)
+        holds = LIST
     else:
         codec = codec_of(type_)
-        write, read, holds = _writer(field.number, codec), codec.decode, ONE
+        write = _writer(field.number, codec)
+        read = codec.decode
+        holds = ONE
     by_value = holds == ONE and type_ == field.type
     return Slot(
         field.json,
@@ -370,12 +383,14 @@ def codec_of(type_: str) -> Codec:
 
 
 def _writer(number: int, codec: Codec) -> Callable[[Any], bytes]:
-    before, encode = key(number, codec.wire), codec.encode
+    before = key(number, codec.wire)
+    encode = codec.encode
     return lambda value: before + encode(value)
 
 
 def _list_writer(number: int, codec: Codec) -> Callable[[Any], bytes]:
-    before, encode = key(number, codec.wire), codec.encode
+    before = key(number, codec.wire)
+    encode = codec.encode
     return lambda items: b"".join([before + encode(item) for item in items])
 
 

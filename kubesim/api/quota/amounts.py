@@ -127,7 +127,8 @@ def container_total(spec: Object, kind: str) -> Amounts:
     for container in spec.get("initContainers") or ():
         stated = _of(container, kind)
         if container.get("restartPolicy") == "Always":
-            total, sidecars = plus(total, stated), plus(sidecars, stated)
+            total = plus(total, stated)
+            sidecars = plus(sidecars, stated)
             stated = sidecars
         else:
             stated = plus(stated, sidecars)

@@ -19,8 +19,10 @@ from kubesim.api.stored import Object
 IGNORED = (("", "events"), ("events.k8s.io", "events"))
 # Kinds that could be counted before every kind could.
 BARE_NAMES = ("configmaps", "resourcequotas", "replicationcontrollers", "secrets")
-TERMINATING, NOT_TERMINATING = "Terminating", "NotTerminating"
-BEST_EFFORT, NOT_BEST_EFFORT = "BestEffort", "NotBestEffort"
+TERMINATING = "Terminating"
+NOT_TERMINATING = "NotTerminating"
+BEST_EFFORT = "BestEffort"
+NOT_BEST_EFFORT = "NotBestEffort"
 PRIORITY_CLASS = "PriorityClass"
 CROSS_NAMESPACE_POD_AFFINITY = "CrossNamespacePodAffinity"
 VOLUME_ATTRIBUTES_CLASS = "VolumeAttributesClass"
@@ -28,7 +30,10 @@ SCOPES = (
     BEST_EFFORT, CROSS_NAMESPACE_POD_AFFINITY, NOT_BEST_EFFORT, NOT_TERMINATING, PRIORITY_CLASS, TERMINATING,
     VOLUME_ATTRIBUTES_CLASS,
 )  # fmt: skip
-IN, NOT_IN, EXISTS, DOES_NOT_EXIST = "In", "NotIn", "Exists", "DoesNotExist"
+IN = "In"
+NOT_IN = "NotIn"
+EXISTS = "Exists"
+DOES_NOT_EXIST = "DoesNotExist"
 
 
 class Evaluator:

@@ -47,9 +47,11 @@ NAMES = (
 # What every container must state where a quota has it.
 VALIDATED = ("cpu", "memory", "requests.cpu", "requests.memory", "limits.cpu", "limits.memory")
 HUGE_PAGES = ("hugepages-", "requests.hugepages-")
-CLAIMS, STORAGE = "persistentvolumeclaims", "requests.storage"
+CLAIMS = "persistentvolumeclaims"
+STORAGE = "requests.storage"
 OF_CLASS = ".storageclass.storage.k8s.io/"
-NODE_PORTS, LOAD_BALANCERS = "services.nodeports", "services.loadbalancers"
+NODE_PORTS = "services.nodeports"
+LOAD_BALANCERS = "services.loadbalancers"
 
 
 def evaluator_for(resource: Resource) -> Evaluator | None:
@@ -69,7 +71,8 @@ def calculate_usage(
     spec: Object, evaluators: Iterable[Evaluator], objects: Callable[[Resource], Sequence[Object]], now: float
 ) -> Amounts:
     """How much of what `spec.hard` names is used by what `objects` finds of each kind."""
-    hard, scopes = list(spec.get("hard") or {}), selectors_of(spec)
+    hard = list(spec.get("hard") or {})
+    scopes = selectors_of(spec)
     total: Amounts = {}
     for evaluator in evaluators:
         names = evaluator.matching(hard)
@@ -134,7 +137,8 @@ def is_charged(pod: Object, now: float) -> bool:
     if (pod.get("status") or {}).get("phase") in TERMINAL_PHASES:
         return False
     metadata = pod.get("metadata") or {}
-    deleted, grace = metadata.get("deletionTimestamp"), metadata.get("deletionGracePeriodSeconds")
+    deleted = metadata.get("deletionTimestamp")
+    grace = metadata.get("deletionGracePeriodSeconds")
     return not deleted or grace is None or now <= parse_timestamp(deleted) + grace
 
 
@@ -189,7 +193,8 @@ class ClaimEvaluator(Evaluator):
 
     def usage(self, obj: Object, now: float) -> Amounts:  # noqa: ARG002
         """One claim, and what it requests or has been allocated, whichever is more."""
-        spec, status = obj.get("spec") or {}, obj.get("status") or {}
+        spec = obj.get("spec") or {}
+        status = obj.get("status") or {}
         annotations = (obj.get("metadata") or {}).get("annotations") or {}
         storage_class = annotations.get(STORAGE_CLASS_ANNOTATION) or spec.get("storageClassName") or ""
         used = {self.count_name: ONE, CLAIMS: ONE}
@@ -210,7 +215,8 @@ class ClaimEvaluator(Evaluator):
         """By its wanted, current or target attributes class."""
         if scope.name != VOLUME_ATTRIBUTES_CLASS:
             return False
-        spec, status = obj.get("spec") or {}, obj.get("status") or {}
+        spec = obj.get("spec") or {}
+        status = obj.get("status") or {}
         names = (
             spec.get("volumeAttributesClassName"),
             status.get("currentVolumeAttributesClassName"),
@@ -239,5 +245,6 @@ class ServiceEvaluator(Evaluator):
         elif kind == "LoadBalancer":
             if spec.get("allocateLoadBalancerNodePorts") is False:
                 ports = [port for port in ports if port.get("nodePort")]
-            used[NODE_PORTS], used[LOAD_BALANCERS] = count(len(ports)), ONE
+            used[NODE_PORTS] = count(len(ports))
+            used[LOAD_BALANCERS] = ONE
         return used

@@ -79,8 +79,11 @@ class Pattern:
                 threads.append((self._start, at))
             if not threads:
                 break
-            before, after = text[at - 1 : at] if at else "", text[at : at + 1]
-            seen, reached, threads = set[int](), threads, []
+            before = text[at - 1 : at] if at else ""
+            after = text[at : at + 1]
+            seen = set[int]()
+            reached = threads
+            threads = []
             for place, begin in reached:
                 for read in self._reads(place, before, after, seen):
                     if read == MATCH:
@@ -97,7 +100,9 @@ class Pattern:
 
     def find_all(self, text: str, limit: int = -1) -> list[str]:
         """All matches, one after another; an empty one right after another match does not count."""
-        matches, at, last = list[str](), 0, -1
+        matches = list[str]()
+        at = 0
+        last = -1
         while at <= len(text) and len(matches) != limit:
             found = self.find(text, at)
             if found is None:
@@ -105,7 +110,8 @@ class Pattern:
             begin, end = found
             if begin != end or begin != last:
                 matches.append(text[begin:end])
-            at, last = max(end, at + (end == at)), end
+            at = max(end, at + (end == at))
+            last = end
         return matches
 
     def _state(self, places: tuple[int, ...], before: str) -> _State:
@@ -122,7 +128,8 @@ class Pattern:
         if self._remembered > self.remembered_max:
             self._states.clear()
             self._remembered = 0
-        seen, then = set[int](), set[int]()
+        seen = set[int]()
+        then = set[int]()
         answers = dict[Test, bool]()  # A repeated part has the same test a thousand times.
         for place in state.places:
             is_read = isinstance(self._program[place], Read)
@@ -139,7 +146,8 @@ class Pattern:
 
     def _reads(self, place: int, before: str, after: str, seen: set[int]) -> list[int]:
         """Where a character is read or a match reached, beginning at a place; the first count for more."""
-        found, waiting = list[int](), [place]
+        found = list[int]()
+        waiting = [place]
         while waiting:
             place = waiting.pop()
             if place in seen:
@@ -237,7 +245,9 @@ class Look(NamedTuple):
 
 
 Instruction: TypeAlias = Read | Place | Split | Match | Save | Recall | Look
-MATCH, SEARCH = 0, 1  # Where a match is, and where a search for one begins (MATCH + 1: it skips a character).
+# Where a match is, and where a search for one begins (MATCH + 1: it skips a character).
+MATCH = 0
+SEARCH = 1
 
 
 class Compiler:

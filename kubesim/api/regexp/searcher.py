@@ -20,9 +20,13 @@ from kubesim.api.regexp.syntax import PatternError
 
 PATTERN_LENGTH_MAX = 10_000
 VISITED_MAX = 400_000
-VISITED_BYTES, REMEMBERED_BYTES = 160, 40  # The approximate size of one entry.
+# The approximate size of one entry.
+VISITED_BYTES = 160
+REMEMBERED_BYTES = 40
 CHUNK_LENGTH = 4096
-CHARACTERS_PER_STEP, SCANNED_PER_STEP = 8, 256  # For the states, and for `str.find`.
+# For the states, and for `str.find`.
+CHARACTERS_PER_STEP = 8
+SCANNED_PER_STEP = 256
 STEPS_PER_REPORT = 200
 LITERAL = re.compile(r"(?:[^\\.^$*+?()\[\]{}|]|\\[^\w<>\x80-\U0010ffff])*")
 

@@ -15,7 +15,8 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
-REPEAT_MAX, DEPTH_MAX = 1000, 200
+REPEAT_MAX = 1000
+DEPTH_MAX = 200
 _REPEAT = re.compile(r"\{(0|[1-9][0-9]*)(,(0|[1-9][0-9]*)?)?\}")
 _FLAGS = re.compile(r"\(\?([imsU]*)(-[imsU]+)?([:)])")
 _NAMED = re.compile(r"\(\?(?:P<.|<)")
@@ -121,9 +122,11 @@ class Parser:
 
     def parse(self) -> Node:
         """The tree; PatternError if there is none."""
-        text, repeated = self._text, -1
+        text = self._text
+        repeated = -1
         while self._at < len(text):
-            start, sign = self._at, text[self._at]
+            start = self._at
+            sign = text[self._at]
             repeat = self._repetition(sign)
             if repeat is not None:
                 self._repeat(*repeat, start, repeated)
@@ -184,9 +187,11 @@ class Parser:
 
     def _perl_group(self) -> None:
         """`(?i)`, `(?i:…)`, `(?:…)` or `(?P<name>…)`."""
-        text, start = self._text, self._at
+        text = self._text
+        start = self._at
         if named := _NAMED.match(text, start):
-            first, end = text.index("<", start) + 1, text.find(">", named.end() - 1)
+            first = text.index("<", start) + 1
+            end = text.find(">", named.end() - 1)
             if end < 0:
                 raise PatternError("invalid named capture", text[start:])
             if not re.fullmatch(r"[A-Za-z0-9_]+", text[first:end]):
@@ -214,7 +219,8 @@ class Parser:
         if found is None:
             return None
         numbers = [int(digits) if len(digits) < 9 else REPEAT_MAX + 1 for digits in (found[1], found[3]) if digits]
-        least, most = numbers[0], None if found[2] == "," else numbers[-1]
+        least = numbers[0]
+        most = None if found[2] == "," else numbers[-1]
         if max(numbers) > REPEAT_MAX or (most is not None and least > most):
             raise PatternError("invalid repeat count", found.group())
         self._at = found.end()
@@ -235,7 +241,8 @@ class Parser:
             raise PatternError("invalid repeat count", self._text[start : self._at])
 
     def _backslash(self) -> None:
-        text, start = self._text, self._at
+        text = self._text
+        start = self._at
         after = text[start + 1 : start + 2]
         if after in _ASSERTIONS and after:
             self._at += 2
@@ -255,7 +262,8 @@ class Parser:
 
     def _named_class(self) -> Test | None:
         r"""`\d` and its kin, or `\p{…}`, if one stands here."""
-        text, start = self._text, self._at
+        text = self._text
+        start = self._at
         if text[start : start + 1] != "\\":
             return None
         letter = text[start + 1 : start + 2]
@@ -277,7 +285,8 @@ class Parser:
 
     def _escape(self) -> str:
         """The character that an escape means."""
-        text, start = self._text, self._at
+        text = self._text
+        start = self._at
         sign = text[start + 1 : start + 2]
         if not sign:
             raise PatternError("trailing backslash at end of expression", "")
@@ -299,7 +308,8 @@ class Parser:
 
     def _class(self) -> Test:
         """`[…]`."""
-        text, start = self._text, self._at
+        text = self._text
+        start = self._at
         self._at += 1
         is_negated = text.startswith("^", self._at)
         first = self._at = self._at + is_negated
@@ -317,7 +327,8 @@ class Parser:
         return negated(one_of(tests)) if is_negated else one_of(tests)
 
     def _range(self, opening: int) -> Test:
-        text, start = self._text, self._at
+        text = self._text
+        start = self._at
         low = high = self._class_sign(opening)
         if text.startswith("-", self._at) and text[self._at + 1 : self._at + 2] not in ("", "]"):
             self._at += 1
@@ -357,7 +368,9 @@ def _is_small(node: Node, copies: int) -> bool:
 
 Test: TypeAlias = Callable[[str], bool]
 
-_DIGITS, _LOWER, _UPPER = "0123456789", "abcdefghijklmnopqrstuvwxyz", "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+_DIGITS = "0123456789"
+_LOWER = "abcdefghijklmnopqrstuvwxyz"
+_UPPER = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 WORD = frozenset(_DIGITS + _LOWER + _UPPER + "_")
 PERL = {"d": frozenset(_DIGITS), "s": frozenset("\t\n\f\r "), "w": WORD}
 _ASCII = [chr(code) for code in range(128)]

@@ -5,9 +5,20 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-STRING, BOOL, INT32, INT64, FLOAT = "string", "bool", "int32", "int64", "float64"
-BYTES, TIME, MICRO_TIME, QUANTITY, INT_OR_STRING = "bytes", "time", "microTime", "quantity", "intOrString"
-OBJECT, MAP, LIST, ANY = "object", "map", "list", "any"
+STRING = "string"
+BOOL = "bool"
+INT32 = "int32"
+INT64 = "int64"
+FLOAT = "float64"
+BYTES = "bytes"
+TIME = "time"
+MICRO_TIME = "microTime"
+QUANTITY = "quantity"
+INT_OR_STRING = "intOrString"
+OBJECT = "object"
+MAP = "map"
+LIST = "list"
+ANY = "any"
 SCHEMA_OR_OTHER = "schemaOrOther"  # A JSONSchemaProps, or in its place a boolean or a list.
 
 # In place of a value: the field is not there at all.

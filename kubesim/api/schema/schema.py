@@ -49,7 +49,9 @@ OF_OTHER_SERVERS = (
     "meta.k8s.io/",
     "metrics.k8s.io/",
 )
-STRICT, WARN, IGNORE = "Strict", "Warn", "Ignore"
+STRICT = "Strict"
+WARN = "Warn"
+IGNORE = "Ignore"
 
 
 class Decoded(NamedTuple):
@@ -234,7 +236,8 @@ class Compiler:
         node.struct = struct.rpartition(".")[2]
         node.map_type = "atomic" if is_atomic(struct) else ""
         if (known := self._fields.get(struct)) is not None:
-            node.fields, node.quick = known, self._quick[struct]
+            node.fields = known
+            node.quick = self._quick[struct]
             return
         fields = self._fields[struct] = node.fields  # Before its fields are compiled: a type may contain itself.
         node.quick = self._quick[struct] = quick_object(fields)

@@ -94,7 +94,9 @@ class Checker:
             assert isinstance(field, Constant), "the parser lets only names follow `.?`"
             found = self.field(node.at, self._infer(operand), field.value)
             return found if found.name == "optional_type" else optional_of(found)
-        arguments, name, is_member = node.arguments, node.function, False
+        arguments = node.arguments
+        name = node.function
+        is_member = False
         if node.target is not None:
             prefix = qualified_name(node.target)
             if prefix and f"{prefix}.{name}" in self._functions and prefix.partition(".")[0] not in self._scope:
@@ -102,7 +104,8 @@ class Checker:
             elif name in PAIR_MACROS and len(arguments) >= 3:
                 return self._pairs(node)
             else:
-                arguments, is_member = (node.target, *arguments), True
+                arguments = (node.target, *arguments)
+                is_member = True
         types = [self._infer(argument) for argument in arguments]
         if name not in self._functions:
             return self._undeclared(node.at, name)
@@ -149,13 +152,15 @@ class Checker:
         """Elements are of one kind, unless one of them may be anything."""
         if self._types.fits(known, found):
             return known if self._types.resolve(found) not in ANY else DYN
-        known, found = self._types.resolve(known, final=True), self._types.resolve(found, final=True)
+        known = self._types.resolve(known, final=True)
+        found = self._types.resolve(found, final=True)
         return self._fail(at, f"expected type '{known}' but found '{found}'")
 
     def _struct(self, node: Struct) -> Type:
         if node.name:
             return self._message(node)
-        key, value = self._types.fresh(), self._types.fresh()
+        key = self._types.fresh()
+        value = self._types.fresh()
         for entry in node.entries:
             assert not isinstance(entry.key, str), "fields have names only in messages"
             key = self._join(entry.key.at, key, self._infer(entry.key))
@@ -309,7 +314,8 @@ class Unifier:
         return Type(type_.name, tuple(self._instance(param, names) for param in type_.params))
 
     def _fits(self, wanted: Type, given: Type) -> bool:
-        wanted, given = self.resolve(wanted), self.resolve(given)
+        wanted = self.resolve(wanted)
+        given = self.resolve(given)
         if wanted == given or wanted in ANY:
             return True
         if wanted.name.startswith("?"):

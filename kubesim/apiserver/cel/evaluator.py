@@ -55,7 +55,8 @@ class Planner:
         name = qualified_name(node)
         if name in self._names:
             return _variable(name)
-        operand, field = self.plan(node.operand), node.field
+        operand = self.plan(node.operand)
+        field = node.field
         if node.test_only:
             return lambda scope: _has(operand(scope), field)
         return lambda scope: select(operand(scope), field)
@@ -67,9 +68,11 @@ class Planner:
         if name == "_?._":
             operand, field = node.arguments
             assert isinstance(field, Constant), "the parser lets only names follow `.?`"
-            inner, key = self.plan(operand), field.value
+            inner = self.plan(operand)
+            key = field.value
             return lambda scope: optional_select(inner(scope), key)
-        arguments, is_member = node.arguments, False
+        arguments = node.arguments
+        is_member = False
         if node.target is not None:
             prefix = qualified_name(node.target)
             qualified = f"{prefix}.{name}"
@@ -78,7 +81,8 @@ class Planner:
             elif name in PAIR_MACROS and len(arguments) >= 3:
                 return self._pairs(node)
             else:
-                arguments, is_member = (node.target, *arguments), True
+                arguments = (node.target, *arguments)
+                is_member = True
         planned = [self.plan(argument) for argument in arguments]
         candidates = [one for one in self._functions[name] if one.is_member == is_member]
         candidates = [one for one in candidates if len(one.params) == len(planned)]
@@ -218,7 +222,8 @@ def _appended(node: Fold) -> tuple[Node | None, Node] | None:
     """(Test, element) if the loop only gathers elements into a list: that need not copy the list every time."""
     if not (isinstance(node.start, ListNode) and not node.start.elements):
         return None
-    step, test = node.step, None
+    step = node.step
+    test = None
     if isinstance(step, Call) and step.function == "_?_:_":
         test, step, other = step.arguments
         if not (isinstance(other, Ident) and other.name == node.accumulator):
@@ -241,7 +246,8 @@ def fold(
     append: tuple[Evaluate | None, Evaluate] | None,
 ) -> Evaluate:  # fmt: skip
     """The loop; `append`, if given, is (test, element) of one that only gathers."""
-    variable, accumulator = node.variable, node.accumulator
+    variable = node.variable
+    accumulator = node.accumulator
 
     def gather(scope: Scope) -> Any:
         assert append is not None, "asked before"
@@ -339,7 +345,8 @@ def pairs(macro: str, elements: Evaluate, names: tuple[str, str], test: Evaluate
         inner, bound = _inner(scope)
         for key, value in _pairs(elements(scope)):
             scope.step()
-            bound[key_name], bound[value_name] = key, value
+            bound[key_name] = key
+            bound[value_name] = value
             if test is None or test(inner):
                 yield key, lambda what: what(inner)
 

@@ -33,7 +33,8 @@ DEPTH_MAX = 250
 
 _LOGICAL = {"||": "_||_", "&&": "_&&_"}
 _RELATIONS = {sign: f"_{sign}_" for sign in ("<", "<=", ">=", ">", "==", "!=")} | {"in": "@in"}
-_SUMS, _PRODUCTS = {sign: f"_{sign}_" for sign in "+-"}, {sign: f"_{sign}_" for sign in "*/%"}
+_SUMS = {sign: f"_{sign}_" for sign in "+-"}
+_PRODUCTS = {sign: f"_{sign}_" for sign in "*/%"}
 _OPERATORS = _LOGICAL | _RELATIONS | _SUMS | _PRODUCTS
 _PRECEDENCE = {sign: level for level, signs in enumerate((_RELATIONS, _SUMS, _PRODUCTS)) for sign in signs}
 
@@ -92,7 +93,8 @@ class Parser(TokenReader):
         return Constant(self.source.end, None)
 
     def _operation(self, *follow: str, ends: bool = False) -> Node:
-        operands, operators = [], list[Token]()
+        operands = []
+        operators = list[Token]()
         with self.rule("operation", *_OPERATORS, *follow, ends=ends):
             operands.append(self._unary())
             while self.kind in _OPERATORS:
@@ -104,7 +106,8 @@ class Parser(TokenReader):
         for sign, function in _LOGICAL.items():
             cuts = [index for index, operator in enumerate(operators) if operator.kind == sign]
             if cuts:
-                starts, ends = [0, *(cut + 1 for cut in cuts)], [*cuts, len(operators)]
+                starts = [0, *(cut + 1 for cut in cuts)]
+                ends = [*cuts, len(operators)]
                 terms = [
                     self._joined(operands[start : end + 1], operators[start:end])
                     for start, end in zip(starts, ends, strict=True)
@@ -133,7 +136,8 @@ class Parser(TokenReader):
                 return self._member()
             if sign == "-" and self.peek(1) not in _MEMBER:
                 raise self.no_alternative(1)
-            at, count = self.take().at, 1
+            at = self.take().at
+            count = 1
             while True:
                 self.expect_more(_EXPRESSION if sign == "!" else _MEMBER)
                 if self.kind != sign:
@@ -149,7 +153,8 @@ class Parser(TokenReader):
 
     def _member(self) -> Node:
         """A primary and what is selected of it: `.name`, `.call()`, `[index]`."""
-        tree, links = self._primary(), 0
+        tree = self._primary()
+        links = 0
         while self.kind in (".", "["):
             links += 1
             self._go_deeper()
@@ -167,7 +172,8 @@ class Parser(TokenReader):
                 name = self._name()
                 tree = Call(dot.at, None, "_?._", (tree, Constant(name.at, name.text.strip("`"))))
             elif self.peek(1) == "(" and self.kind == "IDENTIFIER":
-                function, at = self.take().text, self.take().at
+                function = self.take().text
+                at = self.take().at
                 tree = self._call(at, tree, function, self._arguments())
             else:
                 tree = Select(dot.at, tree, self._name().text.strip("`"), False)
@@ -247,7 +253,8 @@ class Parser(TokenReader):
     def _list(self) -> Node:
         at = self.take().at
         self.expect(_OPTIONAL | {",", "]"})
-        elements, optional = list[Node](), set[int]()
+        elements = list[Node]()
+        optional = set[int]()
         while self.kind in _OPTIONAL:
             if self.accept("?"):
                 optional.add(len(elements))
@@ -303,7 +310,8 @@ def too_deep(source: Source) -> CompileError:
 
 
 def _apply(operator: Token, values: list[Node]) -> None:
-    right, left = values.pop(), values.pop()
+    right = values.pop()
+    left = values.pop()
     values.append(Call(operator.at, None, _OPERATORS[operator.kind], (left, right)))
 
 
@@ -365,25 +373,30 @@ def _call(at: int, function: str, *arguments: Node) -> Call:
 
 
 def _all(at: int, target: Node, variable: Node, test: Node) -> Node:
-    name, result = _variable(variable, "argument must be a simple name"), Ident(at, _RESULT)
+    name = _variable(variable, "argument must be a simple name")
+    result = Ident(at, _RESULT)
     goes_on = _call(at, "@not_strictly_false", result)
     return Fold(at, name, target, _RESULT, Constant(at, True), goes_on, _call(at, "_&&_", result, test), result)
 
 
 def _exists(at: int, target: Node, variable: Node, test: Node) -> Node:
-    name, result = _variable(variable, "argument must be a simple name"), Ident(at, _RESULT)
+    name = _variable(variable, "argument must be a simple name")
+    result = Ident(at, _RESULT)
     goes_on = _call(at, "@not_strictly_false", _call(at, "!_", result))
     return Fold(at, name, target, _RESULT, Constant(at, False), goes_on, _call(at, "_||_", result, test), result)
 
 
 def _exists_one(at: int, target: Node, variable: Node, test: Node) -> Node:
-    name, result, one = _variable(variable, "argument must be a simple name"), Ident(at, _RESULT), Constant(at, 1)
+    name = _variable(variable, "argument must be a simple name")
+    result = Ident(at, _RESULT)
+    one = Constant(at, 1)
     step = _call(at, "_?_:_", test, _call(at, "_+_", result, one), result)
     return Fold(at, name, target, _RESULT, Constant(at, 0), Constant(at, True), step, _call(at, "_==_", result, one))
 
 
 def _gather(at: int, target: Node, variable: Node, element: Node, test: Node | None) -> Node:
-    name, result = _variable(variable, "argument is not an identifier"), Ident(at, _RESULT)
+    name = _variable(variable, "argument is not an identifier")
+    result = Ident(at, _RESULT)
     step = _call(at, "_+_", result, ListNode(at, (element,), frozenset()))
     if test is not None:
         step = _call(at, "_?_:_", test, step, result)
@@ -408,7 +421,8 @@ def _bound(macro: str, at: int, target: Node, variable: Node, value: Node) -> No
     """`value` with the optional's own value as the variable: a loop without a turn."""
     if not isinstance(variable, Ident):
         raise MacroError(variable.at, f"{macro}() variable name must be a simple identifier")
-    start, name = Call(at, target, "value", ()), variable.name
+    start = Call(at, target, "value", ())
+    name = variable.name
     return Fold(at, "#unused", ListNode(at, (), frozenset()), name, start, Constant(at, False), variable, value)
 
 

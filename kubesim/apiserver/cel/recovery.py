@@ -19,7 +19,8 @@ from kubesim.apiserver.cel.tokens import EOF, Token, escaped, shown, tokenize
 from kubesim.apiserver.cel.tree import Source
 from kubesim.apiserver.cel.values import CompileError
 
-RECOVERIES_MAX, ERRORS_MAX = 30, 100
+RECOVERIES_MAX = 30
+ERRORS_MAX = 100
 
 
 class UnexpectedTokenError(Exception):

@@ -69,7 +69,9 @@ class Token(NamedTuple):
 
 def tokenize(text: str) -> tuple[list[Token], list[Token]]:
     """The tokens, the end among them, and what is none."""
-    tokens, unknown, at = [], [], 0
+    tokens = []
+    unknown = []
+    at = 0
     while at < len(text):
         found = _TOKEN.match(text, at)
         if found is None:
@@ -78,7 +80,8 @@ def tokenize(text: str) -> tuple[list[Token], list[Token]]:
             unknown.append(Token("", text[at:end], at))
             at = end
             continue
-        kind, value = found.lastgroup or "", found.group()
+        kind = found.lastgroup or ""
+        value = found.group()
         if kind != "hidden":
             tokens.append(Token(value if kind == "sign" or value in _KEYWORDS else kind, value, at))
         at = found.end()

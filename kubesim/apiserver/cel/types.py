@@ -80,7 +80,9 @@ def parse_type(text: str) -> Type:
     name, bracket, rest = text.strip().partition("(")
     if not bracket:
         return Type(name)
-    parts, depth, start = [], 0, 0
+    parts = []
+    depth = 0
+    start = 0
     inner = rest[: rest.rindex(")")]
     for at, sign in enumerate(inner + ","):
         depth += (sign == "(") - (sign == ")")

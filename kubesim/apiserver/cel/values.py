@@ -28,7 +28,9 @@ from kubesim.apiserver.cel.types import (
     optional_of,
 )
 
-INT_MIN, INT_MAX, UINT_MAX = -(1 << 63), (1 << 63) - 1, (1 << 64) - 1
+INT_MIN = -(1 << 63)
+INT_MAX = (1 << 63) - 1
+UINT_MAX = (1 << 64) - 1
 
 
 class UInt(int):

@@ -20,12 +20,10 @@ INITIAL_NAMES = "the initial names have been accepted"
 ANNOTATION = "api-approved.kubernetes.io"
 CONFORMANT = "KubernetesAPIApprovalPolicyConformant"
 SEE = "see https://github.com/kubernetes/enhancements/pull/1111"
-APPROVED, BYPASSED, INVALID, MISSING = (
-    "ApprovedAnnotation",
-    "UnapprovedAnnotation",
-    "InvalidAnnotation",
-    "MissingAnnotation",
-)
+APPROVED = "ApprovedAnnotation"
+BYPASSED = "UnapprovedAnnotation"
+INVALID = "InvalidAnnotation"
+MISSING = "MissingAnnotation"
 
 
 def with_condition(definition: Object, kind: str, status: str, reason: str, message: str, now: str) -> Object:
@@ -50,17 +48,23 @@ def with_names(definition: Object, others: Iterable[Object], now: str) -> Object
     wanted = definition["spec"]["names"]
     accepted = (definition.get("status") or {}).get("acceptedNames") or {}
     new = dict(accepted)
-    status, reason, message = "Unknown", "", ""
+    status = "Unknown"
+    reason = ""
+    message = ""
     for field, taken in (("plural", names), ("singular", names), ("shortNames", names), ("kind", kinds),
                          ("listKind", kinds)):  # fmt: skip
         complaint = _conflict(wanted.get(field), accepted.get(field), taken)
         if complaint:
-            status, reason, message = "False", f"{field[0].upper()}{field[1:]}Conflict", complaint
+            status = "False"
+            reason = f"{field[0].upper()}{field[1:]}Conflict"
+            message = complaint
         else:
             new[field] = wanted.get(field)
     new["categories"] = wanted.get("categories")
     if status == "Unknown":
-        status, reason, message = "True", "NoConflicts", "no conflicts found"
+        status = "True"
+        reason = "NoConflicts"
+        message = "no conflicts found"
     new = {name: value for name, value in new.items() if value or name in ("plural", "kind")}
     if new != accepted:
         definition = with_fields(definition, {"acceptedNames": new}, "status")

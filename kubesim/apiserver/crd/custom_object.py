@@ -75,7 +75,8 @@ NOT_CHECKED = (
     "correct the existing errors to complete validation"
 )
 SERVER_FIELDS = ("metadata", "apiVersion", "kind")
-LIST_TYPE, MAP_KEYS = "x-kubernetes-list-type", "x-kubernetes-list-map-keys"
+LIST_TYPE = "x-kubernetes-list-type"
+MAP_KEYS = "x-kubernetes-list-map-keys"
 
 
 class CustomDecoder(Decoder):
@@ -286,7 +287,8 @@ def _parts(value: Any, schema: Object, path: str = "") -> Iterator[tuple[Any, Ob
     """Every map and list in an object with its schema and its path; outer ones first."""
     yield value, schema, path
     if type(value) is dict:
-        properties, additional = properties_of(schema), additional_of(schema)
+        properties = properties_of(schema)
+        additional = additional_of(schema)
         for name, part in value.items():
             field = properties.get(name, additional)
             if field and type(part) in (dict, list):
@@ -312,7 +314,8 @@ def custom_registries(server: Host, definition: Object) -> Registry | None:
     if known is not None and not known.resource.custom:
         return None
     served: dict[str, Registry] = {}
-    kind, shares = CustomKind(served, converter_of(server, definition), is_true(definition, TERMINATING)), known
+    kind = CustomKind(served, converter_of(server, definition), is_true(definition, TERMINATING))
+    shares = known
     for name, version in versions_of(definition).items():
         served[name] = _registry(server, version, shares, kind)
         shares = shares or served[name]
@@ -330,7 +333,8 @@ def _registry(server: Host, version: CustomVersion, shares: Registry | None, kin
 def with_defaults(registry: Registry, response: Response) -> Response:
     """An answer as the version shows it now: what was stored before its schema had a default gets that, too."""
     assert isinstance(registry.strategy, CustomStrategy), "only custom resources are read so"
-    defaulted, kind = registry.strategy.defaulted, registry.resource.kind
+    defaulted = registry.strategy.defaulted
+    kind = registry.resource.kind
 
     def shown(stored: Stored) -> Stored:
         if stored.object["kind"] != kind:
@@ -374,7 +378,8 @@ def version_of(kind: CustomKind, request: Request) -> Registry:
 # validated, and its fields get their owners, in the storage version only.
 
 WEBHOOK = "Webhook"
-GROUP, VERSIONS = "apiextensions.k8s.io", ("v1", "v1beta1")
+GROUP = "apiextensions.k8s.io"
+VERSIONS = ("v1", "v1beta1")
 TIMEOUT_SECONDS = 30
 ATTEMPTS_MAX = 5
 
@@ -402,7 +407,8 @@ class Converter:
 
     async def handle(self, handle: Handler, registry: Registry, context: RequestContext) -> Response:
         """Answers a request in the version that it speaks; `registry` is that of the storage version."""
-        request, wanted = context.request, context.request.resource.api_version
+        request = context.request
+        wanted = context.request.resource.api_version
         if request.options.field_selector and request.verb in ("list", "deletecollection"):
             return await self._selected(registry, context)
         if request.verb == "patch" and request.patch_type != APPLY_PATCH:

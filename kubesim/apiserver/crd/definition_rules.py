@@ -30,7 +30,8 @@ NAME_MUST = 'must be spec.names.plural+"."+spec.group'
 
 def validate_definition(definition: Object) -> list[FieldError]:
     """What is wrong with a new definition."""
-    metadata, spec = definition["metadata"], definition.get("spec") or {}
+    metadata = definition["metadata"]
+    spec = definition.get("spec") or {}
     problems = []
     name = metadata.get("name")
     if name and name != f"{(spec.get('names') or {}).get('plural', '')}.{spec.get('group', '')}":
@@ -43,9 +44,11 @@ def validate_definition(definition: Object) -> list[FieldError]:
 
 def validate_definition_update(definition: Object, old: Object, *, established: bool) -> list[FieldError]:
     """What is wrong with a changed definition."""
-    spec, before = definition.get("spec") or {}, old["spec"]
+    spec = definition.get("spec") or {}
+    before = old["spec"]
     problems = _spec_problems(spec)
-    names, old_names = spec.get("names") or {}, before["names"]
+    names = spec.get("names") or {}
+    old_names = before["names"]
     checked = [("group", spec.get("group"), before["group"]),
                ("names.plural", names.get("plural"), old_names["plural"])]  # fmt: skip
     if established:
@@ -258,7 +261,8 @@ def validate_subresources(subresources: Object | None, path: str) -> list[FieldE
         return []
     problems = []
     for name, root in (("specReplicasPath", ".spec."), ("statusReplicasPath", ".status.")):
-        where, field = scale.get(name) or "", f"{path}.scale.{name}"
+        where = scale.get(name) or ""
+        field = f"{path}.scale.{name}"
         if not where:
             problems.append(required(field))
         elif not where.startswith("."):
@@ -301,7 +305,8 @@ def validate_selectable_fields(fields: Sequence[Object], schema: Object, path: s
     problems: list[FieldError] = []
     seen: set[str] = set()
     for index, entry in enumerate(fields):
-        where, field = entry.get("jsonPath") or "", f"{path}[{index}].jsonPath"
+        where = entry.get("jsonPath") or ""
+        field = f"{path}[{index}].jsonPath"
         if not where:
             problems.append(required(field))
             continue
@@ -347,13 +352,15 @@ def validate_conversion(conversion: Object | None, path: str) -> list[FieldError
     """What is wrong with the conversion between versions."""
     if conversion is None:
         return []
-    strategy, webhook = conversion.get("strategy") or "", conversion.get("webhook") or {}
+    strategy = conversion.get("strategy") or ""
+    webhook = conversion.get("webhook") or {}
     problems = []
     if not strategy:
         problems.append(required(f"{path}.strategy"))
     elif strategy not in STRATEGIES:
         problems.append(not_supported(f"{path}.strategy", strategy, STRATEGIES))
-    config, versions = webhook.get("clientConfig"), webhook.get("conversionReviewVersions") or []
+    config = webhook.get("clientConfig")
+    versions = webhook.get("conversionReviewVersions") or []
     client = f"{path}.webhookClientConfig"
     if strategy != "Webhook":
         words = "should not be set when strategy is not set to Webhook"
@@ -368,7 +375,8 @@ def validate_conversion(conversion: Object | None, path: str) -> list[FieldError
 
 
 def _client_config(config: Object, path: str) -> list[FieldError]:
-    url, service = config.get("url"), config.get("service")
+    url = config.get("url")
+    service = config.get("service")
     if (url is None) == (service is None):
         return [required(path, "exactly one of url or service is required")]
     if url is not None and urlsplit(url).scheme != "https":

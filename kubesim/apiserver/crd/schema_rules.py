@@ -27,7 +27,9 @@ ROOT_FIELDS = (
     "ExternalDocs", "Example", "XPreserveUnknownFields", "XValidations",
 )  # fmt: skip
 ROOT_NAMES = {PRESERVE, "x-kubernetes-validations"} | {f"{name[0].lower()}{name[1:]}" for name in ROOT_FIELDS}
-LIST_TYPE, MAP_KEYS, MAP_TYPE = "x-kubernetes-list-type", "x-kubernetes-list-map-keys", "x-kubernetes-map-type"
+LIST_TYPE = "x-kubernetes-list-type"
+MAP_KEYS = "x-kubernetes-list-map-keys"
+MAP_TYPE = "x-kubernetes-map-type"
 LIST_TYPES = ("atomic", "set", "map")
 
 
@@ -106,7 +108,9 @@ def _parts(schema: Object, place: Place) -> list[tuple[Object, Place]]:
 
 
 def _standard(schema: Object, place: Place) -> list[FieldError]:
-    problems, path, kind = [], place.path, schema.get("type") or ""
+    problems = []
+    path = place.path
+    kind = schema.get("type") or ""
     if kind and kind not in TYPES:
         problems.append(not_supported(f"{path}.type", kind, TYPES))
     if schema.get("default") is not None and place.no_defaults:
@@ -122,7 +126,8 @@ def _standard(schema: Object, place: Place) -> list[FieldError]:
 
 
 def _map_type(schema: Object, path: str) -> list[FieldError]:
-    found, kind = schema.get(MAP_TYPE), schema.get("type") or ""
+    found = schema.get(MAP_TYPE)
+    kind = schema.get("type") or ""
     if found is None:
         return []
     problems = []
@@ -168,7 +173,9 @@ def _at(path: str, field: str) -> str:
 
 def validate_list_type(schema: Object, path: str) -> list[FieldError]:
     """What is wrong with the list type of a schema."""
-    found, keys, kind = schema.get(LIST_TYPE), schema.get(MAP_KEYS) or [], schema.get("type") or ""
+    found = schema.get(LIST_TYPE)
+    keys = schema.get(MAP_KEYS) or []
+    kind = schema.get("type") or ""
     problems = []
     if found is not None and kind != "array":
         words = f"must be array if {LIST_TYPE} is specified"
@@ -188,7 +195,8 @@ def validate_list_type(schema: Object, path: str) -> list[FieldError]:
 
 def _atomic_items(items: Object, path: str) -> list[FieldError]:
     words = f"must be atomic as item of a list with {LIST_TYPE}=set"
-    kind, list_type = items.get("type"), items.get(LIST_TYPE)
+    kind = items.get("type")
+    list_type = items.get(LIST_TYPE)
     if kind == "array" and list_type not in (None, "atomic"):
         return [invalid(f"{path}.items.{LIST_TYPE}", list_type, words)]
     if kind == "object" and items.get(MAP_TYPE) != "atomic":
@@ -233,7 +241,8 @@ def _map_items(schema: Object, keys: list[str], path: str) -> list[FieldError]:
         field = (items.get("properties") or {}).get(key)
         if field is None:
             continue
-        where, words = f"{path}.items.properties[{key}]", f"this property is in {MAP_KEYS}, so it"
+        where = f"{path}.items.properties[{key}]"
+        words = f"this property is in {MAP_KEYS}, so it"
         if key not in (items.get("required") or ()) and field.get("default") is None:
             problems.append(required(f"{where}.default", f"{words} must have a default or be a required property"))
         if field.get("nullable"):
@@ -246,7 +255,9 @@ def _map_items(schema: Object, keys: list[str], path: str) -> list[FieldError]:
 # Every object field and list item has a type, and anyOf, allOf, oneOf and not speak only of what is specified outside
 # of them. Upstream: pkg/apiserver/schema in k8s.io/apiextensions-apiserver (validation.go, complete.go).
 
-ROOT, ITEM, FIELD = "root", "item", "field"
+ROOT = "root"
+ITEM = "item"
+FIELD = "field"
 EMPTY_TYPE = {
     ROOT: "must not be empty at the root",
     ITEM: "must not be empty for specified array items",
@@ -269,7 +280,8 @@ def validate_structural(schema: Object, path: str) -> list[FieldError]:
 
 def _invariants(schema: Object, level: str, path: str) -> list[FieldError]:
     problems = []
-    items, kind = schema.get("items"), schema.get("type") or ""
+    items = schema.get("items")
+    kind = schema.get("type") or ""
     if kind == "array" and items is None:
         problems.append(required(f"{path}.items", "must be specified"))
     if isinstance(items, dict):
@@ -394,7 +406,8 @@ def _covered(logic: Object, schema: Object, path: str, logic_path: str) -> list[
         else:
             problems.append(required(f"{path}.items", f"because it is defined in {where}"))
     for name, field in (logic.get("properties") or {}).items():
-        where, known = f"{logic_path}.properties[{name}]", (schema.get("properties") or {}).get(name)
+        where = f"{logic_path}.properties[{name}]"
+        known = (schema.get("properties") or {}).get(name)
         if known is None:
             problems.append(required(f"{path}.properties[{name}]", f"because it is defined in {where}"))
         else:

@@ -103,7 +103,8 @@ class Definitions:
             await self._write(established(definition, now))
 
     def _others(self, definition: Object) -> Sequence[Object]:
-        group, uid = definition["spec"]["group"], definition["metadata"]["uid"]
+        group = definition["spec"]["group"]
+        uid = definition["metadata"]["uid"]
         return [
             stored.object
             for stored in self._registry.cache.ordered()

@@ -25,9 +25,9 @@ from kubesim.api.validation.field import invalid, not_supported, required, show,
 from kubesim.api.validation.metadata import dns_label, dns_subdomain
 from kubesim.sim.clock import parse_timestamp
 
-PRESERVE, EMBEDDED, INT_OR_STRING = (
-    "x-kubernetes-preserve-unknown-fields", "x-kubernetes-embedded-resource", "x-kubernetes-int-or-string",
-)  # fmt: skip
+PRESERVE = "x-kubernetes-preserve-unknown-fields"
+EMBEDDED = "x-kubernetes-embedded-resource"
+INT_OR_STRING = "x-kubernetes-int-or-string"
 META_FIELDS = ("apiVersion", "kind", "metadata")
 NO_SCHEMA: Object = {}
 ABSENT: Any = object()  # There is no old value, or it cannot be found.
@@ -62,7 +62,8 @@ def prune(value: Any, schema: Object, unknown: list[str], path: str = "", *, is_
 
 
 def _prune_fields(value: Object, schema: Object, unknown: list[str], path: str, is_resource: bool) -> Object:
-    properties, additional = properties_of(schema), additional_of(schema)
+    properties = properties_of(schema)
+    additional = additional_of(schema)
     preserves = schema.get(PRESERVE)
     result: Object = {}
     changed = False
@@ -93,7 +94,8 @@ def default(value: Any, schema: Object) -> Any:
         return made if any(new is not old for new, old in zip(made, value, strict=True)) else value
     if type(value) is not dict:
         return value
-    properties, additional = properties_of(schema), additional_of(schema)
+    properties = properties_of(schema)
+    additional = additional_of(schema)
     result: Object = {}
     for name, part in value.items():
         field = properties.get(name, additional)
@@ -165,7 +167,8 @@ def type_problem(value: Any, schema: Object, path: str) -> list[FieldError]:
 def _string(value: str, schema: Object, path: str) -> list[FieldError]:
     problems = []
     length = len(value)
-    longest, shortest = schema.get("maxLength"), schema.get("minLength")
+    longest = schema.get("maxLength")
+    shortest = schema.get("minLength")
     if longest is not None and length > longest:
         problems.append(too_long(path, longest))
     elif shortest is not None and length < shortest:
@@ -207,7 +210,9 @@ def number_text(number: float) -> str:
 
 def _number(value: float, schema: Object, path: str) -> list[FieldError]:
     problems = []
-    factor, most, least = schema.get("multipleOf"), schema.get("maximum"), schema.get("minimum")
+    factor = schema.get("multipleOf")
+    most = schema.get("maximum")
+    least = schema.get("minimum")
     if factor is not None and (value / factor) % 1:
         problems.append(wrong(path, value, f"should be a multiple of {number_text(factor)}"))
     if most is not None:
@@ -238,7 +243,8 @@ def _list(value: Sequence[Any], schema: Object, path: str, old: Any) -> list[Fie
         before = _old_items(schema, old)
         for index, item in enumerate(value):
             problems += validate(item, items, f"{path}[{index}]", before(item))
-    fewest, most = schema.get("minItems"), schema.get("maxItems")
+    fewest = schema.get("minItems")
+    most = schema.get("maxItems")
     if fewest is not None and len(value) < fewest:
         problems.append(wrong(path, len(value), f"should have at least {fewest} items"))
     if most is not None and len(value) > most:
@@ -260,15 +266,18 @@ def _key(item: Any, keys: Sequence[str]) -> str:
 
 
 def _object(value: Object, schema: Object, path: str, old: Any) -> list[FieldError]:
-    count, prefix = len(value), f"{path}." if path else ""
-    fewest, most = schema.get("minProperties"), schema.get("maxProperties")
+    count = len(value)
+    prefix = f"{path}." if path else ""
+    fewest = schema.get("minProperties")
+    most = schema.get("maxProperties")
     if fewest is not None and count < fewest:
         return [wrong(path, count, f"should have at least {fewest} properties")]
     if most is not None and count > most:
         return [too_many(path, count, most)]
     problems = []
     before = old if type(old) is dict else {}
-    properties, additional = schema.get("properties") or {}, schema.get("additionalProperties")
+    properties = schema.get("properties") or {}
+    additional = schema.get("additionalProperties")
     for name in sorted(value):
         field = properties.get(name, additional)
         if isinstance(field, dict) and name not in properties:

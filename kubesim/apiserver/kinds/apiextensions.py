@@ -97,7 +97,8 @@ class DefinitionStrategy(Strategy):
 
 
 def _remember_storage(obj: Object) -> None:
-    status, name = obj.get("status") or {}, storage_version(obj.get("spec") or {})
+    status = obj.get("status") or {}
+    name = storage_version(obj.get("spec") or {})
     stored = status.get("storedVersions") or []
     if name and name not in stored:
         obj["status"] = {**status, "storedVersions": [*stored, name]}

@@ -16,7 +16,8 @@ from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Pri
 from kubesim.apiserver.registry.strategy import Strategy
 
 HTTPS = 443
-GROUP_PRIORITY_MAX, VERSION_PRIORITY_MAX = 20_000, 1_000
+GROUP_PRIORITY_MAX = 20_000
+VERSION_PRIORITY_MAX = 1_000
 EMPTY_GROUP = "only v1 may have an empty group and it better be legacy kube"
 
 
@@ -38,8 +39,10 @@ class APIServiceStrategy(Strategy):
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Name, group, version, priorities and service."""
-        spec, name = obj.get("spec") or {}, obj["metadata"].get("name", "")
-        group, version = spec.get("group", ""), spec.get("version", "")
+        spec = obj.get("spec") or {}
+        name = obj["metadata"].get("name", "")
+        group = spec.get("group", "")
+        version = spec.get("version", "")
         problems: list[FieldError] = []
         wanted = f"{version}.{group}"
         if name != wanted:
@@ -62,7 +65,9 @@ def _priority(spec: Object, name: str, limit: int) -> list[FieldError]:
 
 
 def _service(spec: Object) -> list[FieldError]:
-    service, bundle, insecure = spec.get("service"), spec.get("caBundle"), spec.get("insecureSkipTLSVerify")
+    service = spec.get("service")
+    bundle = spec.get("caBundle")
+    insecure = spec.get("insecureSkipTLSVerify")
     problems: list[FieldError] = []
     if service is None:
         if bundle:

@@ -36,7 +36,8 @@ SOURCE_TYPES = ("ContainerResource", "External", "Object", "Pods", "Resource")
 TARGET_TYPES = ("AverageValue", "Utilization", "Value")
 SELECT_POLICIES = ("Disabled", "Max", "Min")
 POLICY_TYPES = ("Percent", "Pods")
-WINDOW_MAX, PERIOD_MAX = 3600, 1800
+WINDOW_MAX = 3600
+PERIOD_MAX = 1800
 METRICS_SHOWN_MAX = 2
 
 
@@ -72,7 +73,8 @@ class AutoscalerStrategy(Strategy):
 
 def validate_autoscaler(spec: Object) -> list[FieldError]:
     """The bounds, what is scaled, by what, and how fast."""
-    minimum, maximum = spec.get("minReplicas"), spec.get("maxReplicas", 0)
+    minimum = spec.get("minReplicas")
+    maximum = spec.get("maxReplicas", 0)
     problems: list[FieldError] = []
     if minimum is not None and minimum < 1:
         problems.append(invalid("spec.minReplicas", minimum, "must be greater than or equal to 1"))
@@ -94,7 +96,8 @@ def validate_autoscaler(spec: Object) -> list[FieldError]:
 def _reference(target: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     for name in ("kind", "name"):
-        at, value = f"{path}.{name}", target.get(name) or ""
+        at = f"{path}.{name}"
+        value = target.get(name) or ""
         problems += each(at, value, path_segment(value)) if value else [required(at)]
     version = target.get("apiVersion", "")
     if "/" not in version and target.get("kind") != "ReplicationController":
@@ -131,10 +134,12 @@ def _source(kind: str, source: Object, path: str) -> list[FieldError]:
         if kind == "object":
             described: Object = source.get("describedObject") or {}
             for name in ("kind", "name"):
-                at, value = f"{path}.describedObject.{name}", described.get(name) or ""
+                at = f"{path}.describedObject.{name}"
+                value = described.get(name) or ""
                 problems += each(at, value, path_segment(value)) if value else [required(at)]
         metric: Object = source.get("metric") or {}
-        at, name = f"{path}.metric.name", metric.get("name") or ""
+        at = f"{path}.metric.name"
+        name = metric.get("name") or ""
         problems += each(at, name, path_segment(name)) if name else [required(at, "must specify a metric name")]
         problems += validate_label_selector(metric.get("selector"), f"{path}.metric.selector")
     return problems + _target(kind, source.get("target") or {}, f"{path}.target")
@@ -213,7 +218,8 @@ def _rules(rules: Object, path: str) -> list[FieldError]:
 
 
 def _autoscaler_cells(autoscaler: Object, _now: Moment) -> list[Any]:
-    spec, status = spec_of(autoscaler), status_of(autoscaler)
+    spec = spec_of(autoscaler)
+    status = status_of(autoscaler)
     target = spec.get("scaleTargetRef") or {}
     minimum = spec.get("minReplicas")
     return [
@@ -238,7 +244,8 @@ def _metric_text(metric: Object, current: Object) -> str:
     """`cpu: <unknown>/80%`."""
     kind = metric.get("type", "")
     source = kind[:1].lower() + kind[1:]
-    wanted, seen = metric.get(source) or {}, (current.get(source) or {}).get("current") or {}
+    wanted = metric.get(source) or {}
+    seen = (current.get(source) or {}).get("current") or {}
     target = wanted.get("target") or {}
     prefix = f"{wanted.get('name', '')}: " if source in ("resource", "containerResource") else ""
     if target.get("averageUtilization") is not None:
@@ -251,7 +258,8 @@ def _metric_text(metric: Object, current: Object) -> str:
 
 
 def _scale_cells(obj: Object, _now: Moment) -> list[Any]:
-    spec, status = obj.get("spec") or {}, obj.get("status") or {}
+    spec = obj.get("spec") or {}
+    status = obj.get("status") or {}
     return [spec.get("replicas", 0), status.get("replicas", 0)]
 
 

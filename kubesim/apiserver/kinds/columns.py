@@ -22,7 +22,9 @@ from kubesim.api.types import is_struct, shown
 from kubesim.apiserver.decoding import Decoder, Default
 from kubesim.apiserver.registry.strategy import Strategy
 
-NONE, UNKNOWN, UNSET = "<none>", "<unknown>", "<unset>"
+NONE = "<none>"
+UNKNOWN = "<unknown>"
+UNSET = "<unset>"
 Moment = int  # Nanoseconds since 1970.
 Cells = Callable[[Object, Moment], list[Any]]
 # Where a type may be defined, the likeliest first.
@@ -84,7 +86,8 @@ def containers(where: str = "spec.template.spec", priority: int = 1) -> tuple[Co
         path = f"{where}.containers"
         return lambda obj, _now: ",".join(container.get(name, "") for container in value_at(obj, path) or ())
 
-    names, images = "Names of each container in the template.", "Images referenced by each container in the template."
+    names = "Names of each container in the template."
+    images = "Images referenced by each container in the template."
     return (
         Column("Containers", priority=priority, description=names, cell=joined("name")),
         Column("Images", priority=priority, description=images, cell=joined("image")),
@@ -103,7 +106,8 @@ CREATED_AT = AGE._replace(
 )
 CONTAINERS, IMAGES = containers()
 # What a kind gets that says nothing of columns; and the same with an age instead of a date.
-DEFAULT, NAME_AND_AGE = Printer((NAME, CREATED_AT)), Printer((NAME, AGE))
+DEFAULT = Printer((NAME, CREATED_AT))
+NAME_AND_AGE = Printer((NAME, AGE))
 
 
 def class_name(*annotations: str) -> Column:

@@ -52,7 +52,8 @@ class DisruptionBudgetStrategy(Strategy):
 
 def _share(spec: Object, name: str) -> list[FieldError]:
     """A number that is not negative, or a percentage up to a hundred."""
-    value, path = spec.get(name), f"spec.{name}"
+    value = spec.get(name)
+    path = f"spec.{name}"
     if isinstance(value, int):
         return [invalid(path, value, NOT_NEGATIVE)] if value < 0 else []
     if not isinstance(value, str):
@@ -69,7 +70,8 @@ def _in_order(value: Any) -> str:
 
 def _cells(budget: Object, _now: Moment) -> list[Any]:
     spec = spec_of(budget)
-    minimum, maximum = spec.get("minAvailable"), spec.get("maxUnavailable")
+    minimum = spec.get("minAvailable")
+    maximum = spec.get("maxUnavailable")
     return [
         "N/A" if minimum is None else str(minimum),
         "N/A" if maximum is None else str(maximum),

@@ -120,7 +120,8 @@ def _binding_cells(binding: Object, _now: Moment) -> list[Any]:
     role = binding.get("roleRef") or {}
     names: dict[str, list[str]] = {kind: [] for kind in SUBJECT_KINDS}
     for subject in binding.get("subjects") or ():
-        kind, name = subject.get("kind", ""), subject.get("name", "")
+        kind = subject.get("kind", "")
+        name = subject.get("name", "")
         if kind == "ServiceAccount":
             name = f"{subject.get('namespace', '')}/{name}"
         names.setdefault(kind, []).append(name)

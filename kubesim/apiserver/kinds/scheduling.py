@@ -29,7 +29,8 @@ class PriorityClassStrategy(Strategy):
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Users cannot use the system's names and values."""
-        name, value = obj["metadata"].get("name", ""), obj.get("value", 0)
+        name = obj["metadata"].get("name", "")
+        value = obj.get("value", 0)
         problems = []
         if name.startswith("system-"):
             words = "priority class names with 'system-' prefix are reserved for system use only."

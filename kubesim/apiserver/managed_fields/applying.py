@@ -143,7 +143,8 @@ def _without_entries(live: Object) -> Object:
 def _apply(
     tracker: FieldTracker, context: RequestContext, live: Object, config: Object, entries: Entries, *, force: bool
 ) -> Applied:
-    node, subresource = tracker.node, context.request.subresource
+    node = tracker.node
+    subresource = context.request.subresource
     me: Identity = (context.request.options.field_manager, APPLY, "", subresource)
     owners: Owners = {identity_of(entry): entry["fieldsV1"] for entry in entries}
     last = owners.get(me, EMPTY)

@@ -23,7 +23,8 @@ from kubesim.apiserver.managed_fields.fieldset import EMPTY, FieldSet, FieldSetE
 Entry = dict[str, Any]
 Entries = list[Entry]
 Identity = tuple[str, str, str, str]  # Manager, operation, apiVersion (of an Update only), subresource.
-APPLY, UPDATE = "Apply", "Update"
+APPLY = "Apply"
+UPDATE = "Update"
 FIELDS_V1 = "FieldsV1"
 UPDATE_MANAGERS_MAX = 10
 ANCIENT_CHANGES = "ancient-changes"
@@ -76,7 +77,8 @@ def identity_text(identity: Identity) -> str:
 
 def is_same_but_for_times(obj: Object, old: Object) -> bool:
     """Whether two revisions differ only in the times of entries: then the second is not written."""
-    new_entries, entries = obj["metadata"].get("managedFields"), old["metadata"].get("managedFields")
+    new_entries = obj["metadata"].get("managedFields")
+    entries = old["metadata"].get("managedFields")
     if new_entries is entries or not new_entries or not entries or len(new_entries) != len(entries):
         return False
     for name, value in obj.items():
@@ -153,7 +155,8 @@ def cap(entries: Entries) -> Entries:
     for entry in updaters:
         if not too_many:
             break
-        version, identity = entry["apiVersion"], identity_of(entry)
+        version = entry["apiVersion"]
+        identity = identity_of(entry)
         bucket = (ANCIENT_CHANGES, UPDATE, version, "")
         first = first_of_version.setdefault(version, identity)
         if first == identity:

@@ -108,7 +108,8 @@ class FieldTracker:
         except TypedError:
             return
         if fields:
-            manager, now = manager_of(context.request), context.sim.clock.timestamp()
+            manager = manager_of(context.request)
+            now = context.sim.clock.timestamp()
             entry = {**_CREATED, "manager": manager, "apiVersion": self._api_version, "time": now, "fieldsV1": fields}
             obj["metadata"]["managedFields"] = [entry]
 
@@ -166,7 +167,9 @@ class FieldTracker:
         own = taken if _OWN_KEYS.isdisjoint(taken) else difference(taken, SERVER_FIELDS)
         lost = union(taken, removed) if removed else taken
         request = context.request
-        manager, subresource, version = manager_of(request), request.subresource, self._api_version
+        manager = manager_of(request)
+        subresource = request.subresource
+        version = self._api_version
         now = "" if subresource == "scale" else context.sim.clock.timestamp()
         result: Entries = []
         is_changed = False

@@ -109,7 +109,8 @@ def host_ports(_: Object, spec: Object) -> Violation | None:
     names = names_where(spec, is_bad)
     if not names:
         return None
-    use, what = plural("uses", names, "use"), plural("hostPort", ports)
+    use = plural("uses", names, "use")
+    what = plural("hostPort", ports)
     return Violation("hostPort", f"{some_containers(names)} {use} {what} {', '.join(sorted(ports))}")
 
 
@@ -129,7 +130,8 @@ def host_probes(_: Object, spec: Object) -> Violation | None:
     names = sorted(set(names_where(spec, is_bad)))
     if not names:
         return None
-    use, what = plural("uses", names, "use"), plural("probe or lifecycle host", hosts)
+    use = plural("uses", names, "use")
+    what = plural("probe or lifecycle host", hosts)
     detail = f"{some_containers(names)} {use} {what} {quoted(sorted(hosts))}"
     return Violation("probe or lifecycle host", detail)
 

@@ -89,7 +89,8 @@ def capabilities_25(metadata: Object, spec: Object) -> Violation | None:
 
 def restricted_volumes(_: Object, spec: Object) -> Violation | None:
     """Only types of volumes without access to the node are allowed."""
-    names, types = [], set()
+    names = []
+    types = set()
     for volume in spec.get("volumes") or ():
         if any(volume.get(kind) is not None for kind in VOLUME_TYPES):
             continue
@@ -97,7 +98,8 @@ def restricted_volumes(_: Object, spec: Object) -> Violation | None:
         types.add(next((kind for kind in RESTRICTED_TYPES if volume.get(kind) is not None), "unknown"))
     if not names:
         return None
-    use, what = plural("uses", names, "use"), plural("restricted volume type", types)
+    use = plural("uses", names, "use")
+    what = plural("restricted volume type", types)
     detail = f"{plural('volume', names)} {quoted(names)} {use} {what} {quoted(sorted(types))}"
     return Violation("restricted volume types", detail)
 
@@ -159,7 +161,9 @@ def seccomp_profile_required_25(metadata: Object, spec: Object) -> Violation | N
 # -- levels --------------------------------------------------------------------------------------------
 
 PREFIX = "pod-security.kubernetes.io/"
-PRIVILEGED, BASELINE, RESTRICTED = "privileged", "baseline", "restricted"
+PRIVILEGED = "privileged"
+BASELINE = "baseline"
+RESTRICTED = "restricted"
 LEVELS = (PRIVILEGED, BASELINE, RESTRICTED)
 LATEST = 1_000_000  # As a minor version.
 _VERSION = re.compile(r"v1\.(0|[1-9][0-9]*)")
@@ -227,7 +231,8 @@ def policy_of(labels: Mapping[str, str]) -> tuple[Policy, list[FieldError]]:
     problems: list[FieldError] = []
     found: dict[str, LevelVersion] = {}
     for mode in Policy._fields:
-        level, version = labels.get(PREFIX + mode), labels.get(f"{PREFIX}{mode}-version")
+        level = labels.get(PREFIX + mode)
+        version = labels.get(f"{PREFIX}{mode}-version")
         result = LevelVersion()
         if level is not None:
             known = level in LEVELS
@@ -243,7 +248,8 @@ def policy_of(labels: Mapping[str, str]) -> tuple[Policy, list[FieldError]]:
                 path = f"metadata.labels[{PREFIX}{mode}-version]"
                 problems.append(invalid(path, version, 'must be "latest" or "v1.x"'))
         found[mode] = result
-    enforce, warn = found["enforce"], found["warn"]
+    enforce = found["enforce"]
+    warn = found["warn"]
     if labels.get(PREFIX + "enforce") in LEVELS and PREFIX + "warn" not in labels and stricter(enforce, warn):
         has_version = f"{PREFIX}warn-version" in labels
         found["warn"] = LevelVersion(enforce.level, warn.minor if has_version else enforce.minor)

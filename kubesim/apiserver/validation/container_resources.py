@@ -28,7 +28,8 @@ def validate_resources(
     resources: Object, path: str, claim_names: Collection[str] = (), name_rule: NameRule = container_name_problems
 ) -> list[FieldError]:
     """What is wrong with limits, requests and claims."""
-    limits, requests = resources.get("limits") or {}, resources.get("requests") or {}
+    limits = resources.get("limits") or {}
+    requests = resources.get("requests") or {}
     problems: list[FieldError] = []
     for name, amount in sorted(limits.items()):
         problems += _amount(name, amount, f"{path}.limits[{name}]", name_rule)
@@ -56,7 +57,8 @@ def validate_resize_policy(policies: list[Object], path: str, restart_policy: st
     problems: list[FieldError] = []
     seen: set[str] = set()
     for index, policy in enumerate(policies):
-        name, restart = policy.get("resourceName", ""), policy.get("restartPolicy", "")
+        name = policy.get("resourceName", "")
+        restart = policy.get("restartPolicy", "")
         if name in seen:
             problems.append(duplicate(f"{path}[{index}]", name))
         seen.add(name)
@@ -81,7 +83,8 @@ def _amount(name: str, amount: Any, path: str, name_rule: NameRule) -> list[Fiel
 
 def _against_limit(name: str, amount: Any, limit: Any, path: str) -> list[FieldError]:
     """Not above the limit; exactly the limit where nothing may be overcommitted."""
-    at, shared = f"{path}.requests", may_be_overcommitted(name)
+    at = f"{path}.requests"
+    shared = may_be_overcommitted(name)
     if limit is None:
         return [] if shared else [required(f"{path}.limits", "Limit must be set for non overcommitable resources")]
     difference = parse(amount).nano - parse(limit).nano
@@ -112,7 +115,9 @@ def _claims(claims: Collection[Object], path: str, known: Collection[str]) -> li
     problems: list[FieldError] = []
     seen: set[str] = set()
     for index, claim in enumerate(claims):
-        at, name, request = f"{path}[{index}]", claim.get("name", ""), claim.get("request", "")
+        at = f"{path}[{index}]"
+        name = claim.get("name", "")
+        request = claim.get("request", "")
         if not name:
             problems.append(required(at))
             continue
@@ -156,7 +161,8 @@ def validate_pod_resources(spec: Object, path: str) -> list[FieldError]:
 
 
 def _too_small(needed: Amounts, own: Object, path: str, kind: str) -> list[FieldError]:
-    given, shown = amounts(own.get(kind)), texts(needed)
+    given = amounts(own.get(kind))
+    shown = texts(needed)
     return [
         invalid(
             f"{path}[{name}]",

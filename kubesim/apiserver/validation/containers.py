@@ -68,7 +68,8 @@ def validate_containers(containers: list[Object], path: str, pod: Surroundings) 
     problems: list[FieldError] = []
     names: set[str] = set()
     for index, container in enumerate(containers):
-        at, name = f"{path}[{index}]", container.get("name") or ""
+        at = f"{path}[{index}]"
+        name = container.get("name") or ""
         problems += validate_container(container, at, pod)
         if name in names:
             problems.append(duplicate(f"{at}.name", name))
@@ -87,7 +88,8 @@ def validate_init_containers(
     problems: list[FieldError] = []
     names = {container.get("name") or "" for container in regular}
     for index, container in enumerate(containers):
-        at, name = f"{path}[{index}]", container.get("name") or ""
+        at = f"{path}[{index}]"
+        name = container.get("name") or ""
         problems += validate_container(container, at, pod) + _restart_policy(container, at)
         if name in names:
             problems.append(duplicate(f"{at}.name", name))
@@ -114,7 +116,8 @@ def validate_init_containers(
 
 def validate_container(container: Object, path: str, pod: Surroundings) -> list[FieldError]:
     """What is wrong with a container of any kind."""
-    name, image = container.get("name") or "", container.get("image") or ""
+    name = container.get("name") or ""
+    image = container.get("image") or ""
     problems = each(f"{path}.name", name, dns_label(name)) if name else [required(f"{path}.name")]
     if not image:
         problems.append(required(f"{path}.image"))
@@ -160,7 +163,8 @@ def _one_of(container: Object, name: str, path: str, allowed: tuple[str, ...]) -
 
 
 def _restart_policy(container: Object, path: str) -> list[FieldError]:
-    policy, rules = container.get("restartPolicy"), container.get("restartPolicyRules") or []
+    policy = container.get("restartPolicy")
+    rules = container.get("restartPolicyRules") or []
     problems: list[FieldError] = []
     if policy not in (None, *RESTART_POLICIES):
         problems.append(not_supported(f"{path}.restartPolicy", policy, RESTART_POLICIES))
@@ -168,7 +172,8 @@ def _restart_policy(container: Object, path: str) -> list[FieldError]:
         words = "must specify restartPolicy when restart rules are used"
         problems.append(required(f"{path}.restartPolicy", words))
     for index, rule in enumerate(rules):
-        at, exit_codes = f"{path}.restartPolicyRules[{index}]", rule.get("exitCodes")
+        at = f"{path}.restartPolicyRules[{index}]"
+        exit_codes = rule.get("exitCodes")
         problems += _one_of(rule, "action", at, RULE_ACTIONS)
         if exit_codes is None:
             problems.append(required(f"{at}.exitCodes", "must be specified"))
@@ -181,7 +186,9 @@ def _ports(ports: list[Object], path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     names: set[str] = set()
     for index, port in enumerate(ports):
-        at, name, number = f"{path}[{index}]", port.get("name") or "", port.get("containerPort") or 0
+        at = f"{path}[{index}]"
+        name = port.get("name") or ""
+        number = port.get("containerPort") or 0
         if name:
             wrong = each(f"{at}.name", name, port_name(name))
             problems += wrong or ([duplicate(f"{at}.name", name)] if name in names else [])
@@ -369,7 +376,9 @@ def _seccomp(context: Object, path: str) -> list[FieldError]:
     profile = context.get("seccompProfile")
     if profile is None:
         return []
-    at, kind, local = f"{path}.seccompProfile", profile.get("type") or "", profile.get("localhostProfile")
+    at = f"{path}.seccompProfile"
+    kind = profile.get("type") or ""
+    local = profile.get("localhostProfile")
     problems: list[FieldError] = []
     if not kind:
         problems.append(required(f"{at}.type", "type is required when seccompProfile is set"))
@@ -391,7 +400,9 @@ def _app_armor(context: Object, path: str) -> list[FieldError]:
     profile = context.get("appArmorProfile")
     if profile is None:
         return []
-    at, kind, local = f"{path}.appArmorProfile", profile.get("type") or "", profile.get("localhostProfile")
+    at = f"{path}.appArmorProfile"
+    kind = profile.get("type") or ""
+    local = profile.get("localhostProfile")
     if kind == "Localhost":
         if local is not None and local != local.strip():
             return [invalid(f"{at}.localhostProfile", local, "must not be padded with whitespace")]
@@ -408,7 +419,8 @@ def _sysctls(sysctls: Any, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     seen: set[str] = set()
     for index, sysctl in enumerate(sysctls):
-        at, name = f"{path}[{index}].name", sysctl.get("name") or ""
+        at = f"{path}[{index}].name"
+        name = sysctl.get("name") or ""
         if not name:
             problems.append(required(at))
         elif len(name) > SYSCTL_LENGTH_MAX or not _sysctl_match(name):

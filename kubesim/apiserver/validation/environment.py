@@ -41,7 +41,8 @@ def validate_environment(variables: list[Object], path: str) -> list[FieldError]
     """What is wrong with variables and where they come from."""
     problems: list[FieldError] = []
     for index, variable in enumerate(variables):
-        at, name = f"{path}[{index}]", variable.get("name") or ""
+        at = f"{path}[{index}]"
+        name = variable.get("name") or ""
         problems += each(f"{at}.name", name, variable_name(name)) if name else [required(f"{at}.name")]
         source = variable.get("valueFrom")
         if source is not None:
@@ -53,7 +54,8 @@ def validate_environment_sources(sources: list[Object], path: str) -> list[Field
     """What is wrong with ConfigMaps and Secrets that become variables as a whole."""
     problems: list[FieldError] = []
     for index, source in enumerate(sources):
-        at, prefix = f"{path}[{index}]", source.get("prefix") or ""
+        at = f"{path}[{index}]"
+        prefix = source.get("prefix") or ""
         problems += each(f"{at}.prefix", prefix, variable_name(prefix))
         given = [kind for kind in ("configMapRef", "secretRef") if source.get(kind) is not None]
         for kind in given:
@@ -71,7 +73,8 @@ def _source(source: Object, value: str, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     given = [kind for kind in SOURCES if source.get(kind) is not None]
     for kind in given:
-        part, at = source[kind], f"{path}.{kind}"
+        part = source[kind]
+        at = f"{path}.{kind}"
         if kind == "fieldRef":
             problems += validate_field_reference(part, at, ENVIRONMENT_FIELDS)
         elif kind == "resourceFieldRef":
@@ -90,7 +93,8 @@ def _source(source: Object, value: str, path: str) -> list[FieldError]:
 
 
 def _key(part: Object, path: str) -> list[FieldError]:
-    name, key = part.get("name") or "", part.get("key") or ""
+    name = part.get("name") or ""
+    key = part.get("key") or ""
     problems = each(f"{path}.name", name, dns_subdomain(name))
     return problems + (each(f"{path}.key", key, config_key(key)) if key else [required(f"{path}.key")])
 
@@ -102,7 +106,8 @@ def _file_key(part: Object, path: str) -> list[FieldError]:
 
 def validate_field_reference(part: Object, path: str, allowed: Collection[str]) -> list[FieldError]:
     """What is wrong with a reference to a field of the Pod."""
-    version, field = part.get("apiVersion") or "", part.get("fieldPath") or ""
+    version = part.get("apiVersion") or ""
+    field = part.get("fieldPath") or ""
     if not version or not field:
         return [required(f"{path}.fieldPath" if version else f"{path}.apiVersion")]
     if version != "v1":

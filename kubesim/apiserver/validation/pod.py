@@ -53,7 +53,9 @@ RESTART_POLICIES = ("Always", "OnFailure", "Never")
 DNS_POLICIES = ("ClusterFirstWithHostNet", "ClusterFirst", "Default", "None")
 PREEMPTION_POLICIES = ("PreemptLowerPriority", "Never")
 SYSTEMS = ("linux", "windows")
-NAMESERVERS_MAX, SEARCHES_MAX, SEARCH_CHARACTERS_MAX = 3, 32, 2048
+NAMESERVERS_MAX = 3
+SEARCHES_MAX = 32
+SEARCH_CHARACTERS_MAX = 2048
 DEADLINE_MAX = 2**31 - 1
 HOSTNAME_MAX = 64
 DEADLINE_RULE = f"must be between 1 and {DEADLINE_MAX}, inclusive"
@@ -63,7 +65,8 @@ SAME_PORT = "must match `containerPort` when `hostNetwork` is true"
 
 def validate_template(template: Object, path: str) -> list[FieldError]:
     """What is wrong with a template of Pods."""
-    metadata, spec = template.get("metadata") or {}, template.get("spec") or {}
+    metadata = template.get("metadata") or {}
+    spec = template.get("spec") or {}
     problems = validate_labels(metadata.get("labels") or {}, f"{path}.labels")
     problems += validate_annotations(metadata.get("annotations") or {}, f"{path}.annotations")
     problems += validate_pod_spec(spec, f"{path}.spec")
@@ -104,7 +107,8 @@ def validate_pod_spec(spec: Object, path: str, pod_name: str = "") -> list[Field
     volumes, problems = validate_volumes(spec.get("volumes") or [], f"{path}.volumes", pod_name)
     pod = surroundings(spec, volumes)
     problems += _resource_claims(spec.get("resourceClaims") or (), f"{path}.resourceClaims")
-    containers, first = spec.get("containers") or [], spec.get("initContainers") or []
+    containers = spec.get("containers") or []
+    first = spec.get("initContainers") or []
     problems += validate_containers(containers, f"{path}.containers", pod)
     if first:
         problems += validate_init_containers(first, f"{path}.initContainers", pod, containers)
@@ -153,7 +157,8 @@ def _names(spec: Object, path: str) -> list[FieldError]:
 
 def _hostname_override(spec: Object, path: str) -> list[FieldError]:
     """What is wrong with hostnameOverride."""
-    name, path = spec.get("hostnameOverride"), f"{path}.hostnameOverride"
+    name = spec.get("hostnameOverride")
+    path = f"{path}.hostnameOverride"
     if name is None:
         return []
     problems = [
@@ -207,7 +212,8 @@ def _dns(spec: Object, path: str) -> list[FieldError]:
     if config is None:
         return []
     problems: list[FieldError] = []
-    servers, searches = config.get("nameservers") or [], config.get("searches") or []
+    servers = config.get("nameservers") or []
+    searches = config.get("searches") or []
     if len(servers) > NAMESERVERS_MAX:
         words = f"must not have more than {NAMESERVERS_MAX} nameservers"
         problems.append(invalid(f"{path}.nameservers", servers, words))
@@ -236,7 +242,8 @@ def _gates(spec: Object, path: str) -> list[FieldError]:
         problems += each(f"{path}.readinessGates[{index}].conditionType", kind, qualified_name(kind))
     seen: set[str] = set()
     for index, gate in enumerate(spec.get("schedulingGates") or ()):
-        at, name = f"{path}.schedulingGates[{index}]", gate.get("name") or ""
+        at = f"{path}.schedulingGates[{index}]"
+        name = gate.get("name") or ""
         problems += each(at, name, qualified_name(name))
         if name in seen:
             problems.append(duplicate(at, name))
@@ -257,7 +264,8 @@ def _resource_claims(claims: Any, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     names: set[str] = set()
     for index, claim in enumerate(claims):
-        at, name = f"{path}[{index}]", claim.get("name") or ""
+        at = f"{path}[{index}]"
+        name = claim.get("name") or ""
         if not name:
             problems.append(required(f"{at}.name"))
         elif name in names:

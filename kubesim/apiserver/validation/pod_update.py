@@ -24,7 +24,8 @@ def validate_pod_update(spec: Object, old: Object) -> list[FieldError]:
     """What is wrong with changing a Pod's spec from `old`."""
     problems: list[FieldError] = []
     for name in ("containers", "initContainers"):
-        containers, before = spec.get(name) or [], old.get(name) or []
+        containers = spec.get(name) or []
+        before = old.get(name) or []
         if len(containers) != len(before):
             return [*problems, forbidden(f"spec.{name}", "pod updates may not add or remove containers")]
         problems += [
@@ -101,7 +102,8 @@ def _scheduling_gates(spec: Object, old: Object) -> list[FieldError]:
 
 def _node_selector(spec: Object, old: Object) -> list[FieldError]:
     """A Pod that waits behind gates may still be told more about where to run."""
-    selector, before = spec.get("nodeSelector") or {}, old.get("nodeSelector") or {}
+    selector = spec.get("nodeSelector") or {}
+    before = old.get("nodeSelector") or {}
     if all(selector.get(key) == value for key, value in before.items()):
         return []
     words = "only additions to spec.nodeSelector are allowed (no mutations or deletions)"

@@ -124,7 +124,8 @@ def _nodes(spec: Object, path: str) -> list[str]:
         preference = term.get("preference") or {}
         found += node_term_warnings(preference, f"{at}.{PREFERRED}[{index}].preference", check_values=True)
     for index, constraint in enumerate(spec.get("topologySpreadConstraints") or ()):
-        where, key = f"{path}.topologySpreadConstraints[{index}]", constraint.get("topologyKey")
+        where = f"{path}.topologySpreadConstraints[{index}]"
+        key = constraint.get("topologyKey")
         if key in NODE_LABELS:
             found.append(f"{where}.topologyKey: {key} is {NODE_LABELS[key]}")
         if constraint.get("labelSelector") is None:
@@ -171,9 +172,11 @@ def _fractions(amounts: Object, path: str, *names: str) -> list[str]:
 
 def _environment(variables: list[Object], path: str) -> list[str]:
     """A later variable of the same name hides the earlier, unless it refers to it."""
-    found, seen = [], set()
+    found = []
+    seen = set()
     for index, variable in enumerate(variables):
-        name, value = variable.get("name") or "", variable.get("value") or ""
+        name = variable.get("name") or ""
+        value = variable.get("value") or ""
         reference = f"$({name})"
         if name in seen and (variable.get("valueFrom") is not None or value == reference or reference not in value):
             words = f'hides previous definition of "{name}", which may be dropped when using apply'

@@ -63,7 +63,8 @@ def is_quota_resource(name: str) -> bool:
 
 def quantity_problems(name: str, quantity: Any, path: str) -> list[FieldError]:
     """What is wrong with an amount: it must not be negative, and for some resources it must be whole."""
-    nano, shown = parse(quantity).nano, canonical(quantity)
+    nano = parse(quantity).nano
+    shown = canonical(quantity)
     problems = [invalid(path, shown, NOT_NEGATIVE)] if nano < 0 else []
     is_whole = name in COUNTED or ("/" in name and "kubernetes.io/" not in name)
     if is_whole and nano % 1_000_000_000:

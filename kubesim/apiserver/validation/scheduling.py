@@ -71,8 +71,10 @@ def validate_tolerations(tolerations: list[Object], path: str) -> list[FieldErro
     problems: list[FieldError] = []
     for index, toleration in enumerate(tolerations):
         at = f"{path}[{index}]"
-        key, operator = toleration.get("key") or "", toleration.get("operator") or ""
-        value, effect = toleration.get("value") or "", toleration.get("effect") or ""
+        key = toleration.get("key") or ""
+        operator = toleration.get("operator") or ""
+        value = toleration.get("value") or ""
+        effect = toleration.get("effect") or ""
         if key:
             problems += each(f"{at}.key", key, qualified_name(key))
         elif operator != "Exists":

@@ -11,7 +11,8 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import Struct, each, forbidden, invalid, required
 from kubesim.api.validation.metadata import dns_subdomain, label_value, qualified_name, validate_labels
 
-WITH_VALUES, WITHOUT_VALUES = ("In", "NotIn"), ("Exists", "DoesNotExist")
+WITH_VALUES = ("In", "NotIn")
+WITHOUT_VALUES = ("Exists", "DoesNotExist")
 OPERATOR_WRONG = "not a valid selector operator"
 NEEDS_VALUES = "must be specified when `operator` is 'In' or 'NotIn'"
 NEEDS_NO_VALUES = "may not be specified when `operator` is 'Exists' or 'DoesNotExist'"
@@ -54,7 +55,9 @@ def shown_selector(selector: Object | None) -> Struct | None:
 
 def _requirement(requirement: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
-    operator, values, key = requirement.get("operator", ""), requirement.get("values") or (), requirement.get("key", "")
+    operator = requirement.get("operator", "")
+    values = requirement.get("values") or ()
+    key = requirement.get("key", "")
     if operator in WITH_VALUES:
         if not values:
             problems.append(required(f"{path}.values", NEEDS_VALUES))
@@ -92,7 +95,9 @@ def validate_node_selector_term(term: Object, path: str, *, check_values: bool) 
 
 
 def _expression(requirement: Object, path: str, *, check_values: bool) -> list[FieldError]:
-    operator, values, key = requirement.get("operator", ""), requirement.get("values") or (), requirement.get("key", "")
+    operator = requirement.get("operator", "")
+    values = requirement.get("values") or ()
+    key = requirement.get("key", "")
     problems: list[FieldError] = []
     if operator in WITH_VALUES:
         problems += [] if values else [required(f"{path}.values", NEEDS_VALUES)]
@@ -109,7 +114,9 @@ def _expression(requirement: Object, path: str, *, check_values: bool) -> list[F
 
 
 def _field(requirement: Object, path: str) -> list[FieldError]:
-    operator, values, key = requirement.get("operator", ""), requirement.get("values") or (), requirement.get("key", "")
+    operator = requirement.get("operator", "")
+    values = requirement.get("values") or ()
+    key = requirement.get("key", "")
     problems: list[FieldError] = []
     if operator not in WITH_VALUES:
         problems.append(invalid(f"{path}.operator", operator, OPERATOR_WRONG))

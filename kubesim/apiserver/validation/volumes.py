@@ -27,7 +27,8 @@ from kubesim.apiserver.validation.selectors import validate_label_selector
 MODE_MAX = 0o777
 MODE_RULE = "must be a number between 0 and 0777 (octal), both inclusive"
 VOLUME_FIELDS = ("metadata.annotations", "metadata.labels", "metadata.name", "metadata.namespace", "metadata.uid")
-TOKEN_SECONDS_MIN, TOKEN_SECONDS_MAX = 600, 1 << 32
+TOKEN_SECONDS_MIN = 600
+TOKEN_SECONDS_MAX = 1 << 32
 CONFLICT = "conflicting duplicate paths"
 
 
@@ -143,7 +144,8 @@ def _item(item: Object, path: str) -> list[FieldError]:
 def _downward_file(item: Object, path: str) -> list[FieldError]:
     problems = [] if item.get("path") else [required(f"{path}.path")]
     problems += not_reserved(item.get("path") or "", f"{path}.path")
-    field, resource = item.get("fieldRef"), item.get("resourceFieldRef")
+    field = item.get("fieldRef")
+    resource = item.get("resourceFieldRef")
     if field is not None:
         problems += validate_field_reference(field, f"{path}.fieldRef", VOLUME_FIELDS)
         if resource is not None:
@@ -204,7 +206,8 @@ def validate_volumes(
     problems: list[FieldError] = []
     made = {f"{pod_name}-{volume.get('name')}" for volume in volumes if pod_name and volume.get("ephemeral")}
     for index, volume in enumerate(volumes):
-        at, name = f"{path}[{index}]", volume.get("name") or ""
+        at = f"{path}[{index}]"
+        name = volume.get("name") or ""
         found = _sources(volume, at, pod_name)
         found += each(f"{at}.name", name, dns_label(name)) if name else [required(f"{at}.name")]
         if name in fine:
@@ -286,7 +289,8 @@ def _csi(source: Object, path: str) -> list[FieldError]:
 
 
 def _ephemeral(source: Object, path: str) -> list[FieldError]:
-    template, where = source.get("volumeClaimTemplate"), f"{path}.volumeClaimTemplate"
+    template = source.get("volumeClaimTemplate")
+    where = f"{path}.volumeClaimTemplate"
     return validate_claim_template(template, where) if template is not None else [required(where)]
 
 
@@ -324,7 +328,8 @@ RULES: dict[str, Rule] = {
 
 def validate_mounts(container: Object, path: str, volumes: Volumes) -> list[FieldError]:
     """What is wrong with mounts and devices of a container; `path` is the container's."""
-    mounts, devices = container.get("volumeMounts") or (), container.get("volumeDevices") or ()
+    mounts = container.get("volumeMounts") or ()
+    devices = container.get("volumeDevices") or ()
     if not mounts and not devices:
         return []
     device_paths = {device.get("name") or "": device.get("devicePath") or "" for device in devices}
@@ -338,7 +343,8 @@ def validate_mounts(container: Object, path: str, volumes: Volumes) -> list[Fiel
 
 
 def _mount(mount: Object, at: str, volumes: Volumes, seen: set[str], devices: dict[str, str]) -> list[FieldError]:
-    name, mount_path = mount.get("name") or "", mount.get("mountPath") or ""
+    name = mount.get("name") or ""
+    mount_path = mount.get("mountPath") or ""
     problems = [] if name else [required(f"{at}.name")]
     if name not in volumes:
         problems.append(missing(f"{at}.name", name))
@@ -358,7 +364,8 @@ def _mount(mount: Object, at: str, volumes: Volumes, seen: set[str], devices: di
 def _options(mount: Object, container: Object, path: str) -> list[FieldError]:
     """Upstream leaves the index out of these paths."""
     problems: list[FieldError] = []
-    sub_path, expression = mount.get("subPath") or "", mount.get("subPathExpr") or ""
+    sub_path = mount.get("subPath") or ""
+    expression = mount.get("subPathExpr") or ""
     problems += descending(sub_path, f"{path}.subPath")
     if expression:
         if sub_path:
@@ -396,7 +403,9 @@ def _devices(devices: Any, path: str, volumes: Volumes, mounts: dict[str, str]) 
     names: set[str] = set()
     paths: set[str] = set()
     for index, device in enumerate(devices):
-        at, name, device_path = f"{path}[{index}]", device.get("name") or "", device.get("devicePath") or ""
+        at = f"{path}[{index}]"
+        name = device.get("name") or ""
+        device_path = device.get("devicePath") or ""
         if not name:
             problems.append(required(f"{at}.name"))
         if name in names:
@@ -485,7 +494,8 @@ def _data_source(spec: Object, path: str) -> list[FieldError]:
         source = spec.get(name)
         if source is None:
             continue
-        at, group = f"{path}.{name}", source.get("apiGroup") or ""
+        at = f"{path}.{name}"
+        group = source.get("apiGroup") or ""
         problems += [required(f"{at}.{field}") for field in ("name", "kind") if not source.get(field)]
         if not group and source.get("kind") != CLAIM:
             words = f"must be '{CLAIM}' when referencing the default apiGroup"

@@ -91,7 +91,8 @@ def python(shell: Shell, words: Sequence[str]) -> Program:
         return 0
     if "-m" in words:
         return (yield from _without(shell, "-m is not known"))
-    code, name = code_in(words), "<string>"
+    code = code_in(words)
+    name = "<string>"
     if code is None:
         files = [word for word in words if not word.startswith("-")]
         if not files:

@@ -133,7 +133,8 @@ class ContainerOS(AbstractOS):
 
     def path_stat(self, path: PurePosixPath) -> StatResult:
         """Mode, owner and size."""
-        found, moment = self._shell.files.status(self._path(path)), self._shell.unix_ns() / NANOSECONDS_PER_SECOND
+        found = self._shell.files.status(self._path(path))
+        moment = self._shell.unix_ns() / NANOSECONDS_PER_SECOND
         if found is None:
             raise self._fail("No such file or directory", str(path))
         if self.path_is_dir(path):

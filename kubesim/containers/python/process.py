@@ -30,8 +30,11 @@ if TYPE_CHECKING:
 MEMORY_LIMIT = "/sys/fs/cgroup/memory.max"
 MEMORY_BYTES_MAX = 256 << 20  # What the interpreter may really take, whatever the container may.
 OWN_BYTES = 10 << 20  # What an interpreter takes itself.
-KILLED, OOM_KILLED = 137, "OOMKilled"
-TURNS, BREATHS_MAX = 50_000, 20  # A loop of a million turns without a pause is taken for an endless one.
+KILLED = 137
+OOM_KILLED = "OOMKilled"
+# A loop of a million turns without a pause is taken for an endless one.
+TURNS = 50_000
+BREATHS_MAX = 20
 SLICE_ITERATIONS = 10_000  # Of loops and calls, after which the program is preempted.
 STATE_BYTES_PER_ITERATION = 16  # Each preemption saves the state, so a program with a large one gets longer slices.
 COMPUTING_SECONDS_MAX = 2.0  # Real ones, for what counts no steps: one call of a built-in function.
@@ -150,7 +153,8 @@ class PythonProcess:
 
         from kubesim.containers.python.container_os import ContainerOS
 
-        around, output = ContainerOS(self._shell), CollectStreams()
+        around = ContainerOS(self._shell)
+        output = CollectStreams()
         with interpreters().checkout(**self._settings()) as session:
             try:
                 if self._state:
@@ -234,7 +238,9 @@ class PythonProcess:
             return {"exc_type": "OSError", "message": "[Errno -2] Name or service not known"}
         if wish == "resolve":
             return {"return_value": found.addresses[0]}
-        port, seconds, call = url.port if url is not None else int(arguments[1]), float(arguments[-1] or 0), None
+        port = url.port if url is not None else int(arguments[1])
+        seconds = float(arguments[-1] or 0)
+        call = None
         if url is not None:
             headers = {"host": url.authority, "user-agent": "Python-urllib/3.14", "connection": "close"}
             headers |= {name.lower(): str(value) for name, value in arguments[2].items()}

@@ -21,7 +21,8 @@ from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import Result, Tool, now, plain
 
 VERSION_OPTIONS = ("-v", "-V", "--version", "-version", "version")
-PI, PI_DIGITS_MAX = re.compile(r"\bbpi\((\d{1,6})\)"), 4000
+PI = re.compile(r"\bbpi\((\d{1,6})\)")
+PI_DIGITS_MAX = 4000
 PRINT = re.compile(r"""\s*console\.log\((?:'([^']*)'|"([^"]*)"|process\.env\.(\w+)|(\d+(?: *[-+*] *\d+)*))\)[;\s]*""")
 SCRIPT_LENGTH_MAX = 4096  # Of JavaScript.
 NGINX_SIGNALS = {"reload": "HUP", "quit": "QUIT", "stop": "TERM"}
@@ -92,11 +93,13 @@ def pi(digits: int) -> str:
 
     def arctangent(inverse: int) -> int:
         term = total = one // inverse
-        number, sign = 3, -1
+        number = 3
+        sign = -1
         while term:
             term //= inverse * inverse
             total += sign * (term // number)
-            number, sign = number + 2, -sign
+            number = number + 2
+            sign = -sign
         return total
 
     text = str((4 * (4 * arctangent(5) - arctangent(239)) + 5 * 10**10) // 10**11)

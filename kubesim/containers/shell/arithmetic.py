@@ -20,7 +20,8 @@ BINDING = {  # How strongly a sign binds.
     "+": 9, "-": 9, "*": 10, "/": 10, "%": 10,
 }  # fmt: skip
 ASSIGNING = ("=", "+=", "-=", "*=", "/=", "%=", "&=", "|=", "^=", "<<=", ">>=")
-LENGTH_MAX, SHIFT_MAX = 1000, 63
+LENGTH_MAX = 1000
+SHIFT_MAX = 63
 Token = tuple[str, str]  # "number", "name" or "sign", and its text.
 
 
@@ -79,7 +80,8 @@ class _Reader:
     def assigned(self) -> int:
         following = self._tokens[self.place : self.place + 2]
         if len(following) == 2 and following[0][0] == "name" and following[1][1] in ASSIGNING:
-            name, sign = following[0][1], following[1][1]
+            name = following[0][1]
+            sign = following[1][1]
             self.place += 2
             value = self.assigned()
             return self._set(name, value if sign == "=" else computed(self._value(name), sign[:-1], value))

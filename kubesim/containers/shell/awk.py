@@ -173,7 +173,9 @@ class Awk:
         elif len(separator) == 1:
             found = text.split(separator, FIELDS_MAX)
         else:
-            regex, place, found = self.compile(separator), 0, []
+            regex = self.compile(separator)
+            place = 0
+            found = []
             match = yield from regex.search(text)
             while match is not None and len(found) <= FIELDS_MAX:
                 if match.end > match.start:
@@ -263,7 +265,8 @@ class Awk:
 
     def values(self, nodes: Sequence[Node]) -> Working[list[Value]]:
         """The values of several expressions."""
-        found, size = [], 0
+        found = []
+        size = 0
         for node in nodes:
             found.append((yield from self.value(node)))
             size += len(found[-1]) if isinstance(found[-1], str) else 0
@@ -366,7 +369,8 @@ class Awk:
             return (yield from self.join("", (text_of(left), text_of(right))))
         if sign in COMPARING:
             return float(COMPARING[sign](*_comparable(left, right)))
-        a, b = number_of(left), number_of(right)
+        a = number_of(left)
+        b = number_of(right)
         if sign in ("/", "%") and not b:
             raise ToolError("cmd. line:1: Division by zero", 2)
         return ARITHMETIC[sign](a, b)
@@ -425,7 +429,8 @@ def formatted(awk: Awk, values: Sequence[Value]) -> Working[str]:
     """`printf`."""
     template = text_of(values[0]) if values else ""
     rest = iter(values[1:])
-    out, place = StringIO(), 0
+    out = StringIO()
+    place = 0
     for match in CONVERSION.finditer(template):
         if out.tell() + width_of(match[0]) > KEPT_BYTES:
             yield from awk.work.run_out_of_memory()
@@ -464,7 +469,8 @@ def _length(awk: Awk, nodes: list[Node]) -> Working[Value]:
 
 
 def _substr(_: Awk, values: list[Value]) -> Value:
-    text, begin = text_of(values[0]), round(number_of(values[1]))
+    text = text_of(values[0])
+    begin = round(number_of(values[1]))
     end = begin + round(number_of(values[2])) if len(values) > 2 else len(text) + 1
     return text[max(begin, 1) - 1 : max(end - 1, 0)]
 

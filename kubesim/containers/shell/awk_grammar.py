@@ -50,7 +50,8 @@ class _Reader:
         self._tokens: list[tuple[str, str]] = []
         self._place = 0
         self._in_print = False
-        place, before = 0, ("sign", "\n")
+        place = 0
+        before = ("sign", "\n")
         while place < len(text):
             divides = (before[0] in ("number", "string", "name") and before[1] not in KEYWORDS) or before[1] in (
                 ")",
@@ -190,7 +191,8 @@ class _Reader:
 
     def _print(self, word: str) -> Node:
         self._in_print = True
-        values, target = [], None
+        values = []
+        target = None
         grouped = self._peek() == "(" and self._closes()
         if grouped:
             self._next()
@@ -299,7 +301,8 @@ class _Reader:
         if kind == "regex":
             return ("regex", text)
         if text == "(":
-            before, self._in_print = self._in_print, False
+            before = self._in_print
+            self._in_print = False
             found = self._listed()
             self._expect(")")
             self._in_print = before

@@ -34,7 +34,8 @@ def cd(shell: Shell, words: Sequence[str]) -> Program:
         return 1
     if word == "-":
         yield Write(OUT, f"{path}\n".encode())
-    shell.variables["OLDPWD"], shell.directory = shell.directory, path
+    shell.variables["OLDPWD"] = shell.directory
+    shell.directory = path
     return 0
 
 
@@ -99,7 +100,10 @@ def unset(shell: Shell, words: Sequence[str]) -> Program:
 
 def read(shell: Shell, words: Sequence[str]) -> Program:
     """A line of input into variables, split at blanks or at $IFS; `-p PROMPT`, `-r`, `-a ARRAY`."""
-    names, queue, is_raw, array = list[str](), list(words), False, ""
+    names = list[str]()
+    queue = list(words)
+    is_raw = False
+    array = ""
     while queue:
         word = queue.pop(0)
         if not word.startswith("-"):
@@ -112,7 +116,8 @@ def read(shell: Shell, words: Sequence[str]) -> Program:
             array = queue.pop(0)
         is_raw |= word.startswith("-") and "r" in word
     line = yield from shell.read_line()
-    text, between = line.decode(errors="replace").rstrip("\n"), shell.variables.get("IFS")
+    text = line.decode(errors="replace").rstrip("\n")
+    between = shell.variables.get("IFS")
     if not is_raw:
         text = "\\".join(part.replace("\\", "") for part in text.split("\\\\"))
     count = WORDS_MAX if array else len(names or [""]) - 1
@@ -178,7 +183,8 @@ def job_of(shell: Shell, word: str) -> Process | None:
     """What `%1`, `%%` or a process id names."""
     if word in ("%%", "%+", "%"):
         return shell.jobs[-1].process if shell.jobs else None
-    number, of_job = word.removeprefix("%"), word.startswith("%")
+    number = word.removeprefix("%")
+    of_job = word.startswith("%")
     found = (job.process for job in shell.jobs if str(job.number if of_job else job.process.pid) == number)
     return next(found, None if of_job else shell.processes.find(int(word)) if word.isdigit() else None)
 
@@ -228,7 +234,8 @@ def fg(shell: Shell, words: Sequence[str]) -> Program:
 
 def kill(shell: Shell, words: Sequence[str]) -> Program:
     """`kill 1`, `kill -9 %1`, `kill -s HUP 1`, `kill -l`."""
-    number, rest = SIGNALS["TERM"], list(words)
+    number = SIGNALS["TERM"]
+    rest = list(words)
     if rest and rest[0] == "-l":
         yield Write(OUT, "".join(f"{value:2}) {name}\n" for name, value in SIGNALS.items()).encode())
         return 0
@@ -307,7 +314,8 @@ def type_(shell: Shell, words: Sequence[str]) -> Program:
         elif path := shell.programs.where(shell, word):
             said = f"{word} is {path}"
         else:
-            said, code = f"{word}: not found", NOT_FOUND
+            said = f"{word}: not found"
+            code = NOT_FOUND
         yield Write(OUT, f"{said}\n".encode())
     return code
 

@@ -37,7 +37,8 @@ from kubesim.sim import NANOSECONDS_PER_SECOND
 
 MEMBER_STEPS = 100
 TOO_LARGE = f"an archive can hold {CONTENT_BYTES_MAX >> 20} MiB in kubesim"
-ROW_BYTES, DUMP_BLOCK_BYTES = 16, 1024
+ROW_BYTES = 16
+DUMP_BLOCK_BYTES = 1024
 
 
 def truncate(shell: Shell, words: Sequence[str]) -> Program:
@@ -67,10 +68,12 @@ def fallocate(shell: Shell, words: Sequence[str]) -> Result:
 def dd(shell: Shell, words: Sequence[str]) -> Program:
     """`dd if=/dev/zero of=PATH bs=1M count=10`."""
     options = dict(word.partition("=")[::2] for word in words)
-    size, count = number_of(options.get("bs", "512")), number_of(options["count"]) if "count" in options else None
+    size = number_of(options.get("bs", "512"))
+    count = number_of(options["count"]) if "count" in options else None
     if size <= 0:
         raise ToolError(f"invalid number '{size}'")
-    source, target = options.get("if", ""), options.get("of", "")
+    source = options.get("if", "")
+    target = options.get("of", "")
     if device := shell.files.device(shell.path(source)) if source else None:
         if size > KEPT_BYTES:
             yield Use(0.0, size)  # Its buffer.
@@ -132,7 +135,8 @@ def dump(name: str, shell: Shell, words: Sequence[str]) -> Program:
     options = options_of(words, "Cn:s:cAt:vpxob")
     source = Input(shell, name, options.words)
     limit = number_of(options.get("n"), str(DISK_BYTES))
-    offset, rest = 0, b""
+    offset = 0
+    rest = b""
     while offset + len(rest) < limit and (data := (yield from source.block(DUMP_BLOCK_BYTES))):
         rest += data[: limit - offset - len(rest)]
         end = len(rest) // ROW_BYTES * ROW_BYTES
@@ -174,7 +178,8 @@ def cmp(shell: Shell, words: Sequence[str]) -> Result:
     for path, (_, problem) in zip(paths, found, strict=True):
         if problem:
             raise ToolError(f"can't open '{path}': {problem}", 2)
-    first, second = found[0][0], found[1][0]
+    first = found[0][0]
+    second = found[1][0]
     if first == second:
         return Result()
     common = min(len(first), len(second))
@@ -196,7 +201,8 @@ def tar(shell: Shell, words: Sequence[str]) -> Program:
     options = options_of(
         spelt, "cxtvzjJmpoOf:C:X:hk", "directory= strip-components= exclude= no-same-owner no-same-permissions"
     )
-    name, where = options.get("f", "-"), shell.path(options.get("C", options.get("directory", ".")))
+    name = options.get("f", "-")
+    where = shell.path(options.get("C", options.get("directory", ".")))
     if not shell.files.is_directory(where):
         raise ToolError(f"can't change directory to '{options.get('C')}': {NO_SUCH}")
     err = ""
@@ -225,7 +231,8 @@ def _pack(shell: Shell, where: str, paths: Sequence[str]) -> Working[tuple[bytes
     """The archive, and what was wrong."""
     import tarfile
 
-    err, written = "", io.BytesIO()
+    err = ""
+    written = io.BytesIO()
     with tarfile.open(fileobj=written, mode="w", format=tarfile.GNU_FORMAT) as archive:
         for path in paths:
             start = posixpath.normpath(posixpath.join(where, path))
@@ -239,11 +246,14 @@ def _pack(shell: Shell, where: str, paths: Sequence[str]) -> Working[tuple[bytes
                     raise ToolError(f"{at}: {NOT_KEPT if is_cut(file) else TOO_LARGE}")
                 member = tarfile.TarInfo(posixpath.normpath(path + at[len(start) :]).lstrip("/"))
                 member.mtime = shell.unix_ns() // NANOSECONDS_PER_SECOND
-                member.mode, member.uid, member.gid = file.mode & 0o7777, file.user, file.group
+                member.mode = file.mode & 0o7777
+                member.uid = file.user
+                member.gid = file.group
                 if folder:
                     member.type = tarfile.DIRTYPE
                 elif is_link(file):
-                    member.type, member.linkname = tarfile.SYMTYPE, file.data.decode()
+                    member.type = tarfile.SYMTYPE
+                    member.linkname = file.data.decode()
                 else:
                     member.size = size_of(file)
                 archive.addfile(member, io.BytesIO(file.data.ljust(member.size, b"\0")) if member.isfile() else None)
@@ -256,7 +266,8 @@ def _unpack(
     """The names in an archive, and what was wrong."""
     import tarfile
 
-    names, err = list[str](), ""
+    names = list[str]()
+    err = ""
     try:
         with tarfile.open(fileobj=io.BytesIO(data), mode="r:*") as archive:
             for member in archive:

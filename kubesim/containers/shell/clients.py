@@ -21,7 +21,9 @@ from kubesim.containers.shell.net_tools import dial, look_up
 from kubesim.containers.shell.tools import Shell, Tool, input_of
 from kubesim.containers.sql import Query, Table, statements_of
 
-PATIENCE_SECONDS, READY_SECONDS = 30.0, 3.0  # Of a client, and of pg_isready.
+# Of a client, and of pg_isready.
+PATIENCE_SECONDS = 30.0
+READY_SECONDS = 3.0
 ADDRESS = re.compile(r"[a-z+]+://(?:([^:@/]*)(?::([^@/]*))?@)?([^:/?,]*)(?::(\d+))?[^/]*(?:/([\w-]*))?.*", re.DOTALL)
 Arguments = dict[str, str]  # By long name; "" has the words that are no options, as a shell would quote them.
 
@@ -66,7 +68,10 @@ MONGO = Client(
 def arguments_of(client: Client, words: Sequence[str]) -> Arguments:
     """`-h db`, `-hdb`, `-tAc TEXT`, `--host=db`, `--host db`, or a URL."""
     pairs = [each.split(":") for each in client.letters.split()]
-    names, rest, others, found = dict(pairs), list(words), list[str](), Arguments()
+    names = dict(pairs)
+    rest = list(words)
+    others = list[str]()
+    found = Arguments()
     while rest:
         word = rest.pop(0)
         if not word.startswith("-") or word == "-" or (others and client is REDIS):
@@ -75,11 +80,15 @@ def arguments_of(client: Client, words: Sequence[str]) -> Arguments:
         if word.startswith("--"):
             name, has_value, text = word[2:].partition("=")
         elif word[1] == "p" and client is MYSQL:
-            name, has_value, text = "password", "=", word[2:]
+            name = "password"
+            has_value = "="
+            text = word[2:]
         else:
             place = next((at for at, letter in enumerate(word) if letter in names), len(word) - 1)
             found |= dict.fromkeys(word[1:place], "")
-            name, has_value, text = names.get(word[place], word[place]), word[place + 1 :], word[place + 1 :]
+            name = names.get(word[place], word[place])
+            has_value = word[place + 1 :]
+            text = word[place + 1 :]
         text = rest.pop(0) if not has_value and rest and any(name == long for _, long in pairs) else text
         found[name] = f"{found[name]};\n{text}" if name == "command" and name in found else text
     for word in (found.get("url", ""), found.get("dbname", ""), *(others[:1] if client is not REDIS else ())):
@@ -99,7 +108,8 @@ class Session:
         variables = shell.environment_variables()
         pairs = (each.split(":") for each in client.variables.split())
         self.given = {name: variables[key] for key, name in pairs if key in variables} | arguments_of(client, words)
-        self.shell, self.client = shell, client
+        self.shell = shell
+        self.client = client
         host, _, port = self.given.get("host", "").partition(":")
         self.is_local = host in ("", "localhost", "127.0.0.1") or host.startswith("/")
         self.host, port = "127.0.0.1" if self.is_local else host, self.given.get("port", port)
@@ -131,7 +141,8 @@ class Session:
 
 def redis_cli(session: Session) -> Program:
     """One command, or those of its input."""
-    password, command = session.given.get("pass", session.given.get("password", "")), session.given[""]
+    password = session.given.get("pass", session.given.get("password", ""))
+    command = session.given[""]
     yield from session.send(None)
     while line := command or (yield from session.line(f"{session.host}:{session.port}> ")):
         if not line.strip():
@@ -162,7 +173,8 @@ def _redis_text(reply: Reply, *, is_raw: bool) -> str:
 
 def sql(session: Session) -> Program:
     """mysql and psql: the statements of an option, of a file or of the input."""
-    given, is_mysql = session.given, session.client is MYSQL
+    given = session.given
+    is_mysql = session.client is MYSQL
     user = given.get("user") or given.get("username") or ("root" if is_mysql else "postgres")
     database = given.get("database") or given.get("dbname") or given[""].partition(" ")[0] or ("" if is_mysql else user)
     password = given.get("password", "")
@@ -222,7 +234,8 @@ def _aligned(table: Table, null: str) -> tuple[list[int], list[str]]:
 
 
 def _mysql_text(session: Session, statement: str, table: Table) -> str:
-    tells, count = session.is_typed and "execute" not in session.given, len(table.rows) or table.changed
+    tells = session.is_typed and "execute" not in session.given
+    count = len(table.rows) or table.changed
     counted = f"{count} row{'s' * (count != 1)}"
     if not table.rows:
         done = f"{'Empty set' if table.columns else f'Query OK, {counted} affected'} (0.00 sec)\n\n"
@@ -232,7 +245,8 @@ def _mysql_text(session: Session, statement: str, table: Table) -> str:
         return "".join("\t".join("NULL" if cell is None else str(cell) for cell in row) + "\n" for row in rows)
     widths, lines = _aligned(table, "NULL")
     rule = f"+{'+'.join('-' * (width + 2) for width in widths)}+\n"
-    head, body = " | ".join(map(str.ljust, table.columns, widths)), "".join(f"| {line} |\n" for line in lines)
+    head = " | ".join(map(str.ljust, table.columns, widths))
+    body = "".join(f"| {line} |\n" for line in lines)
     return f"{rule}| {head} |\n{rule}{body}{rule}" + f"{counted} in set (0.00 sec)\n\n" * tells
 
 
@@ -246,10 +260,8 @@ def _psql_text(session: Session, statement: str, table: Table) -> str:
     table = msgspec.structs.replace(table, columns=tuple(name if name.isidentifier() else "?column?" for name in names))
     widths, lines = _aligned(table, "")
     head = " | ".join(f"{name:^{width}}" for name, width in zip(table.columns, widths, strict=True))
-    head, body = (
-        f" {head} \n{'+'.join('-' * (width + 2) for width in widths)}",
-        "".join(f" {each.rstrip()}\n" for each in lines),
-    )
+    head = f" {head} \n{'+'.join('-' * (width + 2) for width in widths)}"
+    body = "".join(f" {each.rstrip()}\n" for each in lines)
     if "A" in session.given:
         head = "|".join(table.columns)
         body = "".join("|".join("" if cell is None else str(cell) for cell in row) + "\n" for row in table.rows)

@@ -70,7 +70,8 @@ def holds(words: Sequence[str], shell: Variables) -> bool:
     for joint in ("-o", "-a"):
         if joint in words[1:-1] and len(words) > 3:
             place = words.index(joint, 1)
-            left, right = holds(words[:place], shell), holds(words[place + 1 :], shell)
+            left = holds(words[:place], shell)
+            right = holds(words[place + 1 :], shell)
             return (left or right) if joint == "-o" else (left and right)
     if len(words) == 3:
         return compared(*words)
@@ -146,7 +147,8 @@ class DoubleBracket:
         end = self._place
         while end < len(self._words) and self._words[end][0] not in ("&&", "||", ")"):
             end += 1
-        words, self._place = self._words[self._place : end], end
+        words = self._words[self._place : end]
+        self._place = end
         if len(words) == 3:
             return (yield from self._compared(words[0][1], words[1][0], *words[2]))
         return holds([meaning for _, meaning in words], self._shell)

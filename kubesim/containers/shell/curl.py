@@ -88,7 +88,8 @@ def curl(shell: Shell, words: Sequence[str]) -> Program:
 
 def _with_retries(shell: Shell, options: Options, url: Url) -> Generator[Effect, bytes | None, Transfer]:
     """--retry: what may pass by itself is tried again, after 1, 2, 4 … seconds."""
-    left, pause = int(float(options.values.get("retry", 0))), float(options.values.get("retry-delay", 0))
+    left = int(float(options.values.get("retry", 0)))
+    pause = float(options.values.get("retry-delay", 0))
     delay = pause or 1.0
     last_ns = shell.unix_ns() + 1e9 * (float(options.values.get("retry-max-time", 0)) or float("inf"))
     while True:
@@ -104,7 +105,8 @@ def _with_retries(shell: Shell, options: Options, url: Url) -> Generator[Effect,
             yield Write(ERR, f"Warning: Problem: {why}. Will retry in {delay:g} second{'s' * (delay != 1)}. {left} retr"
                              f"{'ies' if left > 1 else 'y'} left.\n".encode())  # fmt: skip
         yield Sleep(delay)
-        left, delay = left - 1, pause or delay * 2
+        left = left - 1
+        delay = pause or delay * 2
 
 
 def _follow(shell: Shell, options: Options, url: Url) -> Generator[Effect, bytes | None, Transfer]:
@@ -123,7 +125,8 @@ def _follow(shell: Shell, options: Options, url: Url) -> Generator[Effect, bytes
         following = parse_url(target if "://" in target else f"{url.scheme}://{url.authority}{target}")
         redirects += 1
         if following is None or redirects > REDIRECTS_MAX:
-            transfer.code, transfer.error = 47, f"Maximum ({REDIRECTS_MAX}) redirects followed"
+            transfer.code = 47
+            transfer.error = f"Maximum ({REDIRECTS_MAX}) redirects followed"
             return transfer
         url = following
 
@@ -136,7 +139,8 @@ def _transfer(shell: Shell, options: Options, url: Url, started: int) -> Generat
         data = shell.files.read(shell.path(options.values["cacert"]))
         if data is None:
             file = options.values["cacert"]
-            transfer.code, transfer.error = 77, f"error adding trust anchors from file: {file}"
+            transfer.code = 77
+            transfer.error = f"error adding trust anchors from file: {file}"
             return transfer
         authorities = data.decode(errors="replace") or "none"
     found = _given(options, url)
@@ -144,9 +148,11 @@ def _transfer(shell: Shell, options: Options, url: Url, started: int) -> Generat
         found = yield from look_up(shell, url.host, limit)
     if not found.addresses:
         if found.reason == "timeout" and limit:
-            transfer.code, transfer.error = 28, f"Resolving timed out after {limit * 1000:.0f} milliseconds"
+            transfer.code = 28
+            transfer.error = f"Resolving timed out after {limit * 1000:.0f} milliseconds"
         else:
-            transfer.code, transfer.error = 6, f"Could not resolve host: {url.host}"
+            transfer.code = 6
+            transfer.error = f"Could not resolve host: {url.host}"
         return transfer
     begun = shell.unix_ns()
     transfer.address = found.addresses[0]
@@ -196,19 +202,24 @@ def _request(shell: Shell, options: Options, url: Url, authorities: str) -> Http
 
 def _judge(transfer: Transfer, options: Options, milliseconds: int, limit: float) -> None:
     """The exit code and the words of a failed transfer."""
-    reply, url = transfer.reply, transfer.url
+    reply = transfer.reply
+    url = transfer.url
     assert reply is not None, "there was one, or an error before"
     if reply.outcome in (ANSWERED, CONNECTED):
         if reply.outcome == CONNECTED:  # The server speaks neither HTTP nor TLS.
             transfer.code, transfer.error = (35, NO_TLS_WORDS) if transfer.call.tls else (52, "Empty reply from server")
         elif reply.code >= 400 and options.flags & {"fail", "fail-with-body"}:
-            transfer.code, transfer.error = 22, f"The requested URL returned error: {reply.code}"
+            transfer.code = 22
+            transfer.error = f"The requested URL returned error: {reply.code}"
     elif reply.outcome == NO_TLS:
-        transfer.code, transfer.error = 35, NO_TLS_WORDS
+        transfer.code = 35
+        transfer.error = NO_TLS_WORDS
     elif reply.outcome == UNTRUSTED:
-        transfer.code, transfer.error = 60, f"{reply.reason}{UNTRUSTED_HELP}"
+        transfer.code = 60
+        transfer.error = f"{reply.reason}{UNTRUSTED_HELP}"
     elif reply.outcome == LOST and limit:
-        transfer.code, transfer.error = 28, f"Connection timed out after {limit * 1000:.0f} milliseconds"
+        transfer.code = 28
+        transfer.error = f"Connection timed out after {limit * 1000:.0f} milliseconds"
     else:
         transfer.code = 28 if reply.outcome == LOST else 7
         transfer.error = (
@@ -253,11 +264,14 @@ def _show(shell: Shell, options: Options, transfer: Transfer) -> Program:
 
 def _verbose(shell: Shell, transfer: Transfer) -> Program:
     """-v: how the connection came about, the certificate, and both heads."""
-    url, call, reply = transfer.url, transfer.call, transfer.reply
+    url = transfer.url
+    call = transfer.call
+    reply = transfer.reply
     if reply is None:
         yield Write(ERR, f"* {transfer.error}\n* closing connection #-1\n".encode())
         return 0
-    where, lines = f"{url.host}:{url.port}", []
+    where = f"{url.host}:{url.port}"
+    lines = []
     if not is_ip(url.host):
         lines += [f"* Host {where} was resolved.", "* IPv6: (none)", f"* IPv4: {transfer.address}"]
     lines.append(f"*   Trying {transfer.address}:{url.port}...")
@@ -390,7 +404,8 @@ class Options:
 
 def parse_options(words: Sequence[str]) -> Options:
     """The words of the command."""
-    options, queue = Options(), list(words)
+    options = Options()
+    queue = list(words)
     while queue and not options.problem:
         word = queue.pop(0)
         if word.startswith("--") and len(word) > 2:

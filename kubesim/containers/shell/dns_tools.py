@@ -30,7 +30,9 @@ BUSYBOX_USAGE = (
 SILENCE = ";; connection timed out; no servers could be reached\n"
 LAST_OF_LIBC = (1, 28)  # Up to this version busybox asks by getaddrinfo.
 COLUMNS = (24, 32, 40, 48)  # Where dig prints the TTL, the class, the type and the data.
-HEADER_BYTES, RECORD_BYTES, OPTIONS_BYTES = 12, 12, 23
+HEADER_BYTES = 12
+RECORD_BYTES = 12
+OPTIONS_BYTES = 23
 NSLOOKUP_WORDS = {"CNAME": "canonical name", "NS": "nameserver", "PTR": "name", "SRV": "service", "TXT": "text"}
 HOST_WORDS = {"A": "has address", "CNAME": "is an alias for", "NS": "name server", "PTR": "domain name pointer",
               "TXT": "descriptive text"}  # fmt: skip
@@ -74,11 +76,15 @@ class Question(NamedTuple):
 
 def question_of(words: Sequence[str]) -> Question:
     """`@SERVER`, `-t TYPE`, `-x ADDRESS`, a type, a name and `+options`, in any order."""
-    name, type_, server, queue = "", "", "", list(words)
+    name = ""
+    type_ = ""
+    server = ""
+    queue = list(words)
     while queue:
         word = queue.pop(0)
         if word == "-x" and queue:
-            name, type_ = reversed_name(queue.pop(0)), "PTR"
+            name = reversed_name(queue.pop(0))
+            type_ = "PTR"
         elif word in ("-t", "-q", "-p", "-c", "-b") and queue:
             name, type_ = (queue.pop(0), type_) if word == "-q" else (name, queue.pop(0) if word == "-t" else type_)
         elif word.startswith("@"):
@@ -94,7 +100,8 @@ def question_of(words: Sequence[str]) -> Question:
 def dig(shell: Shell, words: Sequence[str]) -> Program:
     """Asks one question."""
     question = question_of(words)
-    type_, options = question.type or "A", question.options
+    type_ = question.type or "A"
+    options = question.options
     server, problem = yield from _address_of(shell, question.server)
     if problem:
         yield Write(OUT, f"dig: couldn't get address for '{question.server}': not found\n".encode())
@@ -146,7 +153,8 @@ def _line(record: Record) -> str:
 
 def _columns(*texts: str) -> str:
     """Texts at dig's columns, with tabs; one blank after a text that is too long."""
-    line, place = texts[0], len(texts[0])
+    line = texts[0]
+    place = len(texts[0])
     for column, text in zip(COLUMNS, texts[1:], strict=False):
         if not text:
             continue
@@ -174,9 +182,11 @@ def host(shell: Shell, words: Sequence[str]) -> Program:
     if not 0 < len(others) <= 2:
         yield Write(ERR, b"Usage: host [-aCdilrTvVw] [-c class] [-N ndots] [-t type] [-W time]\n")
         return 1
-    name, server = others[0], others[1] if len(others) > 1 else ""
+    name = others[0]
+    server = others[1] if len(others) > 1 else ""
     if is_address(name):
-        name, type_ = reversed_name(name), type_ or "PTR"
+        name = reversed_name(name)
+        type_ = type_ or "PTR"
     found = yield from ask(shell, name, type_ or "A", server, search=True)
     if found.reason == "timeout":
         yield Write(OUT, SILENCE.encode())
@@ -225,9 +235,11 @@ def _busybox_version(image: str) -> tuple[int, int] | None:
 def _bind_nslookup(shell: Shell, others: Sequence[str], type_: str) -> Program:
     if not others:
         return 0  # It reads questions from its terminal.
-    name, server = others[0], others[1] if len(others) > 1 else ""
+    name = others[0]
+    server = others[1] if len(others) > 1 else ""
     if is_address(name):
-        name, type_ = reversed_name(name), type_ or "PTR"
+        name = reversed_name(name)
+        type_ = type_ or "PTR"
     found = yield from ask(shell, name, type_ or "A", server, search=True)
     if found.reason == "timeout":
         yield Write(OUT, f"{SILENCE}\n".encode())
@@ -261,9 +273,11 @@ def _said(record: Record, *, dot: str = ".") -> str:
 def _busybox_nslookup(shell: Shell, type_: str, name: str, server: str = "") -> Program:
     types = [type_] if type_ else ["A", "AAAA"]
     if not type_ and is_address(name):
-        name, types = reversed_name(name), ["PTR"]
+        name = reversed_name(name)
+        types = ["PTR"]
     searches = () if "." in name else shell.environment.searches
-    text, code = f"Server:\t\t{server or server_of(shell.environment)}\n", 0
+    text = f"Server:\t\t{server or server_of(shell.environment)}\n"
+    code = 0
     text += f"Address:\t{server or server_of(shell.environment)}:53\n\n"
     for each in types:
         for full in [f"{name}.{suffix}" for suffix in searches] or [name]:
@@ -272,7 +286,8 @@ def _busybox_nslookup(shell: Shell, type_: str, name: str, server: str = "") -> 
                 yield Write(OUT, f"{SILENCE}\n".encode())
                 return 1
             if found.reason:
-                text, code = f"{text}** server can't find {full}: {found.reason}\n\n", 1
+                text = f"{text}** server can't find {full}: {found.reason}\n\n"
+                code = 1
                 continue
             text += "" if found.is_authoritative else "Non-authoritative answer:\n"
             text += "".join(_said(record, dot="") for record in found.records) + "\n"

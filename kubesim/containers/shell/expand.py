@@ -92,7 +92,8 @@ class Variables:
 
     def prompt(self) -> str:
         """What an interactive shell shows before a line."""
-        template, name = self.variables.get("PS1") or self._dialect().prompt, self.name.rpartition("/")[2]
+        template = self.variables.get("PS1") or self._dialect().prompt
+        name = self.name.rpartition("/")[2]
         user = "root" if self.environment.user_id == 0 else str(self.environment.user_id)
         return shown_prompt(template, name, user, self.environment.hostname, self.directory, self.home())
 
@@ -214,7 +215,8 @@ class Variables:
 
     def set(self, name: str, raw: str) -> Expanded:
         """An assignment as it is written: `a=1`, `a+=1`, `a=(1 2)`, `a[3]=x`; returns the value."""
-        adds, name = name.endswith("+"), name.rstrip("+")
+        adds = name.endswith("+")
+        name = name.rstrip("+")
         if self.variables.get(name) is NOT_KEPT and (adds or f"${name}" in raw):
             yield from self.work.run_out_of_memory()
         if raw.startswith("(") and raw.endswith(")"):
@@ -226,7 +228,8 @@ class Variables:
         if match := re.fullmatch(r"(\w+)\[(\d+)\]", name):
             if len(match[2]) > len(str(WORDS_MAX)) or int(match[2]) >= WORDS_MAX:
                 raise ScriptError(f"{name}: bad array subscript: the limit is {WORDS_MAX - 1}")
-            before, index = self.arrays.get(match[1], []), int(match[2])
+            before = self.arrays.get(match[1], [])
+            index = int(match[2])
             array = before + [""] * (index + 1 - len(before))
             array[index] = _readable(value)
             yield from self._set_array(match[1], array)
@@ -300,7 +303,9 @@ def expand(raw: str, scope: Variables) -> Generator[Effect, bytes | None, Pieces
     if match := SUM.fullmatch(raw):
         return [(str(scope.calculate(match[1])), True)]
     pieces: Pieces = []
-    place, quoted, size = 0, False, 0
+    place = 0
+    quoted = False
+    size = 0
     while place < len(raw):
         sign = raw[place]
         if sign == '"':
@@ -394,7 +399,9 @@ def _braced(inside: str, scope: Variables, *, quoted: bool) -> Expanded:
     match = BRACED.fullmatch(inside[1:] if counts else inside)
     if match is None or (counts and match[4]):
         raise ScriptError("syntax error: bad substitution")
-    name, place, rest = match[2], match[3], match[4]
+    name = match[2]
+    place = match[3]
+    rest = match[4]
     if match[1]:
         name = scope.lookup(name)
     if place in ("@", "*") or name in ("@", "*"):
@@ -502,7 +509,8 @@ def _matching(word: str, scope: Variables) -> Working[list[str]]:
     """The paths that match a pattern, directory by directory; the pattern itself if there are none."""
     if len(word) > PATH_LENGTH_MAX:
         return [word]
-    found, parts = [""], word.split("/")
+    found = [""]
+    parts = word.split("/")
     first = next((place for place, part in enumerate(parts) if set(part) & set("*?]")), len(parts))
     for place, part in enumerate(parts):
         slash = "/" if place + 1 < len(parts) else ""
@@ -510,7 +518,8 @@ def _matching(word: str, scope: Variables) -> Working[list[str]]:
             found = [f"{folder}{part}{slash}" for folder in found]
             yield from scope.work.spend(len(found) // 8)
             continue
-        folders, found = found, []
+        folders = found
+        found = []
         for folder in folders:
             yield from scope.work.spend(LISTING_STEPS + scope.files.access_steps())
             for name in scope.files.entries(absolute_from(scope.directory, folder or ".")):
@@ -524,17 +533,20 @@ def _matching(word: str, scope: Variables) -> Working[list[str]]:
 
 def braces(raw: str, work: Work) -> Working[list[str]]:
     """`{1..3}` and `{a,b}`, as bash expands them."""
-    found, place = [""], 0
+    found = [""]
+    place = 0
     for match in BRACES.finditer(raw):
         middles: Sequence[object] = (match[3] or "").split(",")
         if match[3] is None:
-            first, last = int(match[1]), int(match[2])
+            first = int(match[1])
+            last = int(match[2])
             step = 1 if first <= last else -1
             middles = range(first, last + step, step)
         count = len(found) * len(middles)
         if count > WORDS_MAX or count * len(raw) > 2 * KEPT_BYTES:
             raise ScriptError(f"brace expansion: too many words ({count}); use a loop or `seq` in a pipe")
-        starts, found = found, []
+        starts = found
+        found = []
         for start in starts:
             prefix = start + raw[place : match.start()]
             found += yield from work.map(partial("{}{}".format, prefix), middles)

@@ -38,7 +38,8 @@ NAME_LENGTH_MAX = 255
 TABLE_BYTES_MAX = 1 << 15  # Of /etc/passwd and /etc/group.
 PATHS_MAX = 50_000  # Below all arguments of `chmod -R`.
 CLAUSE = re.compile(r"([ugoa]*)([-+=])([rwxXst]*)")
-SHIFTS, BITS = {"u": 6, "g": 3, "o": 0}, {"r": 4, "w": 2, "x": 1}
+SHIFTS = {"u": 6, "g": 3, "o": 0}
+BITS = {"r": 4, "w": 2, "x": 1}
 LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 
@@ -68,10 +69,13 @@ def human(size: float) -> str:
 def ls(shell: Shell, words: Sequence[str]) -> Program:
     """Names, one a line; with -l mode, owner and size, with -n numbers for names, with -R all below."""
     letters, paths = flags_of([word for word in words if not word.startswith("--")])
-    out, err, folders = [], [], []
+    out = []
+    err = []
+    folders = []
     for path in paths or ["."]:
         yield from shell.visit_file()
-        at, follows = shell.path(path), "l" not in letters or path.endswith("/")
+        at = shell.path(path)
+        follows = "l" not in letters or path.endswith("/")
         found = shell.files.status(at, follows=follows)
         if found is None and at != "/":
             err.append(f"ls: cannot access '{path}': {NO_SUCH}\n" if is_gnu(shell) else f"ls: {path}: {NO_SUCH}\n")
@@ -93,7 +97,8 @@ def _list_directories(
         path = waiting.pop()
         yield from shell.work.spend(LISTING_STEPS + shell.files.access_steps())
         inside = yield from _inside(shell, path, letters)
-        out, children = [], []
+        out = []
+        children = []
         for name in inside:
             yield from shell.work.spend(ENTRY_STEPS)
             at = shell.path(f"{path}/{name}")
@@ -165,7 +170,8 @@ def stat(shell: Shell, words: Sequence[str]) -> Program:
     """`stat PATH`, `stat -c '%a %U' PATH`."""
     options = options_of(words, "c:Lft", "format= printf= dereference")
     template = options.get("c", options.get("format", options.get("printf")))
-    out, err = "", ""
+    out = ""
+    err = ""
     for path in options.words:
         yield from shell.visit_file()
         at = shell.path(path)
@@ -175,7 +181,8 @@ def stat(shell: Shell, words: Sequence[str]) -> Program:
             err += f"stat: can't stat '{path}': {NO_SUCH}\n"
             continue
         file, folder = status_of(shell, at)
-        user, group = name_of(shell, file.user, otherwise="UNKNOWN"), name_of(shell, file.group, "group", "UNKNOWN")
+        user = name_of(shell, file.user, otherwise="UNKNOWN")
+        group = name_of(shell, file.group, "group", "UNKNOWN")
         kind = (
             "directory"
             if folder
@@ -183,8 +190,10 @@ def stat(shell: Shell, words: Sequence[str]) -> Program:
             if is_link(file)
             else ("regular file" if size_of(file) else "regular empty file")
         )
-        size, mode = FOLDER_BYTES if folder else size_of(file), file.mode & ~KIND
-        shown, moment = shown_mode(file.mode, folder=folder), now(shell)
+        size = FOLDER_BYTES if folder else size_of(file)
+        mode = file.mode & ~KIND
+        shown = shown_mode(file.mode, folder=folder)
+        moment = now(shell)
         known = {"a": f"{mode:o}", "A": shown, "F": kind, "g": file.group, "G": group, "n": path, "s": size,
                  "u": file.user, "U": user, "%": "%", "N": path, "Y": int(moment.timestamp()), "h": 1}  # fmt: skip
         if template:
@@ -206,7 +215,8 @@ def stat(shell: Shell, words: Sequence[str]) -> Program:
 
 def below(shell: Shell, path: str, *, follows: bool = False) -> Working[list[str]]:
     """A path and all that is in it. Links are not followed, except with `follows` the path itself."""
-    found, waiting = [], [path]
+    found = []
+    waiting = [path]
     while waiting:
         at = waiting.pop()
         found.append(at)
@@ -220,12 +230,10 @@ def below(shell: Shell, path: str, *, follows: bool = False) -> Working[list[str
 def du(shell: Shell, words: Sequence[str]) -> Program:
     """How much files take, in blocks of 4 KiB."""
     options = options_of(words, "shakmd:cx", "summarize human-readable max-depth=")
-    out, depth = (
-        "",
-        number_of(
-            options.get("d", options.get("max-depth")),
-            "0" if "s" in options or "summarize" in options else str(PATH_LENGTH_MAX),
-        ),
+    out = ""
+    depth = number_of(
+        options.get("d", options.get("max-depth")),
+        "0" if "s" in options or "summarize" in options else str(PATH_LENGTH_MAX),
     )
 
     def shown(kibibytes: int, path: str) -> str:
@@ -263,7 +271,8 @@ def _parents(path: str, top: str) -> Iterator[str]:
 def path_tool(name: str, shell: Shell, words: Sequence[str]) -> Program:
     """`readlink -f`, `realpath`, `readlink` of a link."""
     letters, paths = flags_of(words)
-    out, code = "", 0
+    out = ""
+    code = 0
     for path in paths:
         yield from shell.visit_file()
         file = shell.files.status(shell.path(path), follows=False)
@@ -328,7 +337,8 @@ def rmdir(shell: Shell, words: Sequence[str]) -> Program:
 def mkdir(shell: Shell, words: Sequence[str]) -> Program:
     """Makes directories."""
     options = options_of(words, "pm:v", "parents mode=")
-    parents, problems = "p" in options or "parents" in options, []
+    parents = "p" in options or "parents" in options
+    problems = []
     for path in options.words:
         yield from shell.visit_file()
         at = shell.path(path)
@@ -358,7 +368,8 @@ def ln(shell: Shell, words: Sequence[str]) -> Result:
     letters, paths = flags_of(words)
     if not paths:
         raise ToolError("missing file operand")
-    target, name = paths[0], paths[1] if len(paths) > 1 else "."
+    target = paths[0]
+    name = paths[1] if len(paths) > 1 else "."
     at = shell.path(name)
     if status_of(shell, at)[1] or ("n" not in letters and shell.files.is_directory(at)):
         at = posixpath.join(at, posixpath.basename(target))
@@ -375,7 +386,8 @@ def copy(name: str, shell: Shell, words: Sequence[str]) -> Program:
     if len(paths) < 2:
         raise ToolError("missing file operand")
     *sources, target = paths
-    into, problems = shell.files.is_directory(shell.path(target)) and "-T" not in words, []
+    into = shell.files.is_directory(shell.path(target)) and "-T" not in words
+    problems = []
     if len(sources) > 1 and not into:
         raise ToolError(f"target '{target}' is not a directory")
     deep = name == "mv" or bool(set(letters) & set("rRa"))

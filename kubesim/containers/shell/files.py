@@ -34,19 +34,27 @@ LIMITS = (
     "/sys/fs/cgroup",
 )  # Mounted for one container alone.
 SETTINGS = "/proc/sys/"
-DISK, LAYERS = "ext4", "overlay"
+DISK = "ext4"
+LAYERS = "overlay"
 SET_GROUP = 0o2000  # In such a directory new files have its group.
-NEW_FILE, NEW_FOLDER = 0o644, 0o755
-READ, WRITE, EXECUTE = 4, 2, 1  # Bits of a mode.
+NEW_FILE = 0o644
+NEW_FOLDER = 0o755
+# Bits of a mode.
+READ = 4
+WRITE = 2
+EXECUTE = 1
 KIND = 0o170000  # The bits of a mode that say what it is.
 LINKS_MAX = 40
 NO_SUCH = "No such file or directory"
 NO_SPACE = "No space left on device"
-DISK_BYTES, SHARED_BYTES = 58 << 30, 64 << 20  # What fits into one file, and into /dev/shm.
+# What fits into one file, and into /dev/shm.
+DISK_BYTES = 58 << 30
+SHARED_BYTES = 64 << 20
 CUT_BYTES = 1 << 20  # What is kept of a file whose content is too large; see `is_cut`.
 NOT_KEPT = "File too large: kubesim keeps only the size and the first 1 MiB of a file this large"
 NAME_TOO_LONG = "File name too long"
-PATH_LENGTH_MAX, PATH_DEPTH_MAX = 4096, 64
+PATH_LENGTH_MAX = 4096
+PATH_DEPTH_MAX = 64
 LISTING_STEPS = 200  # The work of `entries` for the files of the image.
 STREAMS_MAX = 16  # Of `<(…)`; then the oldest descriptor is reused.
 INODES_MAX = 5000  # Of a container or a volume.
@@ -96,7 +104,8 @@ def mount_table(environment: ContainerEnvironment) -> list[tuple[str, str, str, 
         ("cgroup", "/sys/fs/cgroup", "cgroup2", "ro,nosuid,nodev,noexec"),
     ]
     for place in environment.mounts:
-        kind, how = environment.file_systems.get(place, DISK), "ro" if place in environment.read_only else "rw"
+        kind = environment.file_systems.get(place, DISK)
+        how = "ro" if place in environment.read_only else "rw"
         found.append(("tmpfs" if kind == "tmpfs" else "/dev/vda1", place, kind, how))
     return found
 

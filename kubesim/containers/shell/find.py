@@ -82,7 +82,8 @@ class Finder:
             ends = [place for place, each in enumerate(self._words) if each in (";", "+")]
             if not ends or not ends[0]:
                 raise ToolError("-exec requires an argument")
-            command, end = self._words[: ends[0]], self._words[ends[0]]
+            command = self._words[: ends[0]]
+            end = self._words[ends[0]]
             del self._words[: ends[0] + 1]
             self.acts = True
             if end == "+":
@@ -234,7 +235,8 @@ def xargs(shell: Shell, words: Sequence[str]) -> Program:
     """The words of standard input as arguments; `-n N` at a time, `-I {}` one line in its place."""
     options = options_of(words, "n:I:L:P:0rtd:a:", "null no-run-if-empty max-args= max-procs= delimiter=", leading=True)
     data = (yield from Input(shell, "xargs", options.all("a")).all()).decode(errors="replace")
-    command, place = options.words or ["echo"], options.get("I")
+    command = options.words or ["echo"]
+    place = options.get("I")
     values = yield from _arguments(shell, options, data)
     most = max(1, len(values)) if command[0] == "echo" else ARGUMENTS_MAX // 2
     most = number_of(options.get("n", options.get("max-args", options.get("L"))), "1" if place else str(most))

@@ -52,7 +52,8 @@ class Grep:
         if not self.options.all("e", "f"):
             if not self.paths:
                 raise ToolError("no pattern given" if shell.base != "debian" else "Usage: grep [OPTION]... PATTERNS", 2)
-            patterns, self.paths = self.paths[0].split("\n"), self.paths[1:]
+            patterns = self.paths[0].split("\n")
+            self.paths = self.paths[1:]
         if len(patterns) > PATTERNS_MAX:
             raise ToolError(f"more than {PATTERNS_MAX} patterns", 2)
         self._kind = next((name for name in ("F", "E", "P") if name in self.options), kind)
@@ -70,7 +71,8 @@ class Grep:
             if size > INSTRUCTIONS_MAX:
                 raise ToolError("the patterns are too large", 2)
             yield from self._shell.work.spend(len(pattern))
-        any_hit, code = False, 0
+        any_hit = False
+        code = 0
         for root in self.paths or (["."] if "r" in self.options else ["-"]):
             for path in (yield from self._files_below(root)) if "r" in self.options else [root]:
                 source = Input(self._shell, "grep", [path])
@@ -78,7 +80,8 @@ class Grep:
                     code = 2
                     continue
                 hits = yield from self._search(source, path)
-                any_hit, code = any_hit or bool(hits), code or source.code * 2
+                any_hit = any_hit or bool(hits)
+                code = code or source.code * 2
                 if any_hit and "q" in self.options:
                     return 0
         return code or int(not any_hit)
@@ -97,7 +100,8 @@ class Grep:
 
     def _files_below(self, root: str) -> Working[list[str]]:
         """The files in a directory and below it that `--include` and `--exclude` select; links are not followed."""
-        shell, found = self._shell, []
+        shell = self._shell
+        found = []
         is_directory = shell.files.is_directory(shell.path(root))
         for path in (yield from below(shell, root, follows=True)) if is_directory else [root]:
             yield from shell.visit_file()
@@ -133,7 +137,11 @@ class Grep:
         return sum(map(len, earlier)) + len(earlier) * ITEM_BYTES + sum(each.held_bytes() for each in self._regexes)
 
     def _select(self, source: Input, path: str, earlier: deque[str]) -> Working[int]:
-        options, hits, number, until, printed = self.options, 0, 0, 0, 0
+        options = self.options
+        hits = 0
+        number = 0
+        until = 0
+        printed = 0
         most = 1 if "q" in options or ("l" in options and "c" not in options) else number_of(options.get("m", "-1"))
         after = number_of(options.get("A", options.get("C", "0")))
         is_silent = any(name in options for name in ("q", "c", "l", "L"))
@@ -155,7 +163,8 @@ class Grep:
                         yield from self._print(each, path, at, "-")
                     yield from self._print(text, path, number, ":")
                     earlier.clear()
-                    until, printed = number + after, number
+                    until = number + after
+                    printed = number
                 elif number <= until:
                     yield from self._print(text, path, number, "-")
                     printed = number

@@ -21,7 +21,8 @@ from kubesim.containers.shell.net_tools import dial
 from kubesim.containers.shell.shell import Shell
 
 TOKEN = "/var/run/secrets/kubernetes.io/serviceaccount/token"
-SERVER, PORT = "10.96.0.1", 443
+SERVER = "10.96.0.1"
+PORT = 443
 WEBHOOKS = {"patch-mutating": "mutatingwebhookconfigurations", "patch-validating": "validatingwebhookconfigurations"}
 Answer = tuple[int, Any]
 TRUSTING = (  # Groups and resources that have a caBundle.
@@ -30,7 +31,9 @@ TRUSTING = (  # Groups and resources that have a caBundle.
     ("apiextensions.k8s.io", "customresourcedefinitions"),
 )
 OF_CERTIFICATE = re.compile(r"cert|tls|webhook")  # In the name of a Secret.
-FIRST_PAUSES, LATER_PAUSE = (1.0, 4.0, 10.0, 15.0), 60.0  # Between the looks of an operator, which really watches.
+# Between the looks of an operator, which really watches.
+FIRST_PAUSES = (1.0, 4.0, 10.0, 15.0)
+LATER_PAUSE = 60.0
 
 
 def ask(shell: Shell, method: str, path: str, body: Any = None) -> Generator[Effect, bytes | None, Answer]:
@@ -76,7 +79,8 @@ def _write_secret(shell: Shell, namespace: str, name: str, data: dict[str, str])
 def certgen(shell: Shell, words: Sequence[str]) -> Program:
     """`create` makes the Secret, `patch` puts its authority into webhooks."""
     options = _options(words)
-    namespace, name = options.get("namespace", shell.environment.namespace or "default"), options.get("secret-name", "")
+    namespace = options.get("namespace", shell.environment.namespace or "default")
+    name = options.get("secret-name", "")
     if words[:1] == ["create"] or words[:1] == ("create",):
         host = options.get("host", "")
         data = {

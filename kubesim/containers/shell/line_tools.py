@@ -51,7 +51,8 @@ def sort(shell: Shell, words: Sequence[str]) -> Program:
     options = options_of(
         words, "nrufbhVk:t:o:cdis", "numeric-sort reverse unique key= field-separator= human-numeric-sort"
     )
-    source, letters = Input(shell, "sort", options.words), {LONG_SORT.get(name, name) for name, _ in options.pairs}
+    source = Input(shell, "sort", options.words)
+    letters = {LONG_SORT.get(name, name) for name, _ in options.pairs}
     lines = yield from source.texts()
     between = options.get("t", options.get("field-separator")) or None
     orders = [_order(spec, between, letters) for spec in options.all("k", "key")]
@@ -155,7 +156,8 @@ def _shuffled(count: int, chance: Random) -> Iterator[int]:
 def paste(shell: Shell, words: Sequence[str]) -> Program:
     """Lines side by side; `-s`: the lines of a file in one, `-d,`: with that between them."""
     options = options_of(words, "d:s")
-    between, columns = options.get("d", "\t").replace("\\n", "\n"), list[list[str]]()
+    between = options.get("d", "\t").replace("\\n", "\n")
+    columns = list[list[str]]()
     size = 0
     with shell.work.holding(lambda: size * 8):
         for path in options.words or ["-"]:

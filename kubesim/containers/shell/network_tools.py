@@ -41,7 +41,8 @@ from kubesim.containers.shell.tools import (
 )
 
 TROUBLE = {REFUSED: "Connection refused", LOST: "Connection timed out", UNREACHABLE: "Network is unreachable"}
-PING_MILLISECONDS, PATIENCE_SECONDS = 0.078, 10.0
+PING_MILLISECONDS = 0.078
+PATIENCE_SECONDS = 10.0
 REQUEST = re.compile(rb"([A-Z]+) (\S+) HTTP/1\.[01]\r?\n(.*?)\r?\n\r?\n(.*)", re.DOTALL)
 LIKELY_PORTS = (
     22, 80, 443, 2379, 3000, 3306, 4222, 5000, 5432, 5672, 5678, 6379, 8000, 8080, 8081, 8443, 8888, 9000, 9090, 9092,
@@ -63,15 +64,20 @@ def ping(shell: Shell, words: Sequence[str]) -> Program:
     options = options_of(words, "c:i:w:W:s:I:t:qn46vA")
     if not options.words:
         raise ToolError("usage error: Destination address required" if is_gnu(shell) else "missing operand")
-    name, count = options.words[0], number_of(options.get("c"), "0")
-    pause, patience = seconds_of(options.get("i", "1")) or 1.0, seconds_of(options.get("W", "10")) or PATIENCE_SECONDS
+    name = options.words[0]
+    count = number_of(options.get("c"), "0")
+    pause = seconds_of(options.get("i", "1")) or 1.0
+    patience = seconds_of(options.get("W", "10")) or PATIENCE_SECONDS
     found = yield from look_up(shell, name)
     if not found.addresses:
         raise ToolError(
             f"{name}: Name or service not known" if is_gnu(shell) else f"bad address '{name}'",
             2 if is_gnu(shell) else 1,
         )
-    address, got, number, began = found.addresses[0], 0, 0, shell.unix_ns()
+    address = found.addresses[0]
+    got = 0
+    number = 0
+    began = shell.unix_ns()
     size = "56(84) bytes of data." if is_gnu(shell) else "56 data bytes"
     yield Write(OUT, f"PING {name} ({address}){' ' if is_gnu(shell) else ': '}{size}\n".encode())
     try:
@@ -94,7 +100,8 @@ def ping(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def _statistics(shell: Shell, name: str, sent: int, got: int, milliseconds: int) -> str:
-    loss, time = (sent - got) * 100 // max(sent, 1), PING_MILLISECONDS
+    loss = (sent - got) * 100 // max(sent, 1)
+    time = PING_MILLISECONDS
     text = f"\n--- {name} ping statistics ---\n{sent} packets transmitted, "
     if is_gnu(shell):
         text += f"{got} received, {loss}% packet loss, time {milliseconds}ms\n"
@@ -113,7 +120,8 @@ def traceroute(shell: Shell, words: Sequence[str]) -> Program:
     found = yield from look_up(shell, name)
     if not found.addresses:
         raise ToolError(f"bad address '{name}'")
-    address, most = found.addresses[0], number_of(options.get("m", "30"))
+    address = found.addresses[0]
+    most = number_of(options.get("m", "30"))
     yield Write(OUT, f"traceroute to {name} ({address}), {most} hops max, 46 byte packets\n".encode())
     reply = yield from dial(shell, address, 7, seconds=5.0)
     gateway = f"{shell.environment.pod_ip.rpartition('.')[0]}.1"
@@ -158,7 +166,8 @@ def nc(shell: Shell, words: Sequence[str]) -> Program:
     if not ports or not re.fullmatch(r"\d+(-\d+)?", ports[0]):
         raise ToolError("BusyBox v1.37.0 multi-call binary.\n\nUsage: nc [OPTIONS] HOST PORT  - connect")
     first, _, last = ports[0].partition("-")
-    seconds, protocol = seconds_of(options.get("w", "0")) or 0.0, UDP if "u" in options else TCP
+    seconds = seconds_of(options.get("w", "0")) or 0.0
+    protocol = UDP if "u" in options else TCP
     found = yield from look_up(shell, host, seconds)
     if not found.addresses:
         raise ToolError(
@@ -166,7 +175,8 @@ def nc(shell: Shell, words: Sequence[str]) -> Program:
             if is_gnu(shell)
             else f"bad address '{host}'"
         )
-    address, code = found.addresses[0], 0
+    address = found.addresses[0]
+    code = 0
     for port in range(int(first), int(last or first) + 1):
         code = yield from _connect(
             shell, host, address, port, protocol, seconds, "".join(name for name, _ in options.pairs)

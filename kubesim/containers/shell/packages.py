@@ -11,7 +11,8 @@ from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import Tool
 
-UPDATE_SECONDS, INSTALL_SECONDS = 2.0, 3.0
+UPDATE_SECONDS = 2.0
+INSTALL_SECONDS = 3.0
 DEBIAN = "Hit:1 http://deb.debian.org/debian bookworm InRelease\n"
 UBUNTU = "Hit:1 http://archive.ubuntu.com/ubuntu noble InRelease\n"
 ALPINE = "fetch https://dl-cdn.alpinelinux.org/alpine/v3.22/main/x86_64/APKINDEX.tar.gz\n"

@@ -152,7 +152,9 @@ class _Parser:
     def __init__(self, tokens: list[str]) -> None:
         self._tokens = tokens
         self._place = 0
-        self._line, self._counted = 1, 0  # The line of the token at `_counted`.
+        # The line of the token at `_counted`.
+        self._line = 1
+        self._counted = 0
 
     def peek(self, ahead: int = 0) -> str | None:
         place = self._place + ahead
@@ -179,11 +181,14 @@ class _Parser:
     def body(self, ends: tuple[str, ...]) -> Body:
         """Commands up to one of the words that end it, which stays."""
         found: list[Joined] = []
-        joint, begin, first = ";", self._place, 0
+        joint = ";"
+        begin = self._place
+        first = 0
         while True:
             self.skip(("\n",))
             if joint == ";":
-                begin, first = self._place, len(found)
+                begin = self._place
+                first = len(found)
             token = self.peek()
             if token is None or token in ends:
                 if joint != ";":
@@ -192,7 +197,8 @@ class _Parser:
             if token in RESERVED_ENDS or token in SEPARATORS:
                 expected = f' (expecting "{ends[-1]}")' if ends else ""
                 raise ScriptError(f'syntax error: unexpected "{token}"{expected}')
-            pipeline, sign = self.pipeline(), self.peek()
+            pipeline = self.pipeline()
+            sign = self.peek()
             found.append(Joined(joint, pipeline))
             joint = ";"
             if sign == "&":  # All that `&&` and `||` join goes to the background.
@@ -266,7 +272,8 @@ class _Parser:
 
     def for_(self) -> Command:
         self.next()
-        name, words = self.next(), ['"$@"']
+        name = self.next()
+        words = ['"$@"']
         if name.startswith("(("):
             return self.counting(name)
         if not re.fullmatch(r"[A-Za-z_]\w*", name):

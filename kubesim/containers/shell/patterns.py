@@ -100,9 +100,11 @@ def posix_regex(pattern: str, *, extended: bool) -> str:
     """A POSIX regular expression in the engine's syntax."""
     if len(pattern) > PATTERN_LENGTH_MAX:
         raise PatternError("expression too large", pattern[:20])
-    parts, place = [""], 0
+    parts = [""]
+    place = 0
     while place < len(pattern):
-        sign, following = pattern[place], pattern[place + 1 : place + 2]
+        sign = pattern[place]
+        following = pattern[place + 1 : place + 2]
         place += 1
         is_first = parts[-1] in ("", "(", "|")
         if sign == "[":
@@ -154,7 +156,8 @@ def glob_regex(pattern: str, *, is_lazy: bool = False) -> str:
     """A glob pattern in the engine's syntax. With `is_lazy`, `*` matches as little as possible."""
     if len(pattern) > PATTERN_LENGTH_MAX:
         raise TooComplexError("the pattern is too long")
-    parts, place = list[str](), 0
+    parts = list[str]()
+    place = 0
     while place < len(pattern):
         sign = pattern[place]
         if sign == "[" and (bracket := GLOB_BRACKET.match(pattern, place)) and bracket[2]:

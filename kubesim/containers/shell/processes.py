@@ -43,14 +43,21 @@ from kubesim.sim import NANOSECONDS_PER_SECOND
 PIPE_BYTES = 1 << 16  # A writer waits once so much is in a pipe.
 FIRST_PID = 7
 FORESEEN_ROUNDS = 30  # Of a busy loop: enough to see that it doubles a text each time.
-FREE_ROUNDS, ROUND_SECONDS, REQUEST_SECONDS = 1000, 0.1, 0.01
-INTERRUPT_SIGNAL, KILL_SIGNAL, PIPE_SIGNAL = 2, 9, 13
+FREE_ROUNDS = 1000
+ROUND_SECONDS = 0.1
+REQUEST_SECONDS = 0.01
+INTERRUPT_SIGNAL = 2
+KILL_SIGNAL = 9
+PIPE_SIGNAL = 13
 OF_SIGNAL = 128  # The exit code of a process that a signal has ended, less the signal's number.
 NEVER = float("inf")
 TOO_DEEP = "nesting is too deep"
 PIDS_MAX = 1024  # Of a container.
-EFFECT_STEPS, FORK_STEPS = 4, 40
-OUTPUT_LINES_MAX, OUTPUT_PIECE_BYTES = 2048, 2048  # More lines than this leave the session in pieces.
+EFFECT_STEPS = 4
+FORK_STEPS = 40
+# More lines than this leave the session in pieces.
+OUTPUT_LINES_MAX = 2048
+OUTPUT_PIECE_BYTES = 2048
 OUTSIDE = (Read, Lookup, Dial, Await, Either)  # What comes when it comes.
 BLOCKING = (Sleep, *OUTSIDE)
 
@@ -134,7 +141,8 @@ class Pipe:
     def take(self, *, whole: bool) -> bytes:
         """A line, or with `whole` all that is there; nothing at the end."""
         if self._make is not None and len(self._data) == self._start:
-            self._data, self._start = bytearray(self._make()), 0
+            self._data = bytearray(self._make())
+            self._start = 0
         end = len(self._data) if whole else self._data.find(b"\n", self._start) + 1
         end = end or len(self._data)
         found = bytes(self._data[self._start : end])
@@ -287,7 +295,8 @@ class Processes:
                 try:
                     yield from self._turn()
                 except Interrupted as interrupt:
-                    main.thrown, main.wish = interrupt, None
+                    main.thrown = interrupt
+                    main.wish = None
             return main.code
         finally:
             for process in self.running:
@@ -390,7 +399,8 @@ class Processes:
             self._requests += isinstance(effect, Lookup | Dial | Await)
             self._pauses += not isinstance(effect, Lookup | Dial | Await)
             if len(self.running) > 1:
-                process.wish, process.due = effect, self._due(effect)
+                process.wish = effect
+                process.due = self._due(effect)
             else:
                 process.answer = yield effect
         else:
@@ -447,7 +457,8 @@ class Processes:
             yield either
             for place, answer in either.answers.items():
                 if place < len(waiting):
-                    waiting[place].answer, waiting[place].wish = answer, None
+                    waiting[place].answer = answer
+                    waiting[place].wish = None
             passed = (self._unix_ns() - before_ns) / NANOSECONDS_PER_SECOND
             self._now = due if len(waiting) in either.answers else min(due, self._now + passed)
             if either.answers:

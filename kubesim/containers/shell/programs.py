@@ -98,7 +98,8 @@ class Interpreter(Shell):
 
 def find(shell: Shell, word: str) -> Tool | None:
     """The program that a word means in a container; None if there is none."""
-    name, environment = word.rpartition("/")[2], shell.environment
+    name = word.rpartition("/")[2]
+    environment = shell.environment
     path = shell.path(word) if "/" in word else f"/usr/bin/{name}"
     if own := environment.programs.get(path):
         return own
@@ -126,7 +127,8 @@ def _run_shell(name: str, shell: Shell, words: Sequence[str]) -> Program:
 
 def _run(tool: Tool | None, word: str, shell: Shell, words: Sequence[str]) -> Program:
     """A program, be it one that we can play or not."""
-    known, rest = shell.environment.known, words[1:] if words and words[0] == "--" else words
+    known = shell.environment.known
+    rest = words[1:] if words and words[0] == "--" else words
     if word.rpartition("/")[2] in STARTERS and rest and not rest[0].startswith("-"):
         return (yield from shell.run_program(rest))
     if shell.unknown and (does := unknown_program(known, [word, *words], shell.unknown, is_last=shell.is_last)):

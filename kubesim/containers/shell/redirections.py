@@ -38,7 +38,8 @@ def redirect(shell: Variables, redirects: Sequence[Redirect]) -> Program:
         if sign == "<<":
             shell.streams[number] = Pipe(word.encode())
             continue
-        path, problem = shell.path(word), ""
+        path = shell.path(word)
+        problem = ""
         if path in STREAMS:
             shell.streams[number] = shell.streams.get(STREAMS[path], STREAMS[path])
         elif sign == "<":

@@ -30,8 +30,12 @@ from kubesim.containers.shell.work import BYTES_PER_STEP, ITEM_BYTES, SCANNED_BY
 
 REPLACEMENT = re.compile(r"\\.|&|[^\\&]+", re.DOTALL)
 OUTPUT_BYTES = 1 << 16  # It prints when it has so much, or before it waits for input.
-NEXT_LINE, RESTART, QUIT = "next line", "restart", "quit"  # How a cycle ends.
-COMMAND_STEPS, PARSE_STEPS = 3, 20
+# How a cycle ends.
+NEXT_LINE = "next line"
+RESTART = "restart"
+QUIT = "quit"
+COMMAND_STEPS = 3
+PARSE_STEPS = 20
 INSTRUCTIONS_MAX = 100_000  # Of all patterns of a script.
 
 
@@ -107,7 +111,8 @@ class _Script:
 
     def _until(self, sign: str) -> str:
         """Up to a sign that is not behind a backslash and not in brackets."""
-        begin, place = self._place, self._place
+        begin = self._place
+        place = self._place
         while place < len(self._text) and self._text[place] != sign:
             place += 2 if self._text[place] == "\\" else 1
         if place >= len(self._text):
@@ -153,7 +158,8 @@ class _Script:
         edit = Edit(name, addresses, negated)
         if name in ("s", "y"):
             sign = self._take(".")
-            old, new = self._until(sign), self._until(sign)
+            old = self._until(sign)
+            new = self._until(sign)
             if name == "y":
                 return edit._replace(text=old, new=new)
             flags = self._take(r"[gpiIMm\d]*(?:w\s*[^\n;]+)?")
@@ -243,14 +249,16 @@ class _Run:
 
     def _cycle(self) -> Working[str]:
         """Runs the script on the pattern space; returns how to continue."""
-        place, changed = 0, False
+        place = 0
+        changed = False
         end = NEXT_LINE
         while place < len(self._edits):
             size = len(self._space) + len(self._hold)
             if size > KEPT_BYTES:
                 yield from self._work.run_out_of_memory()
             yield from self._work.spend(COMMAND_STEPS + size // BYTES_PER_STEP)
-            at, edit = place, self._edits[place]
+            at = place
+            edit = self._edits[place]
             place += 1
             name = edit.name
             if (not edit.addresses or (yield from self._selects(at, edit))) is edit.is_negated:
@@ -319,7 +327,8 @@ class _Run:
             case "G":
                 self._space = f"{space}\n{self._hold}"
             case "x":
-                self._space, self._hold = self._hold, space
+                self._space = self._hold
+                self._hold = space
 
     def _write(self, path: str) -> Working[None]:
         if path == "/dev/stdout":
@@ -344,7 +353,8 @@ class _Run:
 
     def _selects(self, at: int, edit: Edit) -> Working[bool]:
         """Whether the addresses of a command select this line."""
-        first, last = edit.addresses[0], edit.addresses[-1]
+        first = edit.addresses[0]
+        last = edit.addresses[-1]
         if len(edit.addresses) == 1:
             return (yield from self._is(first))
         if at in self._within:
@@ -370,7 +380,8 @@ class _Run:
 
 def _inserted(parts: Sequence[str], work: Work, match: Submatches) -> str:
     """The replacement of `s`, with `&` and `\\1` in it, and GNU's `\\U`, `\\L` and `\\E`."""
-    out, case = "", ""
+    out = ""
+    case = ""
     for part in parts:
         if part in ("\\U", "\\L", "\\E"):
             case = part[1]

@@ -36,7 +36,8 @@ from kubesim.containers.shell.tools import (
 )
 
 MEMORY_KIB = 4028492
-DISK_KIB, DISK_USED_KIB = 61255492, 9188324
+DISK_KIB = 61255492
+DISK_USED_KIB = 9188324
 MACHINE_IMAGE = "kicbase"  # What a machine has beside its own programs.
 SETTINGS = "/proc/sys/"
 TIMED_OUT = 124
@@ -65,7 +66,8 @@ def env(shell: Shell, words: Sequence[str]) -> Program:
             f"can't execute '{rest[0]}': {NO_SUCH}" if not is_gnu(shell) else f"'{rest[0]}': {NO_SUCH}", 127
         )
     before = shell.variables, shell.exported
-    shell.variables, shell.exported = found, dict.fromkeys(found)
+    shell.variables = found
+    shell.exported = dict.fromkeys(found)
     try:
         return (yield from shell.run_program(rest))
     finally:
@@ -155,7 +157,8 @@ def time(shell: Shell, words: Sequence[str]) -> Program:
 def watch(shell: Shell, words: Sequence[str]) -> Program:
     """A command again and again: `watch -n 1 CMD`."""
     options = options_of(words, "n:dtgx", "interval= differences no-title", leading=True)
-    seconds, command = seconds_of(options.get("n", options.get("interval", "2"))) or 2.0, " ".join(options.words)
+    seconds = seconds_of(options.get("n", options.get("interval", "2"))) or 2.0
+    command = " ".join(options.words)
     while True:
         title = f"Every {seconds:.1f}s: {command}"
         yield Write(OUT, f"\033[H\033[J{title:<40}{now(shell):%Y-%m-%d %H:%M:%S}\n\n".encode())
@@ -167,7 +170,8 @@ def chroot(shell: Shell, words: Sequence[str]) -> Program:
     """`chroot DIRECTORY [PROGRAM…]`, as `kubectl debug node/NODE` is used with /host; without a program a shell."""
     if not words:
         raise ToolError("Usage: chroot NEWROOT [PROG ARGS]")
-    root, environment = shell.path(words[0]).rstrip("/"), shell.environment
+    root = shell.path(words[0]).rstrip("/")
+    environment = shell.environment
     problem = "" if environment.user_id == 0 else "Operation not permitted"
     if not shell.files.is_directory(root or "/"):
         problem = NO_SUCH
@@ -220,10 +224,12 @@ def stress(shell: Shell, words: Sequence[str]) -> Program:
 
 def envsubst(shell: Shell, words: Sequence[str]) -> Program:
     """Its input with the values of variables: all, or those that its argument names."""
-    source, known = Input(shell, "envsubst", ()), shell.environment_variables()
+    source = Input(shell, "envsubst", ())
+    known = shell.environment_variables()
     named = {braced or bare for braced, bare in VARIABLE.findall(words[0])} if words else None
     while lines := (yield from source.lines()):
-        text, place = b"".join(lines).decode(errors="replace"), 0
+        text = b"".join(lines).decode(errors="replace")
+        place = 0
         for match in VARIABLE.finditer(text):
             name = match[1] or match[2]
             value = known.get(name, "") if named is None or name in named else match[0]
@@ -238,7 +244,8 @@ def envsubst(shell: Shell, words: Sequence[str]) -> Program:
 
 def hostname(shell: Shell, words: Sequence[str]) -> Result:
     """The name of the Pod, with -f the full one that its Service gives it, with -i its address."""
-    environment, letters = shell.environment, flags_of(words)[0]
+    environment = shell.environment
+    letters = flags_of(words)[0]
     if "i" in letters.lower():
         return Result(f"{environment.pod_ip}\n")
     if "d" in letters:
@@ -250,7 +257,8 @@ def hostname(shell: Shell, words: Sequence[str]) -> Result:
 def id_(shell: Shell, words: Sequence[str]) -> Result:
     """The user who runs this."""
     letters, others = flags_of(words)
-    user, group = shell.environment.user_id, shell.environment.group_id
+    user = shell.environment.user_id
+    group = shell.environment.group_id
     if others and others[0] != name_of(shell, user):
         raise ToolError(f"unknown user {others[0]}")
     groups = sorted({group, *shell.environment.groups})
@@ -415,7 +423,9 @@ def free(_shell: Shell, words: Sequence[str]) -> Result:
     """The node's memory."""
     letters = flags_of(words)[0]
     unit = 1024 if "m" in letters else 1024 * 1024 if "g" in letters else 1
-    total, used, cached = MEMORY_KIB, MEMORY_KIB // 5, MEMORY_KIB // 2
+    total = MEMORY_KIB
+    used = MEMORY_KIB // 5
+    cached = MEMORY_KIB // 2
     row = [total, used, total - used - cached, 0, cached, total - used]
     cells = [f"{human(each * 1024)}i".replace("0i", "0") if "h" in letters else str(each // unit) for each in row]
     head = "".join(f"{name:>12}" for name in ("total", "used", "free", "shared", "buff/cache", "available"))
@@ -449,7 +459,8 @@ def dmesg(shell: Shell, _: Sequence[str]) -> Result:
 
 def sysctl(shell: Shell, words: Sequence[str]) -> Program:
     """`sysctl NAME`, `sysctl -n NAME`, `sysctl -w NAME=VALUE`: only a privileged container may change a setting."""
-    out, err = "", ""
+    out = ""
+    err = ""
     for name in (word for word in words if not word.startswith("-")):
         yield from shell.visit_file()
         check_size(len(out))

@@ -36,7 +36,8 @@ from kubesim.containers.shell.tools import (
 from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, Working
 
 FOLLOW_SECONDS = 1.0
-YES_LINES, FREE_BLOCKS = 1024, 64
+YES_LINES = 1024
+FREE_BLOCKS = 64
 CONTINUATION_BYTES = bytes(range(0x80, 0xC0))  # Of UTF-8.
 BASE64_BLOCK_BYTES = 1 << 14
 SET_LENGTH_MAX = 1024  # Of an argument of `tr`, and of the list of `cut`.
@@ -45,7 +46,8 @@ SET_LENGTH_MAX = 1024  # Of an argument of `tr`, and of the list of `cut`.
 def cat(shell: Shell, words: Sequence[str]) -> Program:
     """What is in files; standard input as it comes."""
     options = options_of(words, "nbvetAsETu", "number show-all")
-    source, number = Input(shell, "cat", options.words), 0
+    source = Input(shell, "cat", options.words)
+    number = 0
     shows = {"v", "e", "t", "A", "E", "T", "show-all"} & {name for name, _ in options.pairs}
     if not shows and "n" not in options and "b" not in options and "number" not in options:
         while data := (yield from source.block()):
@@ -83,9 +85,11 @@ def _counted(name: str, words: Sequence[str]) -> tuple[str, str, Options]:
 def head(shell: Shell, words: Sequence[str]) -> Program:
     """The first lines or bytes; `-n -3`: all but the last three."""
     unit, text, options = _counted("head", words)
-    count, code = number_of(text), 0
+    count = number_of(text)
+    code = 0
     for place, path in enumerate(options.words or ["-"]):
-        source, left = Input(shell, "head", [path]), count
+        source = Input(shell, "head", [path])
+        left = count
         yield Write(OUT, _title(options, path, place))
         if count < 0:
             data = yield from source.all()
@@ -96,7 +100,8 @@ def head(shell: Shell, words: Sequence[str]) -> Program:
                 left -= len(data)
             else:
                 lines = yield from source.lines()
-                data, left = b"".join(lines[:left]), left - len(lines)
+                data = b"".join(lines[:left])
+                left = left - len(lines)
             if not data:
                 break
             yield Write(OUT, data)
@@ -114,7 +119,9 @@ def _title(options: Options, path: str, place: int) -> bytes:
 def tail(shell: Shell, words: Sequence[str]) -> Program:
     """The last lines or bytes; `-n +2`: from the second on; -f goes on with what is added."""
     unit, text, options = _counted("tail", words)
-    count, code, seen = number_of(text), 0, dict[str, int]()
+    count = number_of(text)
+    code = 0
+    seen = dict[str, int]()
     follows = "f" in options or "F" in options or "follow" in options
     for place, path in enumerate(options.words or ["-"]):
         source = Input(shell, "tail", [path])
@@ -244,7 +251,8 @@ def _spans(text: str, *, is_complement: bool) -> list[slice]:
         begin = max(int(first), 1) if first.isdigit() else 1
         end = maxsize if dash else begin
         ranges.append((begin - 1, int(last) if last.isdigit() else end))
-    spans, reached = [], 0
+    spans = []
+    reached = 0
     for begin, end in sorted(ranges):
         spans.append(slice(reached, begin) if is_complement else slice(max(begin, reached), end))
         reached = max(reached, end)
@@ -261,7 +269,8 @@ CLASSES = {
 def tr(shell: Shell, words: Sequence[str]) -> Program:
     """`tr a-z A-Z`, `tr -d '\\n'`, `tr -s ' '`, `tr -dc 'a-z0-9'`."""
     options = options_of(words, "cCdst", "delete squeeze-repeats complement")
-    deletes, squeezes = "d" in options or "delete" in options, "s" in options or "squeeze-repeats" in options
+    deletes = "d" in options or "delete" in options
+    squeezes = "s" in options or "squeeze-repeats" in options
     if not options.words:
         raise ToolError("missing operand")
     first, *others = (_signs(word) for word in options.words)
@@ -274,7 +283,8 @@ def tr(shell: Shell, words: Sequence[str]) -> Program:
     deleted = first.encode("latin-1") if deletes else b""
     squeezed = sorted(set((others[-1] if others else first).encode("latin-1"))) if squeezes else []
     shell.work.add(len(first))
-    source, last = Input(shell, "tr", ()), b""
+    source = Input(shell, "tr", ())
+    last = b""
     while data := (yield from source.block(LINE_BLOCK_BYTES) if squeezed else source.block()):
         data = data.translate(table, deleted)
         if squeezed and data:
@@ -316,7 +326,8 @@ def wc(shell: Shell, words: Sequence[str]) -> Program:
     options = options_of(words, "lwcmL", "lines words bytes chars")
     letters = [letter for letter in "lwcmL" if letter in options] or ["l", "w", "c"]
     letters += [name[0] for name, _ in options.pairs if len(name) > 1]
-    rows, code = [], 0
+    rows = []
+    code = 0
     for path in options.words or [""]:
         source = Input(shell, "wc", [path] if path else [])
         file = shell.files.status(shell.path(path)) if path else None
@@ -363,7 +374,8 @@ def uniq(shell: Shell, words: Sequence[str]) -> Program:
     options = options_of(words, "cduif:", "count repeated unique")
     letters = {name[0] for name, _ in options.pairs}
     source = Input(shell, "uniq", options.words[:1])
-    previous, count = b"", 0
+    previous = b""
+    count = 0
 
     def shown() -> bytes:
         if not count or (letters & {"d", "r"} and count == 1) or ("u" in letters and count > 1):
@@ -376,7 +388,8 @@ def uniq(shell: Shell, words: Sequence[str]) -> Program:
             text = line.removesuffix(b"\n")
             if not count or (text.lower() != previous.lower() if "i" in letters else text != previous):
                 out.append(shown())
-                previous, count = text, 0
+                previous = text
+                count = 0
             count += 1
         yield Write(OUT, b"".join(out))
     yield Write(OUT, shown())
@@ -414,10 +427,12 @@ def base64(shell: Shell, words: Sequence[str]) -> Program:
         yield Write(OUT, found)
         return source.code
     width = number_of(options.get("w", options.get("wrap", "76")))
-    rest, column = b"", 0
+    rest = b""
+    column = 0
     while (data := (yield from source.block(BASE64_BLOCK_BYTES))) or rest:
         end = len(rest + data) // 3 * 3 if data else len(rest)
-        text, rest = b64encode((rest + data)[:end]), (rest + data)[end:]
+        text = b64encode((rest + data)[:end])
+        rest = (rest + data)[end:]
         if width > 0:
             starts = range(width - column, len(text) + 1, width)
             column = (column + len(text)) % width
@@ -441,7 +456,8 @@ def rev(shell: Shell, words: Sequence[str]) -> Program:
 
 def yes(shell: Shell, words: Sequence[str]) -> Program:
     """The same line again and again."""
-    line, count = f"{' '.join(words) or 'y'}\n".encode(), 0
+    line = f"{' '.join(words) or 'y'}\n".encode()
+    count = 0
     block = line * min(YES_LINES, 1 + LINE_BLOCK_BYTES * 8 // len(line))
     if shell.streams.get(OUT, OUT) is None:
         yield from spinning(shell)

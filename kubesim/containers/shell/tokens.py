@@ -15,7 +15,9 @@ QUOTED = re.compile(r'[^\\"$]+')  # between double quotes,
 BRACKETED = re.compile(r"""[^\\'"(){}]+""")  # and between brackets.
 SPACES = re.compile(f"[{BLANKS}]+")
 # Parsing is not preempted, so its input is limited.
-SCRIPT_LENGTH_MAX, TOKENS_MAX, BRACKETS_MAX = 1 << 20, 20_000, 60
+SCRIPT_LENGTH_MAX = 1 << 20
+TOKENS_MAX = 20_000
+BRACKETS_MAX = 60
 
 
 class _Here:

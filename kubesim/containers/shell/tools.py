@@ -36,10 +36,14 @@ SIZES = {
     "m": 1 << 20, "MiB": 1 << 20, "MB": 10**6, "G": 1 << 30, "g": 1 << 30, "GiB": 1 << 30, "GB": 10**9, "T": 1 << 40,
 }  # fmt: skip
 GNU = ("debian", "redhat")  # Images whose tools are GNU's and not busybox's.
-FREE_BLOCKS, BLOCK_SECONDS = 64, 0.01  # Who reads without an end takes time.
+# Who reads without an end takes time.
+FREE_BLOCKS = 64
+BLOCK_SECONDS = 0.01
 LARGE_BLOCKS = 256  # After the first ones, a device gives so many at once: 100 MB a second …
 FAST_BLOCKS = 2048  # … for so many times.
-BLOCK_BYTES, LINE_BLOCK_BYTES = 1 << 20, 1 << 15  # The most that a program gets at once.
+# The most that a program gets at once.
+BLOCK_BYTES = 1 << 20
+LINE_BLOCK_BYTES = 1 << 15
 LINES_MAX = 500_000  # For a program that needs all lines at once.
 PROGRAM_LENGTH_MAX = 1 << 15  # Of sed and awk, whose parsers are not preempted.
 FLAGS_MAX = 1000

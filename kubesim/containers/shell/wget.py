@@ -61,7 +61,8 @@ def wget(shell: Shell, words: Sequence[str]) -> Program:
 
 def parse_wish(words: Sequence[str]) -> Wish:
     """The words of the command."""
-    wish, queue = Wish(), list(words)
+    wish = Wish()
+    queue = list(words)
     while queue and not wish.problem:
         word = queue.pop(0)
         if word.startswith("--"):

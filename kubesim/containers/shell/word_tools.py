@@ -55,7 +55,8 @@ OUTPUT_LENGTH = 1 << 15
 
 def echo(shell: Shell, words: Sequence[str]) -> Program:
     """Its words."""
-    end, escapes = "\n", False
+    end = "\n"
+    escapes = False
     first = 0
     while first < len(words) and re.fullmatch(r"-[neE]+", words[first]):
         escapes = (escapes or "e" in words[first]) and "E" not in words[first]
@@ -71,7 +72,8 @@ def echo(shell: Shell, words: Sequence[str]) -> Program:
 
 def escaped(shell: Shell, text: str) -> Working[str]:
     """`\\n`, `\\t`, `\\033` as the signs that they mean."""
-    found, place = StringIO(), 0
+    found = StringIO()
+    place = 0
     for match in ESCAPE.finditer(text):
         found.write(text[place : match.start()] + _unescaped(match[1]))
         place = match.end()
@@ -94,7 +96,8 @@ def printf(shell: Shell, words: Sequence[str]) -> Program:
     if template.count("%") > CONVERSIONS_MAX:
         raise ToolError(f"the format has more than {CONVERSIONS_MAX} conversions")
     parts = CONVERSION.split(template)  # Text and conversions in turn.
-    out, code = "", 0
+    out = ""
+    code = 0
     while True:
         before = len(rest)
         for place, part in enumerate(parts):
@@ -120,7 +123,8 @@ def _converted(shell: Shell, conversion: str, rest: deque[str]) -> Working[tuple
     while "*" in form:
         form = form.replace("*", str(int(rest.popleft() or 0) if rest else 0), 1)
     check_size(width_of(form))
-    value, problem = rest.popleft() if rest else "", ""
+    value = rest.popleft() if rest else ""
+    problem = ""
     if kind == "b":
         value = yield from escaped(shell, value)
     if kind == "q" and re.search(r"[^\w./:=-]", value):
@@ -176,7 +180,8 @@ def _evaluated(words: Sequence[str]) -> Result:
 def seq(shell: Shell, words: Sequence[str]) -> Program:
     """Numbers: `seq 5`, `seq 1 2 9`, `seq -w 1 10`, `seq -s, 3`."""
     spelt = [word for word in words if not re.fullmatch(r"-?[\d.]+", word)]
-    options, rest = options_of(spelt, "ws:f:"), [word for word in words if re.fullmatch(r"-?[\d.]+", word)]
+    options = options_of(spelt, "ws:f:")
+    rest = [word for word in words if re.fullmatch(r"-?[\d.]+", word)]
     if not rest or len(rest) > 3 or options.words:
         raise ToolError("invalid number" if rest or spelt else "missing operand")
     places = max(len(word.partition(".")[2]) for word in rest)
@@ -184,7 +189,8 @@ def seq(shell: Shell, words: Sequence[str]) -> Program:
     first, step, last = (_scaled(text, places) for text in texts)  # Integers, so that no rounding error adds up.
     if not step:
         raise ToolError("invalid Zero increment value: '0'")
-    form, between = options.get("f"), options.get("s", "\n")
+    form = options.get("f")
+    between = options.get("s", "\n")
     if form and (form.replace("%%", "").count("%") != 1 or "*" in form or "%(" in form):
         raise ToolError(f"the format '{form}' needs exactly one % directive")
 
@@ -218,7 +224,8 @@ def date(shell: Shell, words: Sequence[str]) -> Result:
     """The virtual date; `-d @0`, `-d '2024-01-01'`, `-d '1 hour ago'`, `+FORMAT`, `-I`."""
     words = [re.sub(r"^-I(\w+)$", r"--iso-8601=\1", word) for word in words]
     options = options_of(words, "ud:IRr:s:", "date= utc iso-8601= rfc-3339=")
-    moment, text = now(shell), options.get("d", options.get("date"))
+    moment = now(shell)
+    text = options.get("d", options.get("date"))
     if text:
         moment = _dated(text, moment)
     if options.words and options.words[0].startswith("+"):

@@ -31,19 +31,25 @@ class InterpolationError(ValueError):
 
 def interpolate(text: str, variables: Variables, unset: Callable[[str], object] = lambda _: None) -> str:
     """The text with its variables replaced; `unset` hears of each that has neither a value nor a default."""
-    parts, at = [], 0
+    parts = []
+    at = 0
     while (dollar := text.find("$", at)) >= 0:
         parts.append(text[at:dollar])
         rest = text[dollar + 1 :]
         if rest.startswith("$"):
-            value, at = "$", dollar + 2
+            value = "$"
+            at = dollar + 2
         elif rest.startswith("{"):
             end = _closing(text, dollar + 1)
-            value, at = _braced(text[dollar + 2 : end], variables, unset), end + 1
+            value = _braced(text[dollar + 2 : end], variables, unset)
+            at = end + 1
         elif found := NAME.match(rest):
-            value, at = _plain(found[0], variables, unset), dollar + 1 + found.end()
+            value = _plain(found[0], variables, unset)
+            at = dollar + 1 + found.end()
         else:
-            value, at = "$", dollar + 1  # `$(` and the like mean something to a shell, not to Compose.
+            # `$(` and the like mean something to a shell, not to Compose.
+            value = "$"
+            at = dollar + 1
         parts.append(value)
     return "".join([*parts, text[at:]])
 
@@ -74,13 +80,15 @@ def _braced(inside: str, variables: Variables, unset: Callable[[str], object]) -
     found = NAME.match(inside)
     if found is None:
         raise InterpolationError(f'"${{{inside}}}" names no variable')
-    name, rest = found[0], inside[found.end() :]
+    name = found[0]
+    rest = inside[found.end() :]
     if not rest:
         return _plain(name, variables, unset)
     operator = OPERATOR.match(rest)
     if operator is None:
         raise InterpolationError(f'"${{{inside}}}" is no variable; after the name comes ":-", ":?", ":+" or "}}"')
-    value, words = variables.get(name), rest[operator.end() :]
+    value = variables.get(name)
+    words = rest[operator.end() :]
     is_there = bool(value) if operator[0].startswith(":") else value is not None
     if operator[0].endswith("+"):
         return interpolate(words, variables, unset) if is_there else ""
@@ -143,7 +151,8 @@ def parse_env(text: str, source: str, known: Variables) -> dict[str, str]:
         line = LINE.match(text, at)
         if line is None:
             raise ComposeError(f'{where}: expected NAME=value, found "{text[at:].partition(chr(10))[0].strip()}"')
-        at, name = line.end(), line["name"]
+        at = line.end()
+        name = line["name"]
         try:
             value = _value(line, {**known, **found})
         except InterpolationError as error:

@@ -24,7 +24,8 @@ from kubesim.lessons.scenario.problems import problems_of
 # One Compose file: its variables replaced, its fields checked and in their long form, its paths absolute.
 
 FieldPath = tuple[str | int, ...]
-RESET, OVERRIDE = "!reset", "!override"
+RESET = "!reset"
+OVERRIDE = "!override"
 
 
 class Loader(StrictLoader):
@@ -244,7 +245,8 @@ class Reader:
         files = [folder / path for path in include.get("env_file", ())]
         files = files or _dot_env(own)
         reader = Reader(_variables(files, self.variables))
-        reader.files, reader.unset = self.files, self.unset
+        reader.files = self.files
+        reader.unset = self.unset
         return reader.read(paths, own, reading)
 
     def _extended(self, file: ComposeFile, folder: Path) -> dict[str, Any]:
@@ -261,12 +263,14 @@ class Reader:
         here = (file.path.resolve(), name)
         if here in following:
             raise ComposeError(f'{where}: "{name}" extends itself')
-        source, own = file, folder
+        source = file
+        own = folder
         if base.get("file"):
             path = folder / base["file"]
             if not path.is_file():
                 raise ComposeError(f"{where}: there is no file {path}")
-            source, own = self._file(_documents(path)[0], path.parent), path.parent
+            source = self._file(_documents(path)[0], path.parent)
+            own = path.parent
         if base["service"] not in source.data.get("services", {}):
             raise ComposeError(f'{where}: there is no service "{base["service"]}" in {source.path}')
         found = self._service(source, own, base["service"], (*following, here))
@@ -300,7 +304,8 @@ def _other_profiles(project: Project) -> str:
 
 
 def _of_service(project: Project, services: Mapping[str, Service], name: str) -> Iterator[Problem]:
-    service, path = services[name], ("services", name)
+    service = services[name]
+    path = ("services", name)
     if not service.image and service.build is None and service.provider is None:
         yield path, "a service needs an image, or a build that makes one"
     for other, dependency in service.depends_on.items():
@@ -363,7 +368,8 @@ def _locate(path: FieldPath, files: Sequence[ComposeFile]) -> str:
         for part in path:
             if not isinstance(value, dict) or part not in value:
                 break
-            value, found = value[part], found + 1
+            value = value[part]
+            found = found + 1
         return found
 
     best: ComposeFile = max(reversed(files), key=depth)

@@ -99,7 +99,8 @@ def _ports(text: str) -> list[dict[str, Any]]:
     found = PORT.fullmatch(text)
     if found is None:
         raise ValueError(f'"{text}" is no port; write "8080:80" for port 80 of the container at port 8080')
-    targets, published = _range(found["target"]), _range(found["published"] or "")
+    targets = _range(found["target"])
+    published = _range(found["published"] or "")
     if published and len(targets) != len(published) and len(targets) > 1:
         raise ValueError(f'the two ranges in "{text}" differ in length')
     if published and len(targets) == 1:
@@ -133,7 +134,9 @@ def _volume(value: str) -> dict[str, Any]:
         raise ValueError(f'"{value}" is no volume; write "NAME:/path/in/the/container" or "./folder:/path"')
     if len(parts) == 1:
         return {"type": "volume", "target": parts[0]}
-    source, target, options = parts[0], parts[1], parts[2].split(",") if len(parts) > 2 else []
+    source = parts[0]
+    target = parts[1]
+    options = parts[2].split(",") if len(parts) > 2 else []
     is_path = bool(drive) or source[:1] in "./~"
     return {"type": "bind" if is_path else "volume", "source": source, "target": target, **_volume_options(options)}
 

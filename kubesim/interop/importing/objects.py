@@ -53,7 +53,8 @@ def read_objects(paths: Sequence[Path]) -> list[Object]:
         raise ImportingError(str(error)) from None
     for manifest in manifests:
         if not isinstance(manifest.object["metadata"].get("name"), str):
-            where, kind = manifest.locate("metadata.name"), manifest.object["kind"]
+            where = manifest.locate("metadata.name")
+            kind = manifest.object["kind"]
             raise ImportingError(f"{where}: the metadata.name of this {kind} is missing, or no text")
     return [manifest.object for manifest in manifests]
 

@@ -17,7 +17,10 @@ from kubesim.interop.importing.world import World
 
 MANIFESTS = "manifests"
 STATIC = "static-pods"
-FIRST_SECONDS, STAGE_SECONDS, REST_SECONDS = 0, 5, 60  # Accounts and claims first; then a stage after another.
+# Accounts and claims first; then a stage after another.
+FIRST_SECONDS = 0
+STAGE_SECONDS = 5
+REST_SECONDS = 60
 FIRST_STAGES = ("10-cluster.yaml", "20-config.yaml")
 NOT_A_NAME = re.compile(r"[^a-z0-9]+")
 

@@ -167,7 +167,8 @@ def missing_sets(taken: Sequence[Object]) -> list[Object]:
 
 def set_of(deployment: Object, hash_: str, namespace: str) -> Object:
     """The ReplicaSet of a Deployment's present template."""
-    spec, labels = deployment["spec"], {"pod-template-hash": hash_}
+    spec = deployment["spec"]
+    labels = {"pod-template-hash": hash_}
     template = spec["template"]
     metadata = template.get("metadata") or {}
     own = {**(metadata.get("labels") or {}), **labels}
@@ -287,7 +288,8 @@ IMAGES_MAX = 50  # A kubelet lists no more by default.
 
 def machine(node: Object) -> dict[str, Any]:
     """A node as scenario files have it."""
-    status, name = node.get("status") or {}, node["metadata"]["name"]
+    status = node.get("status") or {}
+    name = node["metadata"]["name"]
     capacity = {key: str(value) for key, value in (status.get("capacity") or {}).items()}
     found: dict[str, Any] = {"name": name}
     found |= {ours: capacity[key] for key, ours in PLAIN.items() if key in capacity}

@@ -92,7 +92,8 @@ def version_of(answer: object, where: str) -> ServerVersion:
 
 def skew_warning(version: ServerVersion, *, any_version: bool = False) -> str:
     """The warning about a server's version; "" for none. RealClusterError if it is too far from ours."""
-    skew, ours = version.skew(), "v{}.{}".format(*OURS)
+    skew = version.skew()
+    ours = "v{}.{}".format(*OURS)
     if skew == 0:
         return ""
     age = "newer" if skew > 0 else "older"

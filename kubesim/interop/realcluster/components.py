@@ -37,7 +37,10 @@ from kubesim.runtime import make_runtime
 from kubesim.scheduler import Scheduler, SchedulerConfiguration
 from kubesim.sim import Simulation, Tasks
 
-SCHEDULER, CONTROLLER_MANAGER, KUBELET, PROXY = "kube-scheduler", "kube-controller-manager", "kubelet", "kube-proxy"
+SCHEDULER = "kube-scheduler"
+CONTROLLER_MANAGER = "kube-controller-manager"
+KUBELET = "kubelet"
+PROXY = "kube-proxy"
 SIMULATED_KERNEL = "-kubesim"  # How the kernel version of a simulated machine ends.
 # Other names of controllers: upstream's own where ours is its service account's, and those that it had before 1.28.
 ALIASES = {
@@ -209,7 +212,8 @@ def chosen_controllers(
     """
     kinds: Sequence[type[Controller]] = ALLOCATING_CONTROLLERS if allocates else ALL_CONTROLLERS
     names = {kind.name: kind for kind in kinds}
-    enabled, disabled = set[str](), set[str]()
+    enabled = set[str]()
+    disabled = set[str]()
     for word in filter(None, map(str.strip, text.split(","))):
         name = ALIASES.get(word.removeprefix("-"), word.removeprefix("-"))
         if name != "*" and name not in names:

@@ -92,7 +92,8 @@ def read_undo(namespace: Object) -> Undo:
 
 def node_before(node: Object) -> NodeBefore:
     """What can be changed about a node by kubectl."""
-    metadata, spec = node["metadata"], node.get("spec") or {}
+    metadata = node["metadata"]
+    spec = node.get("spec") or {}
     taints = [taint for taint in spec.get("taints") or () if not taint["key"].startswith(OF_KUBERNETES)]
     return NodeBefore(bool(spec.get("unschedulable")), taints, metadata.get("labels") or {}, metadata.get("uid", ""))
 
@@ -106,7 +107,8 @@ def repair_patch(node: Object, before: NodeBefore) -> Object:
     if shown(now.taints) != shown(before.taints):
         of_kubernetes = [t for t in (node.get("spec") or {}).get("taints") or () if t["key"].startswith(OF_KUBERNETES)]
         spec["taints"] = [*before.taints, *of_kubernetes]
-    old, new = before.labels, now.labels
+    old = before.labels
+    new = now.labels
     labels: dict[str, Any] = {key: old.get(key) for key in {**old, **new} if old.get(key) != new.get(key)}
     patch: Object = {"spec": spec} if spec else {}
     return {**patch, "metadata": {"labels": labels}} if labels else patch

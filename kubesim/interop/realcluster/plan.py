@@ -102,7 +102,8 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], number: int
 
 def look_at(loaded: Loaded, command: Command, line: str, planned: PlannedStep) -> None:
     """What a kubectl command touches."""
-    verb, namespace = command.words[0], command.flag("namespace")
+    verb = command.words[0]
+    namespace = command.flag("namespace")
     if namespace not in ("", DEFAULT):
         planned.impossible.append(f"kubectl {line}: a run keeps to a namespace of its own, so not to {namespace}")
     if command.switch("all-namespaces"):
@@ -145,10 +146,12 @@ def touched(loaded: Loaded, command: Command) -> list[tuple[Resource, str]]:
 
 def why_not_replayable(loaded: Loaded) -> str:
     """What keeps a scenario from an ordinary real cluster, such as a minikube; "" if it is marked replayable."""
-    spec, nodes = loaded.scenario.spec, node_names(loaded.scenario)
+    spec = loaded.scenario.spec
+    nodes = node_names(loaded.scenario)
     if spec.replayable:
         return ""
-    cluster, able = spec.cluster, Driver("minikube", {**CONTAINERS, **MINIKUBE}, {"profile": "", "network": ""})
+    cluster = spec.cluster
+    able = Driver("minikube", {**CONTAINERS, **MINIKUBE}, {"profile": "", "network": ""})
     impossible = make_plan(loaded, able, {node: node for node in nodes}, len(nodes)).impossible
     files = (name for step in spec.steps for line in step.kubectl for name in parse_command(line).values("filename"))
     specs = (each.object.get("spec") or {} for name in files for each in read_manifests(loaded.folder / name))
@@ -170,7 +173,8 @@ def why_not_replayable(loaded: Loaded) -> str:
 
 def warnings_of(loaded: Loaded, present: int) -> list[str]:
     """What is not as the scenario has it, though it can be played."""
-    spec, wanted = loaded.scenario.spec.cluster, len(node_names(loaded.scenario))
+    spec = loaded.scenario.spec.cluster
+    wanted = len(node_names(loaded.scenario))
     found = []
     if present != wanted:
         found.append(f"the scenario is for {wanted} nodes, the cluster has {present}: placements may differ")

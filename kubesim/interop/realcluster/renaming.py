@@ -23,7 +23,8 @@ from kubesim.api.wire import Request, Response, Transport, WatchEvent, WatchStre
 from kubesim.interop.realcluster.journal import Journal
 from kubesim.interop.realcluster.safety import RUN_LABEL
 
-DEFAULT, NODE_LEASES = "default", "kube-node-lease"
+DEFAULT = "default"
+NODE_LEASES = "kube-node-lease"
 WRITES = ("create", "update", "patch", "delete", "deletecollection")
 QUESTIONS = "authorization.k8s.io"  # Reviews are posted, and change nothing.
 
@@ -110,7 +111,8 @@ class RenamedTransport:
             raise refusal(resource, "what concerns the whole cluster needs --allow-disruption")
 
     def _outward(self, request: Request) -> Request:
-        resource, options = request.resource, request.options
+        resource = request.resource
+        options = request.options
         body = self._in_our_namespace(self._out.json(request.body)) if self._namespace else request.body
         if request.verb == "create" and not resource.namespaced and isinstance(body, dict) and not request.name:
             body = labelled(body, self._run)
@@ -134,7 +136,8 @@ class RenamedTransport:
 
     def _namespace_of(self, request: Request) -> str:
         """The scenario's `default` is the run's namespace, and nothing beyond it is looked at."""
-        resource, given = request.resource, request.namespace
+        resource = request.resource
+        given = request.namespace
         if not resource.namespaced or not self._namespace or given == NODE_LEASES:
             return given
         if resource == LEASES and not given:

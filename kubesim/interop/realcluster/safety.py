@@ -35,7 +35,11 @@ from kubesim.interop.realcluster.errors import RealClusterError
 RUN_LABEL = "kubesim.dev/run"
 UNDO_ANNOTATION = "kubesim.dev/undo"
 OWNER_ANNOTATION = "kubesim.dev/owner"  # HOST/PID of the process that plays the run.
-MINIKUBE, KIND, K3D, DOCKER_DESKTOP, KUBESIM = "minikube", "kind", "k3d", "docker-desktop", "kubesim"
+MINIKUBE = "minikube"
+KIND = "kind"
+K3D = "k3d"
+DOCKER_DESKTOP = "docker-desktop"
+KUBESIM = "kubesim"
 LOCAL_NAMES = ("localhost", "kubernetes.docker.internal", "host.docker.internal")
 
 

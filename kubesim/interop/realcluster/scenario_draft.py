@@ -55,7 +55,8 @@ class Draft(msgspec.Struct, frozen=True):
 
 def draft(name: str, lines: list[Object]) -> Draft:
     """The draft from all lines of a recording."""
-    reader, numbers = Reader(lines), count(1)
+    reader = Reader(lines)
+    numbers = count(1)
     writer = reader.writer
 
     def named(_: int, obj: Object) -> str:
@@ -95,7 +96,8 @@ class Reader:
                 self._root(moment.time_ns / 1e9, moment.change)
 
     def _root(self, seconds: float, change: Change) -> None:
-        old, key = change.old, (change.kind, change.new.name)
+        old = change.old
+        key = (change.kind, change.new.name)
         self.roots[key] = change.new
         if change.verb == "DELETED":
             del self.roots[key]
@@ -133,5 +135,6 @@ def with_steps(lines: list[Object], steps: list[tuple[float, Object]]) -> list[O
 
 def is_root(obj: Object) -> bool:
     """Whether a user made the object, and no controller."""
-    kind, name = obj["kind"], obj["metadata"]["name"]
+    kind = obj["kind"]
+    name = obj["metadata"]["name"]
     return kind in ROOTS and (kind, name) not in MADE_ANEW and controller_of(obj) is None

@@ -64,7 +64,8 @@ async def fit(cluster: SimCluster, objects: Sequence[Object], replicas: int | No
 
 async def meek_class(cluster: SimCluster, wanted: Wanted, number: int) -> Object:
     """A priority as high as the Pod's own that preempts no Pod."""
-    name, own = wanted.template["spec"].get("priorityClassName", ""), 0
+    name = wanted.template["spec"].get("priorityClassName", "")
+    own = 0
     if name:
         own = (await cluster.client.get(PRIORITY_CLASSES, name)).object["value"]
     return {
@@ -78,7 +79,8 @@ async def meek_class(cluster: SimCluster, wanted: Wanted, number: int) -> Object
 
 def wanted_of(obj: Object) -> Wanted | None:
     """What of an object is to be placed; None if it is no workload."""
-    spec, metadata = obj.get("spec") or {}, obj["metadata"]
+    spec = obj.get("spec") or {}
+    metadata = obj["metadata"]
     if not isinstance(spec, dict):
         raise WhatIfError(f"{obj['kind']}/{metadata['name']}: `spec` must be a map")
     template = {"metadata": metadata, "spec": spec} if obj["kind"] == "Pod" else spec.get("template")
@@ -87,7 +89,8 @@ def wanted_of(obj: Object) -> Wanted | None:
     if not isinstance(template, dict) or not isinstance(template.get("spec"), dict) or resource_of(obj["kind"]) is None:
         return None
     replicas = spec.get("replicas", spec.get("parallelism", 1))
-    what, namespace = f"{obj['kind']}/{metadata['name']}", metadata.get("namespace", "default")
+    what = f"{obj['kind']}/{metadata['name']}"
+    namespace = metadata.get("namespace", "default")
     return Wanted(what, namespace, template, replicas if isinstance(replicas, int) else 1)
 
 
@@ -102,7 +105,9 @@ async def have_namespace(cluster: SimCluster, name: str) -> None:
 
 async def place(cluster: SimCluster, wanted: Wanted, number: int, replicas: int | None) -> Capacity:
     """Creates instances in batches until one does not fit, or there are enough."""
-    most, made, limit = replicas or INSTANCES_MAX, 0, ""
+    most = replicas or INSTANCES_MAX
+    made = 0
+    limit = ""
     while made < most and not limit:
         batch = range(made, min(made + BATCH, most))
         made = batch.stop

@@ -27,7 +27,8 @@ SUBJECT = {  # By the last number of their object identifier, 2.5.4.N.
     10: "Organization", 11: "Organizational Unit", 6: "Country", 7: "Locality", 8: "Province", 9: "StreetAddress",
     17: "PostalCode",
 }  # fmt: skip
-COMMON_NAME, SERIAL_NUMBER = 3, 5
+COMMON_NAME = 3
+SERIAL_NUMBER = 5
 
 
 def service_account(obj: Fields, _: Context) -> Lines:

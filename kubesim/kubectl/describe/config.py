@@ -40,7 +40,8 @@ WORD = re.compile(r"[A-Z]{3,}[^A-Z-]+|[A-Z]+(?![^A-Z-])|[A-Z]?[^A-Z-]+|-+")  # "
 
 def namespace(obj: Fields, context: Context) -> Lines:
     """A namespace, with its quotas and limits."""
-    quotas, ranges = context.related["resourcequotas"], context.related["limitranges"]
+    quotas = context.related["resourcequotas"]
+    ranges = context.related["limitranges"]
     yield from head(obj)
     yield f"Status:\t{obj.status.phase}"
     yield from dated_conditions(obj, context)
@@ -59,7 +60,8 @@ def resource_quota(obj: Fields, _: Context) -> Lines:
     yield from _scopes(obj, " *")
     yield from heading("Resource", "Used", "Hard")
     for name, hard in obj.status.hard.pairs():
-        used, units = obj.status.used.get(name, 0), parse(hard).format
+        used = obj.status.used.get(name, 0)
+        units = parse(hard).format
         if parse(used).format != units:
             used = format_amount(Amount(value(used) * NANO, units))
         yield f"{name}\t{used}\t{hard}"
@@ -100,7 +102,8 @@ def secret(obj: Fields, _: Context) -> Lines:
     yield from head(obj)
     yield f"\nType:\t{obj.type}\n\nData\n===="
     for key, encoded in obj.data.pairs():
-        data, is_token = b64decode(encoded or ""), key == "token" and obj.type == "kubernetes.io/service-account-token"
+        data = b64decode(encoded or "")
+        is_token = key == "token" and obj.type == "kubernetes.io/service-account-token"
         yield f"{key}:\t{data.decode(errors='replace')}" if is_token else f"{key}:\t{len(data)} bytes"
 
 

@@ -19,7 +19,8 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 
 Lines = Iterator[str]
-NONE, UNSET = "<none>", "<unset>"
+NONE = "<none>"
+UNSET = "<unset>"
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 ANNOTATION_BYTES_MAX = 140
 
@@ -224,7 +225,8 @@ def events(found: list[Fields], context: Context) -> Lines:
         return
     yield "Events:\n  Type\tReason\tAge\tFrom\tMessage\n  ----\t------\t----\t----\t-------"
     for event in sorted(found, key=lambda event: str(event.lastTimestamp)):
-        source, part = event.source.component or event.reportingComponent, event.involvedObject.fieldPath
+        source = event.source.component or event.reportingComponent
+        part = event.involvedObject.fieldPath
         message = (f"{part}: " if part else "") + str(event.message).strip()
         yield f"  {event.type}\t{event.reason}\t{interval(event, context)}\t{source}\t{message}"
 

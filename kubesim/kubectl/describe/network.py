@@ -142,7 +142,8 @@ def _tls(of: Fields) -> str:
 def _backend(backend: Fields, context: Context) -> str:
     if other := backend.resource:
         return f"APIGroup: {other.get('apiGroup', NONE)}, Kind: {other.kind}, Name: {other.name}"
-    name, wanted = backend.service.name, backend.service.port.number or backend.service.port.name
+    name = backend.service.name
+    wanted = backend.service.port.number or backend.service.port.name
     found = next((each for each in context.related["services"] if each.metadata.name == name), None)
     if context.refused or found is None:
         why = next(iter(context.refused.values()), f'services "{name}" not found')
@@ -161,7 +162,8 @@ def ingress_class(obj: Fields, _: Context) -> Lines:
 
 def network_policy(obj: Fields, context: Context) -> Lines:
     """A NetworkPolicy, in sentences."""
-    spec, created = obj.spec, datetime.fromisoformat(obj.metadata.creationTimestamp).astimezone(context.zone)
+    spec = obj.spec
+    created = datetime.fromisoformat(obj.metadata.creationTimestamp).astimezone(context.zone)
     yield from names(obj)
     yield f"Created on:\t{created:%Y-%m-%d %H:%M:%S %z %Z}"
     yield from marks(obj)

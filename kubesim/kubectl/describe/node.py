@@ -37,7 +37,9 @@ SYSTEM = {
 
 def node(obj: Fields, context: Context) -> Lines:
     """A node."""
-    spec, status, labelled = obj.spec, obj.status, obj.metadata.labels
+    spec = obj.spec
+    status = obj.status
+    labelled = obj.metadata.labels
     roles = {key.removeprefix(ROLE) for key in labelled if key.startswith(ROLE)}
     roles.add(labelled.get("kubernetes.io/role", ""))
     yield from names(obj)
@@ -58,7 +60,8 @@ def node(obj: Fields, context: Context) -> Lines:
     if "pods" in context.refused:
         yield "Pods:\tnot authorized"
         return
-    pods, room = context.related["pods"], status.allocatable or status.capacity
+    pods = context.related["pods"]
+    room = status.allocatable or status.capacity
     yield f"Non-terminated Pods:\t({len(pods)} in total)"
     yield from indented(_pods(pods, room, context))
     yield from section("Allocated resources", _allocated(pods, room))
@@ -88,7 +91,8 @@ def _device_pools(slices: list[Fields]) -> Lines:
 def _pods(pods: list[Fields], room: Fields, context: Context) -> Lines:
     yield from heading("Namespace", "Name", "", "CPU Requests", "CPU Limits", "Memory Requests", "Memory Limits", "Age")
     for pod in pods:
-        asked, metadata = (pod_requests(pod.plain), pod_limits(pod.plain)), pod.metadata
+        asked = (pod_requests(pod.plain), pod_limits(pod.plain))
+        metadata = pod.metadata
         shares = "\t".join(_share(each, resource, room) for resource in ("cpu", "memory") for each in asked)
         yield f"{metadata.namespace}\t{metadata.name}\t\t{shares}\t{context.age(metadata.creationTimestamp)}"
 
@@ -106,5 +110,6 @@ def _allocated(pods: list[Fields], room: Fields) -> Lines:
 
 def _share(asked: Amounts, resource: str, room: Fields) -> str:
     """`250m (12%)`"""
-    text, whole = format_amount(asked.get(resource, ZERO)), milli(room.get(resource, 0))
+    text = format_amount(asked.get(resource, ZERO))
+    whole = milli(room.get(resource, 0))
     return f"{text} ({int(milli(text) / whole * 100) if whole else 0}%)"

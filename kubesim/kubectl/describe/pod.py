@@ -38,7 +38,8 @@ CONTAINER_LISTS = (
 
 def pod(obj: Fields, context: Context) -> Lines:
     """A Pod."""
-    spec, status = obj.spec, obj.status
+    spec = obj.spec
+    status = obj.status
     yield from names(obj)
     yield from given(spec, priority="Priority", priorityClassName="Priority Class Name")
     yield from given(spec, runtimeClassName="Runtime Class Name", serviceAccountName="Service Account")
@@ -218,7 +219,8 @@ def _variables_from(source: Fields) -> str:
 
 
 def _variable(variable: Fields, container: Fields, owner: Fields) -> Lines:
-    name, source = variable.name, variable.valueFrom
+    name = variable.name
+    source = variable.valueFrom
     if not source:
         yield column(name, str(variable.value).split("\n"))
     elif field := source.fieldRef:

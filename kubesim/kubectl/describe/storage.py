@@ -198,7 +198,8 @@ def persistent_volume_claim(obj: Fields, context: Context) -> Lines:
     yield from marks(obj)
     yield f"Finalizers:\t{bracketed(obj.metadata.finalizers)}"
     yield from _claimed(obj)
-    owners, users = [owner.uid for owner in obj.metadata.ownerReferences], []
+    owners = [owner.uid for owner in obj.metadata.ownerReferences]
+    users = []
     for pod in context.related["pods"]:
         uses = sum(volume.persistentVolumeClaim.claimName == obj.metadata.name for volume in pod.spec.volumes)
         users += [pod.metadata.name] * (uses or pod.metadata.uid in owners)

@@ -68,7 +68,8 @@ DESCRIBERS: dict[Resource, Describer] = {
 
 async def describe(session: Session) -> None:
     """Describes objects. Events are shown for a single one; a name that no object has is the beginning of names."""
-    command, words = session.command, session.command.arguments
+    command = session.command
+    words = session.command.arguments
     if not words and not has_files(session):
         raise KubectlError(
             "You must specify the type of resource to describe. "
@@ -105,7 +106,8 @@ class Query(NamedTuple):
 
 def queries_for(resource: Resource, obj: Fields) -> list[Query]:
     """What is read beside an object."""
-    name, namespace = obj.metadata.name, str(obj.metadata.namespace)
+    name = obj.metadata.name
+    namespace = str(obj.metadata.namespace)
     match resource:
         case kinds.DEPLOYMENTS:
             return [Query(kinds.REPLICA_SETS, namespace, selector(obj.spec.selector, ""))]
@@ -133,14 +135,17 @@ def queries_for(resource: Resource, obj: Fields) -> list[Query]:
 async def _description(session: Session, info: Info, *, with_events: bool) -> str:
     if info.resource.qualified == kinds.HORIZONTAL_POD_AUTOSCALERS.qualified:  # Always in its newest version.
         info = await read(session, info._replace(resource=kinds.HORIZONTAL_POD_AUTOSCALERS))
-    obj, related, refused = Fields(info.object), dict[str, list[Fields]](), dict[str, str]()
+    obj = Fields(info.object)
+    related = dict[str, list[Fields]]()
+    refused = dict[str, str]()
     for query in queries_for(info.resource, obj):
         try:
             related[query.resource.plural] = await _ask(session, query)
         except ApiError as error:
             if query.needed:
                 raise
-            related[query.resource.plural], refused[query.resource.plural] = [], error.message
+            related[query.resource.plural] = []
+            refused[query.resource.plural] = error.message
     context = Context(session.now_ns(), related, refused, session.terminal.zone)
     lines = list(DESCRIBERS.get(info.resource, config.any_kind)(obj, context))
     if with_events and info.resource not in WITHOUT_EVENTS:

@@ -37,7 +37,8 @@ UNKNOWN = "<unknown>"
 
 def deployment(obj: Fields, context: Context) -> Lines:
     """A Deployment and its ReplicaSets: the new one is the oldest that has its template."""
-    spec, status = obj.spec, obj.status
+    spec = obj.spec
+    status = obj.status
     yield from names(obj)
     yield f"CreationTimestamp:\t{context.date(obj.metadata.creationTimestamp)}"
     yield from marks(obj)
@@ -133,7 +134,8 @@ def _conditions(obj: Fields) -> Lines:
 
 def job(obj: Fields, context: Context) -> Lines:
     """A Job."""
-    spec, status = obj.spec, obj.status
+    spec = obj.spec
+    status = obj.status
     yield from names(obj)
     yield f"Selector:\t{selector(spec.selector, '')}"
     yield from marks(obj)
@@ -160,7 +162,9 @@ def job(obj: Fields, context: Context) -> Lines:
 
 def cron_job(obj: Fields, context: Context) -> Lines:
     """A CronJob."""
-    spec, made, last = obj.spec, obj.spec.jobTemplate.spec, obj.status.lastScheduleTime
+    spec = obj.spec
+    made = obj.spec.jobTemplate.spec
+    last = obj.status.lastScheduleTime
     yield from head(obj)
     yield from given(spec, schedule="Schedule", concurrencyPolicy="Concurrency Policy")
     yield f"Suspend:\t{spec.get('suspend')}"
@@ -197,7 +201,9 @@ def disruption_budget(obj: Fields, _: Context) -> Lines:
 
 def autoscaler(obj: Fields, context: Context) -> Lines:
     """A HorizontalPodAutoscaler of autoscaling/v2."""
-    spec, status, target = obj.spec, obj.status, obj.spec.scaleTargetRef
+    spec = obj.spec
+    status = obj.status
+    target = obj.spec.scaleTargetRef
     yield from head(obj)
     yield f"CreationTimestamp:\t{context.date(obj.metadata.creationTimestamp)}"
     yield f"Reference:\t{target.kind}/{target.name}"
@@ -206,7 +212,8 @@ def autoscaler(obj: Fields, context: Context) -> Lines:
     yield from indented(_metric(metric, next(measured, Fields({}))) for metric in spec.metrics)
     yield f"Min replicas:\t{spec.get('minReplicas')}"
     yield f"Max replicas:\t{spec.maxReplicas:d}"
-    up, down = _scaling(spec.behavior.scaleUp), _scaling(spec.behavior.scaleDown)
+    up = _scaling(spec.behavior.scaleUp)
+    down = _scaling(spec.behavior.scaleDown)
     yield from section("Behavior", [*section("Scale Up", up), *section("Scale Down", down)])
     yield f"{target.kind} pods:\t{status.currentReplicas:d} current / {status.desiredReplicas:d} desired"
     if rows := [f"{each.type}\t{each.status}\t{each.reason}\t{each.message}" for each in status.conditions]:
@@ -215,8 +222,10 @@ def autoscaler(obj: Fields, context: Context) -> Lines:
 
 def _metric(metric: Fields, measured: Fields) -> str:
     kind = metric.type[0].lower() + metric.type[1:]
-    source, current = getattr(metric, kind), getattr(measured, kind).current
-    target, name = source.target, f'"{source.metric.name}"' if kind == "object" else quoted(str(source.metric.name))
+    source = getattr(metric, kind)
+    current = getattr(measured, kind).current
+    target = source.target
+    name = f'"{source.metric.name}"' if kind == "object" else quoted(str(source.metric.name))
     is_average = target.type == "AverageValue" if kind == "object" else "averageValue" in target
     field, words = ("averageValue", "(target average value)") if is_average else ("value", "(target value)")
     title = {

@@ -143,7 +143,8 @@ class Console(Terminal):
 
     def list_folder(self, path: str) -> list[str] | None:
         """The sorted names in a folder; None if it is none."""
-        files, path = self._shell.files, self.absolute(path)
+        files = self._shell.files
+        path = self.absolute(path)
         return files.entries(path) if files.is_directory(path) else None
 
     async def edit(self, name: str, text: str) -> str:

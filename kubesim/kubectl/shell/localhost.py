@@ -53,7 +53,8 @@ class Localhost:
             wanted.found = Addresses(reason="NXDOMAIN")  # As on a laptop: only Pods know the names of Services.
 
     async def _dial(self, wanted: Dial) -> Reply:
-        call, serve = wanted.data, self._open.get(wanted.port)
+        call = wanted.data
+        serve = self._open.get(wanted.port)
         if serve is None:
             return Reply(REFUSED, reason="Connection refused", address=wanted.address, port=wanted.port)
         if not isinstance(call, HttpCall):

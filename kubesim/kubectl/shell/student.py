@@ -72,7 +72,8 @@ class StudentShell:
 
     async def run(self, script: str, stdin: str = "") -> Ended:
         """Runs commands to their end, which ends their background jobs too. Directory and variables stay."""
-        shell, printed = self._scripts, {OUT: bytearray(), ERR: bytearray()}
+        shell = self._scripts
+        printed = {OUT: bytearray(), ERR: bytearray()}
 
         def keep(effect: Write) -> None:
             kept = printed.get(effect.stream)
@@ -83,7 +84,8 @@ class StudentShell:
 
         runner = Runner(self._localhost, write=keep)
         async with self._one_script:
-            shell.streams[0], shell.jobs = processes.Pipe(stdin.encode()), []
+            shell.streams[0] = processes.Pipe(stdin.encode())
+            shell.jobs = []
             code = await _to_its_end(runner, shell.processes.run(shell.script(script), shell.streams))
         return Ended(printed[OUT].decode(errors="replace"), printed[ERR].decode(errors="replace"), code)
 
@@ -93,7 +95,8 @@ class StudentShell:
         Keys come on STDIN, and all that is to be seen goes to STDOUT.
         """
         keys: Keys = []
-        shell, typed = self._new_shell(keys, is_terminal=tty), Pipe()
+        shell = self._new_shell(keys, is_terminal=tty)
+        typed = Pipe()
         terminal = Terminal(Session(typed, session.outgoing), stdin=True, tty=tty, sockets=self._localhost)
         keyboard = Keyboard(self._kubectl, shell, typed, keys, self._localhost)
         program = _logged_in(shell) if script is None else shell.script(script)
@@ -113,7 +116,8 @@ class StudentShell:
             "kubesim", "192.168.49.1", self._variables, working_dir=HOME, host_network=True, programs=programs
         )
         shell = Bash(environment, self._files, self._clock, is_terminal=is_terminal)
-        shell.name, shell.aliases["k"] = "bash", "kubectl"
+        shell.name = "bash"
+        shell.aliases["k"] = "kubectl"
         if is_terminal:
             shell.history = self.history
         return shell
@@ -144,7 +148,8 @@ class StudentShell:
 
     def write(self, path: str, content: str | bytes) -> None:
         """Writes a file, and makes the folders above it; raises OSError. A script with `#!` can be run."""
-        data, path = content.encode() if isinstance(content, str) else content, absolute_from(HOME, path)
+        data = content.encode() if isinstance(content, str) else content
+        path = absolute_from(HOME, path)
         write_file(self._files, path, data)
         if data.startswith(b"#!"):
             self._files.change(path, 0o755)
@@ -221,7 +226,8 @@ class Keyboard:
             for piece in filter(None, re.split(rb"(\t)", frame.data)):
                 self._typed.put(Frame(frame.channel, piece))
                 if self._asked:
-                    words, self._asked = self._asked, []
+                    words = self._asked
+                    self._asked = []
                     self._answers = [await completions(self._kubectl, words, self._console())]
                     self._typed.put(Frame(STDIN, b"\t"))
         self._typed.close()

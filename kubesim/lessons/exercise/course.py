@@ -138,7 +138,8 @@ def title_in(path: Path) -> str:
 
 def overview(learned: Learned) -> dict[str, Any]:
     """All courses and topics with what is done, the step that the student is at, and the next one."""
-    all_topics, items = [*topics(), OTHERS], dict[str, dict[str, Any]]()
+    all_topics = [*topics(), OTHERS]
+    items = dict[str, dict[str, Any]]()
     for step, path in files().items():
         topic = next((each for each in all_topics if step in each.levels), OTHERS)
         kind, _, name = step.partition("/")

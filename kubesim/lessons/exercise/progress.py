@@ -150,7 +150,8 @@ class Progress:
         from kubesim.lessons.exercise.workplace import run_within, shell_on  # Most exercises run none.
 
         ended = await run_within(shell_on(self._cluster), command.run, COMMAND_SECONDS)
-        world, printed = self._cluster.observer.latest, (ended.stdout + ended.stderr).strip()
+        world = self._cluster.observer.latest
+        printed = (ended.stdout + ended.stderr).strip()
         holds = (
             (ended.code == 0) == command.succeeds
             and (command.prints is None or Where({"prints": command.prints}).holds({"prints": printed}, world))
@@ -176,7 +177,8 @@ class Progress:
 
     def _is_allowed(self, access: Access) -> bool:
         what, _, subresource = access.resource.partition("/")
-        resource, server = resource_named(what), self._cluster.apiserver
+        resource = resource_named(what)
+        server = self._cluster.apiserver
         wanted = Attributes(access.verb, access.namespace, resource.group, resource.plural, subresource)
         return server is not None and server.authorizer.decide(user_called(access.as_), wanted).allowed
 

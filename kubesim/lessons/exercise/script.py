@@ -68,7 +68,8 @@ class Place(NamedTuple):
         programs = self.folder / "bin"
         for folder in (programs, self.kubeconfig.parent):
             folder.mkdir(parents=True, exist_ok=True)
-        hurried, profile = (sys.executable, "-I", "-S", virtual_time.__file__), Path(control)
+        hurried = (sys.executable, "-I", "-S", virtual_time.__file__)
+        profile = Path(control)
         lines = {
             "kubectl": (*hurried, "kubectl", kubectl),
             "sleep": (*hurried, "sleep", control),

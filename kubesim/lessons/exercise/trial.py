@@ -153,7 +153,8 @@ async def try_repair(exercise: Exercise, repair: Repair, *, seed: int | None = N
 
 async def solve(cluster: SimCluster, exercise: Exercise) -> list[str]:
     """Carries out the solution as a student would; which commands were refused."""
-    kubectl, problems = Kubectl(cluster.client, exercise.start.folder, consent=exercise.start.consent), []
+    kubectl = Kubectl(cluster.client, exercise.start.folder, consent=exercise.start.consent)
+    problems = []
     for line in exercise.spec.solution:
         try:
             with because(f"kubectl {line}"):

@@ -107,7 +107,8 @@ class Connection:
             runner.run(self._stay_connected())
 
     async def _stay_connected(self) -> None:
-        self._loop, self._main = asyncio.get_running_loop(), asyncio.current_task()
+        self._loop = asyncio.get_running_loop()
+        self._main = asyncio.current_task()
         self._news = asyncio.Event()
         back_off = BACK_OFF_SECONDS
         while True:
@@ -223,7 +224,8 @@ class Connection:
     async def _hear(self, client: aiomqtt.Client) -> None:
         try:
             async for message in client.messages:
-                topic, payload = str(message.topic), message.payload
+                topic = str(message.topic)
+                payload = message.payload
                 if not self._topics.is_command(topic) or not isinstance(payload, bytes):
                     continue
                 if message.retain:

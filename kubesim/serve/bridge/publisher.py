@@ -82,7 +82,8 @@ class Publisher:
 
     def clock(self) -> Fields:
         """The clock as it is published."""
-        clock, loop = self._cluster.sim.clock, self._cluster.sim.loop
+        clock = self._cluster.sim.clock
+        loop = self._cluster.sim.loop
         assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
         return {
             "mode": "paused" if loop.mode is Mode.PAUSED else "running",

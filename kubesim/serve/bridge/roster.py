@@ -133,7 +133,8 @@ class Roster:
 
     def hear_all(self, name: str, states: Mapping[str, Mapping[str, Any]], now: float) -> str:
         """All that there is to know of a cluster, in place of what was known. Returns why it is refused, or ""."""
-        seen, before = ClusterSeen(name, posted_seconds=now), self._clusters.get(name)
+        seen = ClusterSeen(name, posted_seconds=now)
+        before = self._clusters.get(name)
         for what, fields in states.items():
             self._note(seen, what, fields)
         if before is None and len(self._clusters) >= CLUSTERS_MAX:
@@ -179,7 +180,8 @@ class Roster:
                 seen.student = msgspec.convert(fields, Student)
         elif what == "bridge":
             seen.instance = str(fields.get("instance"))
-            seen.online, seen.dropped = fields.get("state") == "online", int(number(fields, "dropped"))
+            seen.online = fields.get("state") == "online"
+            seen.dropped = int(number(fields, "dropped"))
         elif what == "clock":
             seen.clock = fields
         elif kind in ("nodes", "pods", "components"):

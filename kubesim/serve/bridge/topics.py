@@ -65,9 +65,11 @@ class Topics:
     def state(self, change: Change) -> Message | None:
         """The state of a Node or a Pod after a change; None for other kinds."""
         if change.resource is NODES:
-            topic, fields = f"{self.base}nodes/{change.new.name}/status", node_state
+            topic = f"{self.base}nodes/{change.new.name}/status"
+            fields = node_state
         elif change.resource is PODS:
-            topic, fields = f"{self.base}pods/{change.new.namespace}/{change.new.name}/status", pod_state
+            topic = f"{self.base}pods/{change.new.namespace}/{change.new.name}/status"
+            fields = pod_state
         else:
             return None
         if change.verb == "DELETED":
@@ -104,7 +106,8 @@ def heading(line: bytes) -> str:
 
 def node_state(obj: Fields) -> Fields:
     """What a lamp or a screen wants to know of a Node."""
-    spec, status = obj.get("spec") or {}, obj.get("status") or {}
+    spec = obj.get("spec") or {}
+    status = obj.get("status") or {}
     ready = condition(obj, "Ready")
     return {
         "name": obj["metadata"]["name"],
@@ -119,7 +122,9 @@ def node_state(obj: Fields) -> Fields:
 
 def pod_state(obj: Fields) -> Fields:
     """What a screen wants to know of a Pod."""
-    spec, status, owner = obj.get("spec") or {}, obj.get("status") or {}, controller_of(obj)
+    spec = obj.get("spec") or {}
+    status = obj.get("status") or {}
+    owner = controller_of(obj)
     containers = status.get("containerStatuses") or ()
     waits = [state["reason"] for each in containers if (state := (each.get("state") or {}).get("waiting"))]
     return {

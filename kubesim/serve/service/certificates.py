@@ -28,7 +28,8 @@ from kubesim.serve.service.tls import files_of as files_of
 from kubesim.serve.service.tls import server_context as server_context
 from kubesim.sim.clock import wall_now
 
-AUTHORITY_DAYS, LEAF_DAYS = 3650, 1095
+AUTHORITY_DAYS = 3650
+LEAF_DAYS = 1095
 RENEW_DAYS = 30  # Before the end.
 BACKDATED = timedelta(hours=24)  # Clocks of other machines may be behind.
 SERVER_NAMES = (
@@ -47,7 +48,8 @@ class Pair(NamedTuple):
 
 def ensure(folder: Path) -> Files:
     """Makes the certificates that are missing or about to end."""
-    files, now = files_of(folder), wall_now()
+    files = files_of(folder)
+    now = wall_now()
     authority = load(files.authority, files.authority_key)
     renewed = authority is None or needs_renewal(authority, now)
     if authority is None or renewed:

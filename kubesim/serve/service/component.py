@@ -24,7 +24,8 @@ from kubesim.serve.service.supervisor import Supervisor
 from kubesim.sim import Host, Simulation
 from kubesim.sim.trace import Record
 
-HOST, ADDRESS = "this-process", "192.168.49.1"
+HOST = "this-process"
+ADDRESS = "192.168.49.1"
 END_SECONDS_MAX = 5.0
 SILENT = ("fault",)  # What the trace has beyond what is written and refused.
 

@@ -40,7 +40,8 @@ class ComponentMetrics(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """What prometheus_client asks a collector for."""
-        manager, scheduler = self._cluster.running("controller-manager"), self._cluster.running("scheduler")
+        manager = self._cluster.running("controller-manager")
+        scheduler = self._cluster.running("scheduler")
         if isinstance(manager, ControllerManager):
             yield from of_queues([controller.queue for controller in manager.controllers])
         if isinstance(scheduler, Scheduler):

@@ -150,7 +150,8 @@ class Dashboard:
             if next_ != place or pace != clock:
                 content = orjson.dumps({**news, "clock": self._news.clock()})
                 await response.write(b"id: %s\ndata: %s\n\n" % (str(next_).encode(), content))
-                place, clock = next_, pace
+                place = next_
+                clock = pace
             elif not await self._server.news(QUIET_SECONDS):
                 await response.write(b":\n\n")
             await self._server.real_seconds(BATCH_SECONDS)

@@ -60,7 +60,9 @@ class Feed:
         self._wake = wake
         self._asked = wall_seconds()
         past = StoredPast(cluster, changes_max=REMEMBERED_MAX)
-        self._began_ns, self._began, self._revision = past.began_unix_ns, past.begins_ns / 1e9, past.end
+        self._began_ns = past.began_unix_ns
+        self._began = past.begins_ns / 1e9
+        self._revision = past.end
         self._was_off = off_before(past.known_records, self._off())
         self._painter = Painter(self._was_off)
         self._narrator = Narrator(self._add_line, time_of=time_of_day(self._began_ns), remembered=CAUSES_REMEMBERED)
@@ -83,7 +85,8 @@ class Feed:
 
     def everything(self) -> Object:
         """For a page that opens: what was, what has happened since, and where to go on."""
-        place, changes = self._place(), [row for row, _, _ in self._changes]
+        place = self._place()
+        changes = [row for row, _, _ in self._changes]
         return {
             "seed": -1,
             "unixSeconds": self._began_ns / 1e9,
@@ -100,7 +103,8 @@ class Feed:
         """What has happened since, and how far that goes; None if that is no longer known."""
         if self._meanwhile is not None:
             return None
-        next_, first = self._place(), self._forgotten
+        next_ = self._place()
+        first = self._forgotten
         if not (first.changes <= place.changes <= next_.changes and first.lines <= place.lines <= next_.lines):
             return None
         changes = [row for row, _, _ in islice(self._changes, place.changes - first.changes, None)]
@@ -179,7 +183,8 @@ class Feed:
 
     def _off(self) -> list[str]:
         """The nodes whose machine is off, and the parts of the control plane and container runtimes that do not run."""
-        network, hosts = self._cluster.sim.network, self._cluster.faults.hosts
+        network = self._cluster.sim.network
+        hosts = self._cluster.faults.hosts
         machines = [node.name for node in self._cluster.nodes if network.is_down(node.name)]
         processes = [
             (name, process)

@@ -67,7 +67,8 @@ class Guard:
 
     def is_own(self, method: str, headers: Headers) -> bool:
         """Whether a request comes to this machine by its name, and from no page but ours."""
-        host, origin = headers.get("Host", ""), headers.get("Origin")
+        host = headers.get("Host", "")
+        origin = headers.get("Origin")
         if host not in self.hosts or headers.get("Sec-Fetch-Site", "") not in OWN_SOURCES:
             return False
         return origin == f"http://{host}" if origin is not None else method == "GET"

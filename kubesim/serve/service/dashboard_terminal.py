@@ -53,7 +53,8 @@ class PageTerminal:
         self._cluster = cluster
         self._profile = profile
         self._name = new_secret()  # A page that has counted the letters of an earlier shell begins anew.
-        self._text, self._printed = WELCOME, len(WELCOME)
+        self._text = WELCOME
+        self._printed = len(WELCOME)
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
         self._file: Object | None = None
         self._edits = 0
@@ -63,7 +64,8 @@ class PageTerminal:
 
     async def exchange(self, body: Object) -> Object:
         """Takes keys, and returns what is new."""
-        keys, after = body.get("keys", ""), body.get("after") if body.get("shell") == self._name else 0
+        keys = body.get("keys", "")
+        after = body.get("after") if body.get("shell") == self._name else 0
         if not isinstance(keys, str) or not isinstance(after, int):
             raise BadRequestError('"keys" is a text, and "after" the "next" of the last answer')
         if keys:

@@ -37,7 +37,8 @@ class Desk:
         authority, certificate, key = (
             (profile.folder / name).read_bytes() for name in ("ca.crt", "admin.crt", "admin.key")
         )
-        name, server = profile.name, f"https://127.0.0.1:{profile.settings().port}"
+        name = profile.name
+        server = f"https://127.0.0.1:{profile.settings().port}"
         access = Access(
             name, name, name, server, authority=authority, certificate=certificate, key=key, is_sandboxed=True
         )

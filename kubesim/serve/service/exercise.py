@@ -96,12 +96,14 @@ class ServedExercise:
         if isinstance(exercise, Task):
             standing = Standing.of(self._profile)
             goals: Sequence[Result] = standing.goals(exercise)
-            title, question = exercise.title, exercise.question(standing.step)
+            title = exercise.title
+            question = exercise.question(standing.step)
         else:
             assert self._progress is not None, "it has begun"
             assert self._durability is not None, "it has begun"
             goals = await self._durability.confirm(await self._progress.results())
-            title, question = exercise.spec.title, self._text(exercise.spec.question)
+            title = exercise.spec.title
+            question = self._text(exercise.spec.question)
         hints = self._hints()
         given = hints_given(self._profile)
         return {
@@ -154,7 +156,8 @@ class ServedExercise:
         """Keeps {"files": {PATH: TEXT}} as answers. Returns the files it gives, and with None those it asks for."""
         if isinstance(self._exercise, Task):
             return {}
-        spec, given = self._exercise.spec, body.get("files")
+        spec = self._exercise.spec
+        given = body.get("files")
         asked = [goal.file.path for goal in spec.expect if goal.file]
         self._handed_in |= {path: str(given[path]) for path in asked if isinstance(given, dict) and path in given}
         return {**dict.fromkeys(asked), **spec.gives}

@@ -21,10 +21,13 @@ def settings_of(exercise: Exercise | Task, files: Path, seed: int = 0) -> Settin
     nodes: tuple[str, ...]
     addons: tuple[str, ...]
     if isinstance(exercise, Task):
-        nodes, addons, path = exercise.nodes, TASK_ADDONS, exercise.path
+        nodes = exercise.nodes
+        addons = TASK_ADDONS
+        path = exercise.path
     else:
         nodes = tuple(node.name for node in nodes_of(exercise.start.scenario))
-        addons, path = tuple(exercise.spec.cluster.addons), exercise.start.path
+        addons = tuple(exercise.spec.cluster.addons)
+        path = exercise.start.path
     return Settings(
         nodes=nodes,
         addons=addons,

@@ -47,7 +47,10 @@ REVISION_BYTES = 800  # What a revision takes beside its value: its key, its pla
 THINNED_BYTES = 16  # What stays of a forgotten heartbeat: its empty place in the log.
 RECORD_BYTES = 1500
 # Shares of the limit. A decoded object takes some five times its JSON, and the allocator wants room as well.
-STORED_SHARE, AFTER_COMPACTION_SHARE, DECODED_SHARE, STEP_SHARE = 0.6, 0.55, 0.03, 0.01
+STORED_SHARE = 0.6
+AFTER_COMPACTION_SHARE = 0.55
+DECODED_SHARE = 0.03
+STEP_SHARE = 0.01
 LASTING = ("fault", "registry_changed", "etcd_restored")  # What users did: few, and a saved scenario needs them.
 ALL_KEYS = b"\x00"
 SIZE = re.compile(r"(\d+(?:\.\d+)?)\s*([kKMG]i?)?B?")
@@ -77,18 +80,21 @@ class History:
     def look(self) -> None:
         """Counts what came since the last look."""
         self._cluster.observer.flush()  # It holds changes until the loop has nothing to do, which may be never.
-        store, records = self._cluster.etcd.store, len(self._trace.records)
+        store = self._cluster.etcd.store
+        records = len(self._trace.records)
         if (store.revision, records) == (self._seen, self._records):
             return
         first = max(self._seen, store.compacted_revision) + 1  # A client of etcd may compact, too.
         size = sum(map(size_of, store.history(ALL_KEYS, ALL_KEYS, first))) + RECORD_BYTES * (records - self._records)
-        self._seen, self._records = store.revision, records
+        self._seen = store.revision
+        self._records = records
         self._steps.append(Step(self._seen, size, self._cluster.sim.clock.now_ns()))
         self.size_bytes += size
 
     def thin(self) -> None:
         """Of heartbeats that are older than a real etcd's past only the times are kept."""
-        before_ns, trace = self._cluster.sim.clock.now_ns() - FULL_SECONDS * NANOSECONDS_PER_SECOND, self._trace
+        before_ns = self._cluster.sim.clock.now_ns() - FULL_SECONDS * NANOSECONDS_PER_SECOND
+        trace = self._trace
         whole = sum(1 for _ in itertools.takewhile(lambda step: step.revision > self._thinned, reversed(self._steps)))
         for place in range(-whole, 0):
             step = self._steps[place]
@@ -132,7 +138,8 @@ class History:
                 replica.snapshot(min(ENTRIES_KEPT, max(0, self._seen - last.revision)))
 
     def _forget_trace(self, last: Step) -> None:
-        trace, observer = self._trace, self._cluster.observer
+        trace = self._trace
+        observer = self._cluster.observer
         trace.forget_origins_below(last.revision)
         for counts in (observer.seen, observer.deleted):
             for revision in [each for each in counts if each < last.revision]:
@@ -140,7 +147,8 @@ class History:
         for runs in trace.heartbeats.values():
             runs[:-1] = [run for run in runs[:-1] if run[1] >= last.time_ns]
         end = bisect_left(trace.records, last.time_ns, key=lambda record: record.time_ns)
-        old, pods = trace.records[:end], observer.latest.get("Pod", {})
+        old = trace.records[:end]
+        pods = observer.latest.get("Pod", {})
         # As long as a Pod is there, `explain-schedule` knows its last attempt.
         attempts = {each.fields["pod"]: each for each in old if each.event == ATTEMPT and each.fields["pod"] in pods}
         kept = [each for each in old if each.event in LASTING or attempts.get(each.fields.get("pod")) is each]
@@ -168,7 +176,9 @@ def prolong(runs: list[tuple[int, int]], time_ns: int) -> None:
 
 async def keep_history_short(cluster: SimCluster, bytes_max: int) -> None:
     """Looks every virtual minute, and whenever much has been written, until cancelled."""
-    history, is_due, etcd = History(cluster), asyncio.Event(), cluster.etcd
+    history = History(cluster)
+    is_due = asyncio.Event()
+    etcd = cluster.etcd
     written = 0
     observed: WeakSet[MvccStore] = WeakSet()  # Only asked for membership.
 

@@ -57,7 +57,8 @@ BODY_BYTES_MAX = 64 << 10
 COMMANDS = ("kubectl describe", "kubectl events")
 LIST = re.compile(rb'\{"kind":"\w+List"')
 DATE = rb'\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?=(?:\.\d+)?Z")'
-ANY_DATE, DELETION = re.compile(b'(?<=")' + DATE), re.compile(b'(?<="deletionTimestamp":")' + DATE)
+ANY_DATE = re.compile(b'(?<=")' + DATE)
+DELETION = re.compile(b'(?<="deletionTimestamp":")' + DATE)
 
 
 class HttpsServer:

@@ -22,7 +22,8 @@ from kubesim.serve.service.profile import NAME, Profile, write_atomically
 from kubesim.sim.clock import wall_now
 
 HOST = "127.0.0.1"  # The apiserver listens nowhere else, so its real kubelets are here, too.
-FIRST_NODE, KUBELET_PORT = "laptop", 10250
+FIRST_NODE = "laptop"
+KUBELET_PORT = 10250
 CONFIGURATION = "kubelet.yaml"
 
 
@@ -33,7 +34,8 @@ def folder_of(profile: Profile, node: str) -> Path:
 
 def write_files(profile: Profile, node: str, port: int | None = None) -> str:
     """Writes the credentials and the configuration that the node lacks; returns how to use them."""
-    settings, files = profile.settings(), certificates.files_of(profile.folder)
+    settings = profile.settings()
+    files = certificates.files_of(profile.folder)
     if not NAME.fullmatch(node):
         raise ServiceError(f'"{node}" cannot name a node: use at most 63 lower case letters, digits and "-"')
     if node in settings.nodes:
@@ -41,7 +43,8 @@ def write_files(profile: Profile, node: str, port: int | None = None) -> str:
     authority = certificates.load(files.authority, files.authority_key)
     if authority is None or not settings.port:
         raise ServiceError(f"the cluster has never run; `kubesim start -p {profile.name}` first")
-    folder, trusted = folder_of(profile, node).absolute(), str(files.authority.absolute())
+    folder = folder_of(profile, node).absolute()
+    trusted = str(files.authority.absolute())
     folder.mkdir(parents=True, exist_ok=True)
     kubelet = x509.Name(
         [
@@ -73,7 +76,8 @@ def _certify(
     names: list[x509.GeneralName],
 ) -> None:  # fmt: skip
     """Keeps a certificate that is still good: a running kubelet would read the new key beside the old certificate."""
-    files, now = (stem.with_suffix(".crt"), stem.with_suffix(".key")), wall_now()
+    files = (stem.with_suffix(".crt"), stem.with_suffix(".key"))
+    now = wall_now()
     present = certificates.load(*files)
     if present is not None and not certificates.needs_renewal(present, now):
         with suppress(ValueError, TypeError, InvalidSignature):  # The authority is a new one.

@@ -25,7 +25,9 @@ class SpdyStreams:
     """One connection to a kubelet, with a stream for each channel of a session."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, session: Session) -> None:
-        self._reader, self._writer, self._session = reader, writer, session
+        self._reader = reader
+        self._writer = writer
+        self._session = session
         self._framer = Framer()
         self._streams: dict[int, int] = {}  # By channel.
         self._unanswered: set[int] = set()
@@ -71,7 +73,8 @@ class SpdyStreams:
 
     async def _hear_some(self) -> bool:
         """Handles the next bytes; False if there are no more, or they are no SPDY."""
-        data, channels = await self._reader.read(READ_BYTES), {stream: at for at, stream in self._streams.items()}
+        data = await self._reader.read(READ_BYTES)
+        channels = {stream: at for at, stream in self._streams.items()}
         try:
             for frame in self._framer.feed(data):
                 if frame.kind == SYN_REPLY:

@@ -61,7 +61,8 @@ class LoopbackServer:
 
     def wake(self) -> None:
         """Ends the waiting for news."""
-        waiting, self._waiting = self._waiting, {}
+        waiting = self._waiting
+        self._waiting = {}
         for future in waiting:
             settle(future)
 

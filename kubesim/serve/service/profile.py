@@ -33,10 +33,13 @@ from kubesim.serve.service.errors import NoProfileError, ServiceError
 
 DEFAULT_NAME = "kubesim"
 NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
-SPEED_MIN, SPEED_MAX = 0.001, 100_000.0  # Virtual seconds per second.
+# Virtual seconds per second.
+SPEED_MIN = 0.001
+SPEED_MAX = 100_000.0
 NEW_ADDONS = ("default-storageclass", "storage-provisioner")  # On in a new cluster, as on minikube and kind.
 STEP_SECONDS_MAX = 366 * 24 * 3600
-STARTING, ENDING = b"starting", b"ending"
+STARTING = b"starting"
+ENDING = b"ending"
 LOCK_TRIES = 10  # A look at the lock by another command holds it for some microseconds.
 LOCK_RETRY_SECONDS = 0.02
 

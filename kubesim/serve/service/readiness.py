@@ -60,7 +60,8 @@ async def first_line(host: str, port: int, authority: Path) -> bytes:
 @contextmanager
 def follow_boot(cluster: SimCluster, tell: Callable[[dict[str, Any]], None]) -> Iterator[None]:
     """While the block runs, `tell` is called as nodes become Ready."""
-    total, ready = len(cluster.nodes), dict[str, None]()
+    total = len(cluster.nodes)
+    ready = dict[str, None]()
     part = max(1, total // PARTS)
 
     def note(change: Change) -> None:

@@ -35,7 +35,8 @@ class _Configuration(msgspec.Struct, frozen=True):
 
 def request_of(call: KubeletCall) -> tuple[str, list[tuple[str, str]]]:
     """The path and the query of a call, in the kubelet's own names."""
-    options, pod = call.options, f"{call.path}/{call.namespace}/{call.pod}"
+    options = call.options
+    pod = f"{call.path}/{call.namespace}/{call.pod}"
     if not call.pod:
         return call.path.lstrip("/"), []
     if call.path == PORT_FORWARD:
@@ -86,7 +87,8 @@ async def _carry(
 ) -> None:
     """One connection from its beginning to its end."""
     path, query = request_of(call)
-    url, connector = URL(f"https://{address}/{path}").with_query(query), aiohttp.TCPConnector(ssl=context)
+    url = URL(f"https://{address}/{path}").with_query(query)
+    connector = aiohttp.TCPConnector(ssl=context)
     try:
         async with aiohttp.ClientSession(connector=connector, timeout=aiohttp.ClientTimeout()) as pool:
             if not call.pod or call.path not in (ATTACH, EXEC, PORT_FORWARD):

@@ -32,7 +32,8 @@ from kubesim.cluster import SimCluster
 from kubesim.serve.service.errors import ServiceError
 from kubesim.sim.faults import UnknownTargetError
 
-PATH, VARIABLE = "/kubesim/v1/faults", "KUBESIM_FAULTS"
+PATH = "/kubesim/v1/faults"
+VARIABLE = "KUBESIM_FAULTS"
 FAULTS_MAX = 1000
 # Of two reasons with one code the later wins: 409 is Conflict.
 ERRORS_BY_CODE = {kind.code: kind for kind in ERRORS_BY_REASON.values()}

@@ -47,8 +47,10 @@ TOGETHER_SECONDS = 0.25  # What one command does to several objects is one step.
 
 async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files: Files) -> Files:
     """The files of the scenario by their names. `made_of` is its cluster section without the nodes."""
-    past, writer = StoredPast(cluster), ScenarioWriter()
-    expected, components = outcome(cluster, writer), set(cluster.faults.targets())
+    past = StoredPast(cluster)
+    writer = ScenarioWriter()
+    expected = outcome(cluster, writer)
+    components = set(cluster.faults.targets())
     gone = await off_loop(lambda: read_deeds(past, writer, cluster, components))
     steps = writer.steps(TOGETHER_SECONDS, "steps/before", lambda n, obj: f"steps/{n:02d}-{obj['metadata']['name']}")
     changes = [
@@ -70,10 +72,13 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
 
 def read_deeds(past: StoredPast, writer: ScenarioWriter, cluster: SimCluster, components: set[str]) -> list[Object]:
     """Hands the writer what users did; the result are the machines that they have removed."""
-    machines, gone = {node.name for node in cluster.nodes}, {}
+    machines = {node.name for node in cluster.nodes}
+    gone = {}
     own = {*MADE_ANEW, *((obj["kind"], obj["metadata"]["name"]) for addon in ADDONS.values() for obj in addon.objects)}
     for moment in (each for each in past if isinstance(each, Written)):
-        change, origin, seconds = moment.change, moment.origin, (moment.time_ns - cluster.booted_ns) / 1e9
+        change = moment.change
+        origin = moment.origin
+        seconds = (moment.time_ns - cluster.booted_ns) / 1e9
         # An outside program is no component of the cluster, and does not react to another change.
         is_users = origin.by == "kubectl" or (origin.by and origin.by not in components and not origin.causes)
         if change.kind in LEFT_OUT or (change.kind, change.new.name) in own:
@@ -94,7 +99,9 @@ def step_of(record: Record) -> Object:
     if record.event == REGISTRY:
         return {"registry": record.fields["change"]}
     fields = {key.removesuffix("_seconds"): value for key, value in record.fields.items()}
-    verb, name, target = fields.pop("verb"), fields.pop("name"), fields.pop("target", None)
+    verb = fields.pop("verb")
+    name = fields.pop("name")
+    target = fields.pop("target", None)
     fault = Fault.model_validate({"restart" if verb == "start" else verb: [name, target] if target else name, **fields})
     return {"fault": fault.model_dump(mode="json", by_alias=True, exclude_defaults=True)}
 

@@ -45,7 +45,8 @@ class Player:
         name = loaded.scenario.metadata.name
         if self._playing:
             raise ConflictError(f'the scenario "{self._playing}" is being played; one at a time')
-        self._playing, spec = name, loaded.scenario.spec
+        self._playing = name
+        spec = loaded.scenario.spec
         began = self._cluster.sim.clock.timestamp()
         self._sheet = {
             "began": began,

@@ -80,7 +80,8 @@ class Service:
         self._ending: asyncio.Future[int] | None = None  # The signal that ends the run.
         self._booting: asyncio.Task[None] | None = None
         self._described = Description(settings, profile)
-        self._exercise, self._scenario = self._described.exercise, self._described.scenario
+        self._exercise = self._described.exercise
+        self._scenario = self._described.scenario
         self._control_plane = self._described.control_plane
 
     async def run(self) -> int:

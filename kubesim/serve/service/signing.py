@@ -23,7 +23,8 @@ from kubesim.sim.clock import wall_now
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric import rsa
 
-KEY_BITS, EXPONENT = 2048, 65537
+KEY_BITS = 2048
+EXPONENT = 65537
 BACKDATED = timedelta(minutes=5)
 PURPOSES = {  # By their names in `ExtendedKeyUsageOID`.
     "server auth": "SERVER_AUTH",

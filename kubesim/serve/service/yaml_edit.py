@@ -20,7 +20,8 @@ Edit = tuple[int, int, str]  # What stands from here to there is replaced by thi
 def edited(text: str, wanted: yaml.MappingNode) -> str:
     """The text, changed so that it says what the tree says; written anew if that fails, as it may with aliases."""
     with suppress(yaml.YAMLError, ValueError):
-        content, newline = plain(wanted), "\r\n" if "\r\n" in text else "\n"
+        content = plain(wanted)
+        newline = "\r\n" if "\r\n" in text else "\n"
         changed = text
         # PyYAML's own reader counts characters, whichever libyaml is installed. From the end, so that places hold.
         root = yaml.compose(text, Loader=yaml.SafeLoader)
@@ -43,7 +44,8 @@ def _edits(text: str, root: yaml.Node | None, content: dict[str, Any]) -> list[E
     if root is None:  # Nothing, or comments only.
         return [(len(text), len(text), "\n" * (text[-1:] not in "\n") + _block(content, 0) + "\n")]
     assert isinstance(root, yaml.MappingNode), "the tree was read from this text"
-    edits, missing = [], dict(content)
+    edits = []
+    missing = dict(content)
     for key, node in root.value:
         old = plain(node)
         new = missing.pop(str(key.value), old)
@@ -63,7 +65,8 @@ def _edit_of_list(text: str, node: yaml.SequenceNode, old: list[Any], new: list[
         return _appended(text, node, new[len(old) :])
     place = next((place for place, item in enumerate(new) if item != old[place]), len(new))
     item = node.value[place]
-    begin, end = item.start_mark.index, _end(item)
+    begin = item.start_mark.index
+    end = _end(item)
     if len(new) == len(old):
         return begin, end, json.dumps(new[place]) if node.flow_style else _block(new[place], item.start_mark.column)
     if not node.flow_style:
@@ -75,7 +78,8 @@ def _appended(text: str, node: yaml.CollectionNode, more: object) -> Edit:
     if node.flow_style:
         end = _end(_last(node)) if node.value else node.start_mark.index + 1
         return end, end, ", " * bool(node.value) + json.dumps(more)[1:-1]
-    end, column = _line_end(text, _end(node)), node.start_mark.column
+    end = _line_end(text, _end(node))
+    column = node.start_mark.column
     return end, end, "\n" + " " * column + _block(more, column)
 
 

@@ -52,7 +52,8 @@ def requests(spec: Mapping[str, Any]) -> Counter[str]:
 
 def matches_node(pod: Object, node: Object) -> bool:
     """nodeSelector, and one of the required terms."""
-    labels, spec = _labels(node), pod["spec"]
+    labels = _labels(node)
+    spec = pod["spec"]
     if any(labels.get(key) != value for key, value in (spec.get("nodeSelector") or {}).items()):
         return False
     required = ((spec.get("affinity") or {}).get("nodeAffinity") or {}).get(REQUIRED)
@@ -138,7 +139,8 @@ def _terms(pod: Object, kind: str) -> Sequence[Mapping[str, Any]]:
 
 def _means(term: Mapping[str, Any], owner: Object, other: Object, namespaces: Mapping[str, Mapping[str, str]]) -> bool:
     """Whether a term of `owner` speaks of `other`."""
-    listed, selector = term.get("namespaces") or [], term.get("namespaceSelector")
+    listed = term.get("namespaces") or []
+    selector = term.get("namespaceSelector")
     if not listed and selector is None:
         listed = [owner["metadata"]["namespace"]]
     theirs = other["metadata"]["namespace"]
@@ -156,7 +158,8 @@ def _spread(pod: Object, node: Object, others: Placed, nodes: Sequence[Object]) 
     hard = [each for each in constraints if each["whenUnsatisfiable"] == "DoNotSchedule"]
     keys = {each["topologyKey"] for each in hard}
     for constraint in hard:
-        key, selector = constraint["topologyKey"], _counted(constraint, pod)
+        key = constraint["topologyKey"]
+        selector = _counted(constraint, pod)
         counting = [each for each in nodes if keys <= _labels(each).keys() and _counts(constraint, pod, each)]
         domains = {_labels(each)[key]: 0 for each in counting}
         names = {_name(each) for each in counting}
@@ -203,7 +206,8 @@ def selects(selector: Mapping[str, Any] | None, labels: Mapping[str, str]) -> bo
 
 
 def _term_holds(term: Mapping[str, Any], node: Object) -> bool:
-    expressions, fields = term.get("matchExpressions") or (), term.get("matchFields") or ()
+    expressions = term.get("matchExpressions") or ()
+    fields = term.get("matchFields") or ()
     return (
         bool(expressions or fields)
         and all(_holds(each, _labels(node)) for each in expressions)
@@ -212,7 +216,8 @@ def _term_holds(term: Mapping[str, Any], node: Object) -> bool:
 
 
 def _holds(expression: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
-    value, values = labels.get(expression["key"]), expression.get("values") or []
+    value = labels.get(expression["key"])
+    values = expression.get("values") or []
     match expression["operator"]:
         case "In":
             return value in values

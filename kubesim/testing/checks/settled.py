@@ -86,7 +86,8 @@ async def compare_with_history(cluster: SimCluster) -> list[tuple[str, str]]:
     written: dict[tuple[int, bool], list[str]] = {}  # (revision, whether it deletes) -> keys that are observed.
     excused: set[int] = set()
     for event in await events_since(cluster, observer.began_at):
-        key, revision = event.kv.key.decode(), event.kv.mod_revision
+        key = event.kv.key.decode()
+        revision = event.kv.mod_revision
         informer = next((known for prefix, known in informers.items() if key.startswith(prefix)), None)
         if informer is not None:
             written.setdefault((revision, event.type is EventType.DELETE), []).append(key)
@@ -144,7 +145,8 @@ def check_proxies(cluster: SimCluster) -> Iterator[tuple[str, str, str]]:
 
 def is_connected(cluster: SimCluster, node: str) -> bool:
     """Whether a node's kube-proxy runs and can hear the apiserver."""
-    name, network = f"kube-proxy/{node}", cluster.sim.network
+    name = f"kube-proxy/{node}"
+    network = cluster.sim.network
     process = cluster.pod_network.proxy_process(node)
     if process is None or not process.is_running:
         return False
@@ -204,7 +206,8 @@ def check_replica_sets(cluster: SimCluster) -> Iterator[Broken]:
         if owner is not None and is_active(pod.object):
             active[owner["uid"]] = active.get(owner["uid"], 0) + 1
     for replica_set in cluster.all(REPLICA_SETS):
-        wanted, count = replica_set.object["spec"].get("replicas", 1), active.get(replica_set.uid, 0)
+        wanted = replica_set.object["spec"].get("replicas", 1)
+        count = active.get(replica_set.uid, 0)
         if count > wanted:
             about = f"ReplicaSet {replica_set.key}"
             yield "a settled ReplicaSet keeps no more Pods than it wants", about, f"{count} instead of {wanted}"

@@ -45,7 +45,8 @@ class BoundOnce:
         """Compares the node before and after."""
         if change.resource is not PODS or change.old is None:
             return None
-        before, after = node_of(change.old.object), node_of(change.object)
+        before = node_of(change.old.object)
+        after = node_of(change.object)
         if before and before != after and change.old.uid == change.new.uid:
             return f"it was on {before} and is now on {after or 'no node'}"
         return None
@@ -329,7 +330,8 @@ class VolumesHaveOneClaim:
         """Notes claims that are Bound."""
         if change.resource is not PERSISTENT_VOLUME_CLAIMS:
             return None
-        key, volume = change.new.key, change.object["spec"].get("volumeName", "")
+        key = change.new.key
+        volume = change.object["spec"].get("volumeName", "")
         is_bound = (change.object.get("status") or {}).get("phase") == "Bound"
         if not volume:
             return None
@@ -361,7 +363,8 @@ class IdentitiesRunOnce:
         owner = controller_of(change.object)
         if owner is None or owner["kind"] != "StatefulSet":
             return None
-        key, node = change.new.key, change.object["spec"].get("nodeName", "")
+        key = change.new.key
+        node = change.object["spec"].get("nodeName", "")
         if change.verb == DELETED:
             origin = self._origin(change.revision)
             if node and origin is not None and origin.by == f"kubelet/{node}":

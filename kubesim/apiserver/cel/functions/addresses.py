@@ -8,7 +8,8 @@ from typing import Any
 from kubesim.apiserver.cel.functions.overload import Implementation
 from kubesim.apiserver.cel.values import EvaluationError, Opaque
 
-IP, CIDR = "net.IP", "net.CIDR"
+IP = "net.IP"
+CIDR = "net.CIDR"
 Address = ipaddress.IPv4Address | ipaddress.IPv6Address
 Interface = ipaddress.IPv4Interface | ipaddress.IPv6Interface
 

@@ -12,7 +12,8 @@ from kubesim.apiserver.cel.functions.times import duration_text, parse_duration,
 from kubesim.apiserver.cel.types import Type
 from kubesim.apiserver.cel.values import INT_MAX, INT_MIN, UINT_MAX, EvaluationError, Opaque, UInt, type_of
 
-_TRUE, _FALSE = ("1", "t", "T", "true", "TRUE", "True"), ("0", "f", "F", "false", "FALSE", "False")
+_TRUE = ("1", "t", "T", "true", "TRUE", "True")
+_FALSE = ("0", "f", "F", "false", "FALSE", "False")
 _EXPONENT_MAX = 21  # Go writes longer numbers with an exponent.
 
 

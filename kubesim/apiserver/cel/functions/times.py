@@ -45,11 +45,13 @@ def timestamp_text(moment: datetime) -> str:
 def parse_duration(text: str) -> timedelta:
     """Go's way of writing durations."""
     rest = text[1:] if text[:1] in ("-", "+") else text
-    seconds, at = 0.0, 0
+    seconds = 0.0
+    at = 0
     for found in _PART.finditer(rest):
         if found.start() != at:
             break
-        seconds, at = seconds + float(found[1]) * _UNITS[found[2]], found.end()
+        seconds = seconds + float(found[1]) * _UNITS[found[2]]
+        at = found.end()
     if rest != "0" and (not rest or at != len(rest)):
         raise EvaluationError(f'time: invalid duration "{text}"')
     return timedelta(seconds=-seconds if text.startswith("-") else seconds)

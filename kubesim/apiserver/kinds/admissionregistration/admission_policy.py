@@ -30,7 +30,8 @@ from kubesim.apiserver.registry.strategy import Strategy
 REASONS = ("Forbidden", "Invalid", "RequestEntityTooLarge", "Unauthorized")
 MUTATING_OPERATIONS = ("*", "CONNECT", "CREATE", "UPDATE")  # What is deleted cannot be changed.
 REINVOCATIONS = ("IfNeeded", "Never")
-ANNOTATIONS_MAX, ANNOTATION_BYTES_MAX = 20, 5 * 1024
+ANNOTATIONS_MAX = 20
+ANNOTATION_BYTES_MAX = 5 * 1024
 ONE_ITEM = "validations or auditAnnotations must contain at least one item"
 _IDENTIFIER = re.compile(r"[_a-zA-Z][_a-zA-Z0-9]*\Z")
 _VERSION = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
@@ -91,7 +92,8 @@ class ValidatingPolicyStrategy(PolicyStrategy):
 
     def validate_rules(self, obj: Object, spec: Object, compiler: Compiler) -> Problems:
         """Validations and audit annotations."""
-        validations, annotations = spec.get("validations") or (), spec.get("auditAnnotations") or ()
+        validations = spec.get("validations") or ()
+        annotations = spec.get("auditAnnotations") or ()
         if not validations and not annotations:
             return [required("spec.validations", ONE_ITEM), required("spec.auditAnnotations", ONE_ITEM)]
         problems = []
@@ -142,7 +144,8 @@ class MutatingPolicyStrategy(PolicyStrategy):
 def _param_kind(kind: Object) -> Problems:
     path = "spec.paramKind"
     problems = []
-    api_version, name = kind.get("apiVersion") or "", kind.get("kind") or ""
+    api_version = kind.get("apiVersion") or ""
+    name = kind.get("kind") or ""
     group, _, version = api_version.rpartition("/")
     if not api_version:
         problems.append(required(f"{path}.apiVersion"))
@@ -165,7 +168,8 @@ def _param_kind(kind: Object) -> Problems:
 
 def _variable(compiler: Compiler, variable: Object, path: str) -> Problems:
     problems = []
-    name, expression = variable.get("name") or "", variable.get("expression") or ""
+    name = variable.get("name") or ""
+    expression = variable.get("expression") or ""
     if not name.strip():
         problems.append(required(f"{path}.name", "name is not specified"))
     elif not _IDENTIFIER.match(name) or name in RESERVED:
@@ -182,8 +186,10 @@ def _variable(compiler: Compiler, variable: Object, path: str) -> Problems:
 
 def _validation(compiler: Compiler, validation: Object, path: str) -> Problems:
     problems = []
-    expression, message = validation.get("expression") or "", validation.get("message") or ""
-    message_expression, reason = validation.get("messageExpression") or "", validation.get("reason")
+    expression = validation.get("expression") or ""
+    message = validation.get("message") or ""
+    message_expression = validation.get("messageExpression") or ""
+    reason = validation.get("reason")
     if expression.strip():
         problems += check_expression(compiler, expression, f"{path}.expression", (BOOL,))
     else:
@@ -203,7 +209,8 @@ def _validation(compiler: Compiler, validation: Object, path: str) -> Problems:
 
 
 def _annotation(compiler: Compiler, name: str, annotation: Object, path: str) -> Problems:
-    key, expression = annotation.get("key") or "", (annotation.get("valueExpression") or "").strip()
+    key = annotation.get("key") or ""
+    expression = (annotation.get("valueExpression") or "").strip()
     if name:
         whole = f"{name}/{key}"
         problems = [invalid(f"{path}.key", whole, words) for words in qualified_name(whole)]

@@ -74,7 +74,9 @@ class ValidatingPolicyBindingStrategy(MutatingPolicyBindingStrategy):
 def _param_ref(ref: Object) -> Problems:
     path = "spec.paramRef"
     problems = []
-    name, selector, action = ref.get("name") or "", ref.get("selector"), ref.get("parameterNotFoundAction")
+    name = ref.get("name") or ""
+    selector = ref.get("selector")
+    action = ref.get("parameterNotFoundAction")
     if name:
         problems += [invalid(f"{path}.name", name, words) for words in path_segment(name)]
         if selector is not None:

@@ -123,7 +123,9 @@ def validate_selector(selector: Object, path: str) -> Problems:
 
 def _requirement(requirement: Object, path: str) -> Problems:
     problems = []
-    key, operator, values = requirement.get("key", ""), requirement.get("operator", ""), requirement.get("values") or []
+    key = requirement.get("key", "")
+    operator = requirement.get("operator", "")
+    values = requirement.get("values") or []
     if operator in ("In", "NotIn"):
         if not values:
             problems.append(required(f"{path}.values", "must be specified when `operator` is 'In' or 'NotIn'"))

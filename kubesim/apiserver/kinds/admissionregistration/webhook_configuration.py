@@ -32,7 +32,8 @@ SIDE_EFFECTS = ("None", "NoneOnDryRun")
 REINVOCATIONS = ("IfNeeded", "Never")
 VERSIONS = ("v1", "v1beta1")
 SEGMENTS_MIN = 3
-TIMEOUT_MIN, TIMEOUT_MAX = 1, 30
+TIMEOUT_MIN = 1
+TIMEOUT_MAX = 30
 PORT_MAX = 65535
 FORM = "; desired format: https://host[/path]"
 _LABEL = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
@@ -147,7 +148,8 @@ def _versions(versions: Sequence[str], path: str) -> Problems:
 
 
 def _client_config(config: Object, path: str) -> Problems:
-    url, service = config.get("url"), config.get("service")
+    url = config.get("url")
+    service = config.get("service")
     if (url is None) == (service is None):
         return [required(path, "exactly one of url or service is required")]
     return _url(url, f"{path}.url") if url is not None else _service(service or {}, f"{path}.service")

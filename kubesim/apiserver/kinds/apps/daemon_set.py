@@ -115,7 +115,9 @@ def _selector(spec: Object) -> list[FieldError]:
 
 
 def _update_strategy(strategy: Object) -> list[FieldError]:
-    path, kind, rolling = "spec.updateStrategy", strategy.get("type", ""), strategy.get("rollingUpdate")
+    path = "spec.updateStrategy"
+    kind = strategy.get("type", "")
+    rolling = strategy.get("rollingUpdate")
     if kind == ON_DELETE:
         return []
     if kind != ROLLING:
@@ -138,7 +140,8 @@ def _update_strategy(strategy: Object) -> list[FieldError]:
 
 
 def _cells(daemon_set: Object, _now: Moment) -> list[Any]:
-    spec, status = spec_of(daemon_set), status_of(daemon_set)
+    spec = spec_of(daemon_set)
+    status = status_of(daemon_set)
     counted = ("desiredNumberScheduled", "currentNumberScheduled", "numberReady", "updatedNumberScheduled",
                "numberAvailable")  # fmt: skip
     pod_spec = (spec.get("template") or {}).get("spec") or {}

@@ -75,7 +75,8 @@ class DeploymentStrategy(WorkloadStrategy):
         problems += _rollout(spec.get("strategy") or {}, "spec.strategy")
         for name in ("minReadySeconds", "revisionHistoryLimit", "progressDeadlineSeconds"):
             problems += not_negative(spec, name)
-        deadline, ready = spec.get("progressDeadlineSeconds"), spec.get("minReadySeconds", 0)
+        deadline = spec.get("progressDeadlineSeconds")
+        ready = spec.get("minReadySeconds", 0)
         if deadline is not None and deadline <= ready:
             words = "must be greater than minReadySeconds"
             problems.append(invalid("spec.progressDeadlineSeconds", deadline, words))
@@ -83,7 +84,8 @@ class DeploymentStrategy(WorkloadStrategy):
 
 
 def _rollout(strategy: Object, path: str) -> list[FieldError]:
-    kind, rolling = strategy.get("type"), strategy.get("rollingUpdate")
+    kind = strategy.get("type")
+    rolling = strategy.get("rollingUpdate")
     if kind == "Recreate":
         words = "may not be specified when strategy `type` is 'Recreate'"
         return [forbidden(f"{path}.rollingUpdate", words)] if rolling is not None else []
@@ -102,7 +104,8 @@ def _shown_rolling(rolling: Object | None) -> Object | None:
 
 
 def _rolling_update(rolling: Object, path: str) -> list[FieldError]:
-    unavailable, surge = rolling.get("maxUnavailable", 0), rolling.get("maxSurge", 0)
+    unavailable = rolling.get("maxUnavailable", 0)
+    surge = rolling.get("maxSurge", 0)
     problems = int_or_percent(unavailable, f"{path}.maxUnavailable") + int_or_percent(surge, f"{path}.maxSurge")
     if is_nothing(unavailable) and is_nothing(surge):
         words = "may not be 0 when `maxSurge` is 0"
@@ -111,7 +114,8 @@ def _rolling_update(rolling: Object, path: str) -> list[FieldError]:
 
 
 def _cells(deployment: Object, _now: Moment) -> list[Any]:
-    spec, status = spec_of(deployment), status_of(deployment)
+    spec = spec_of(deployment)
+    status = status_of(deployment)
     return [
         f"{status.get('readyReplicas', 0)}/{spec.get('replicas', 0)}",
         status.get("updatedReplicas", 0),

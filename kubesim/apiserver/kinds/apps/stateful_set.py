@@ -117,7 +117,8 @@ class StatefulSetStrategy(WorkloadStrategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """Few fields may change."""
-        spec, before = obj.get("spec") or {}, old.get("spec") or {}
+        spec = obj.get("spec") or {}
+        before = old.get("spec") or {}
         if spec is before:
             return []
         problems = self.validate(obj)
@@ -157,7 +158,9 @@ def _pod_management(spec: Object) -> list[FieldError]:
 
 
 def _update_strategy(strategy: Object) -> list[FieldError]:
-    path, kind, rolling = "spec.updateStrategy", strategy.get("type", ""), strategy.get("rollingUpdate")
+    path = "spec.updateStrategy"
+    kind = strategy.get("type", "")
+    rolling = strategy.get("rollingUpdate")
     if kind == ON_DELETE:
         words = f"only allowed for updateStrategy '{ROLLING}'"
         shown = {
@@ -170,7 +173,8 @@ def _update_strategy(strategy: Object) -> list[FieldError]:
         return [in_order(problem, {"Type": kind, "RollingUpdate": None})] if kind else [required(path)]
     if rolling is None:
         return []
-    partition, unavailable = rolling.get("partition", 0), rolling.get("maxUnavailable")
+    partition = rolling.get("partition", 0)
+    unavailable = rolling.get("maxUnavailable")
     problems = [invalid(f"{path}.rollingUpdate.partition", partition, NOT_NEGATIVE)] if partition < 0 else []
     if unavailable is not None:
         problems += int_or_percent(unavailable, f"{path}.rollingUpdate.maxUnavailable")

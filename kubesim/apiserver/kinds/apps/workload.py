@@ -32,7 +32,8 @@ NOT_PERCENT = (
 )
 MISMATCH = "`selector` does not match template `labels`"
 SELECTOR_EMPTY = "empty selector is invalid for deployment"
-ROLLING, ON_DELETE = "RollingUpdate", "OnDelete"
+ROLLING = "RollingUpdate"
+ON_DELETE = "OnDelete"
 EMPTY = "empty selector is invalid for {}"
 
 
@@ -135,5 +136,6 @@ def in_order(problem: FieldError, shown: Object) -> FieldError:
 
 def replicas_cells(obj: Object) -> list[Any]:
     """Desired, Current and Ready of a ReplicaSet or ReplicationController."""
-    spec, status = spec_of(obj), status_of(obj)
+    spec = spec_of(obj)
+    status = status_of(obj)
     return [spec.get("replicas", 0), status.get("replicas", 0), status.get("readyReplicas", 0)]

@@ -133,7 +133,8 @@ def schedule_problems(schedule: str) -> list[str]:
 
 
 def _cells(cron_job: Object, now: Moment) -> list[Any]:
-    spec, status = spec_of(cron_job), status_of(cron_job)
+    spec = spec_of(cron_job)
+    status = status_of(cron_job)
     last = status.get("lastScheduleTime")
     job_spec = (spec.get("jobTemplate") or {}).get("spec") or {}
     return [

@@ -99,7 +99,8 @@ class JobStrategy(Strategy):
         if spec.get("manualSelector"):
             return
         metadata = obj["metadata"]
-        uid, name = metadata["uid"], metadata.get("name", "")
+        uid = metadata["uid"]
+        name = metadata.get("name", "")
         labels = {**dict.fromkeys(UID_LABELS, uid), **dict.fromkeys(NAME_LABELS, name)}
         template: Object = spec.get("template") or {}
         given = (template.get("metadata") or {}).get("labels") or {}
@@ -151,7 +152,8 @@ def validate_job_spec(spec: Object, path: str) -> list[FieldError]:
 
 def is_halted(job: Object) -> bool:
     """Whether a Job is suspended and none of its Pods is left: its template can then be changed in part."""
-    spec, status = job.get("spec") or {}, job.get("status") or {}
+    spec = job.get("spec") or {}
+    status = job.get("status") or {}
     conditions = {each.get("type"): each.get("status") for each in status.get("conditions") or ()}
     never_ran = not status.get("startTime") or conditions.get("Suspended") == "True"
     return bool(spec.get("suspend")) and never_ran and not status.get("active")
@@ -162,9 +164,11 @@ def validate_job_update(spec: Object, old: Object, *, halted: bool = False, path
     problems = [
         invalid(f"{path}.{name}", spec.get(name), IMMUTABLE) for name in FIXED if spec.get(name) != old.get(name)
     ]
-    template, before = spec.get("template") or {}, old.get("template") or {}
+    template = spec.get("template") or {}
+    before = old.get("template") or {}
     if halted:
-        template, before = without_scheduling(template), without_scheduling(before)
+        template = without_scheduling(template)
+        before = without_scheduling(before)
     if template != before:
         problems.append(invalid(f"{path}.template", spec.get("template"), IMMUTABLE))
     completions = spec.get("completions")
@@ -230,7 +234,8 @@ def _failure_policy(spec: Object, path: str) -> list[FieldError]:
             problems.append(not_supported(f"{where}.action", action, ACTIONS))
         elif action == "FailIndex" and spec.get("backoffLimitPerIndex") is None:
             problems.append(invalid(f"{where}.action", action, "requires the backoffLimitPerIndex to be set"))
-        codes, conditions = rule.get("onExitCodes"), rule.get("onPodConditions")
+        codes = rule.get("onExitCodes")
+        conditions = rule.get("onPodConditions")
         if codes and conditions:
             words = "specifying both OnExitCodes and OnPodConditions is not supported"
             problems.append(invalid(where, rule, words))
@@ -243,7 +248,8 @@ def _failure_policy(spec: Object, path: str) -> list[FieldError]:
 
 def _exit_codes(codes: Object, path: str, names: set[str | None]) -> list[FieldError]:
     problems: list[FieldError] = []
-    operator, values = codes.get("operator"), codes.get("values") or []
+    operator = codes.get("operator")
+    values = codes.get("values") or []
     if operator not in OPERATORS:
         problems.append(not_supported(f"{path}.operator", operator or "", OPERATORS))
     if codes.get("containerName") is not None and codes["containerName"] not in names:
@@ -274,7 +280,8 @@ def _replacement(spec: Object, path: str) -> list[FieldError]:
 def _template(spec: Object, path: str) -> list[FieldError]:
     template: Object = spec.get("template") or {}
     pod_spec: Object = template.get("spec") or {}
-    policy, where = pod_spec.get("restartPolicy"), f"{path}.template.spec.restartPolicy"
+    policy = pod_spec.get("restartPolicy")
+    where = f"{path}.template.spec.restartPolicy"
     problems = validate_template(template, f"{path}.template")
     if policy in (None, "", "Always"):
         problems.append(required(where, VALID_POLICIES))
@@ -286,8 +293,10 @@ def _template(spec: Object, path: str) -> list[FieldError]:
 
 
 def _cells(job: Object, now: Moment) -> list[Any]:
-    spec, status = spec_of(job), status_of(job)
-    started, ended = status.get("startTime"), status.get("completionTime")
+    spec = spec_of(job)
+    status = status_of(job)
+    started = status.get("startTime")
+    ended = status.get("completionTime")
     lasted = ""
     if started:
         end = parse_timestamp_ns(ended) if ended else now

@@ -9,11 +9,14 @@ from kubesim.apiserver.kinds.columns import NAME, Column, Kind, Moment, Printer
 
 
 def _cells(status: Object, _now: Moment) -> list[Any]:
-    words, message, error = "Unknown", "", ""
+    words = "Unknown"
+    message = ""
+    error = ""
     for condition in status.get("conditions") or ():
         if condition.get("type", "") == "Healthy":
             words = "Healthy" if condition.get("status", "") == "True" else "Unhealthy"
-            message, error = condition.get("message", ""), condition.get("error", "")
+            message = condition.get("message", "")
+            error = condition.get("error", "")
     return [words, message, error]
 
 

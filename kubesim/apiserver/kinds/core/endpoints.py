@@ -75,7 +75,9 @@ def _address(address: Object, path: str) -> list[FieldError]:
 
 
 def _port(port: Object, path: str, *, needs_name: bool) -> list[FieldError]:
-    name, number, protocol = port.get("name") or "", port.get("port") or 0, port.get("protocol") or ""
+    name = port.get("name") or ""
+    number = port.get("port") or 0
+    protocol = port.get("protocol") or ""
     problems = each(f"{path}.name", name, dns_label(name)) if name else []
     if needs_name and not name:
         problems.append(required(f"{path}.name"))
@@ -98,7 +100,8 @@ def _list(subsets: Any) -> str:
     shown: list[str] = []
     more = 0
     for subset in subsets:
-        addresses, ports = subset.get("addresses") or (), subset.get("ports") or ()
+        addresses = subset.get("addresses") or ()
+        ports = subset.get("ports") or ()
         if not ports:
             texts = [address.get("ip", "") for address in addresses]
         else:

@@ -47,7 +47,8 @@ def _cells(event: Object, now: Moment) -> list[Any]:
     elif count == 0:
         count = 1
     about = event.get("involvedObject") or {}
-    kind, name = about.get("kind", "").lower(), about.get("name", "")
+    kind = about.get("kind", "").lower()
+    name = about.get("name", "")
     return [
         last,
         event.get("type", ""),

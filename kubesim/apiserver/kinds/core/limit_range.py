@@ -17,7 +17,9 @@ from kubesim.apiserver.kinds.columns import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.resource_names import container_name_problems, name_problems
 
-POD, CONTAINER, CLAIM = "Pod", "Container", "PersistentVolumeClaim"
+POD = "Pod"
+CONTAINER = "Container"
+CLAIM = "PersistentVolumeClaim"
 PARTS = ("max", "min", "default", "defaultRequest", "maxLimitRequestRatio")
 POD_MAY_NOT = "may not be specified when `type` is 'Pod'"
 # (what, than what, where it is told, whose value is shown, the words)
@@ -58,7 +60,8 @@ class LimitRangeStrategy(Strategy):
         problems: list[FieldError] = []
         seen: set[str] = set()
         for index, item in enumerate((obj.get("spec") or {}).get("limits") or ()):
-            path, kind = f"spec.limits[{index}]", item.get("type", "")
+            path = f"spec.limits[{index}]"
+            kind = item.get("type", "")
             problems += _type(kind, f"{path}.type")
             if kind in seen:
                 problems.append(duplicate(f"{path}.type", kind))
@@ -103,7 +106,8 @@ def _values(name: str, values: dict[str, Any], path: str) -> list[FieldError]:
         if low in nano and high in nano and nano[low] > nano[high]:
             problems.append(invalid(f"{path}.{where}[{name}]", shown[whose], words.format(shown[low], shown[high])))
     if "maxLimitRequestRatio" in nano:
-        ratio, at = shown["maxLimitRequestRatio"], f"{path}.maxLimitRequestRatio[{name}]"
+        ratio = shown["maxLimitRequestRatio"]
+        at = f"{path}.maxLimitRequestRatio[{name}]"
         amount = nano["maxLimitRequestRatio"]
         if amount < 1_000_000_000:
             problems.append(invalid(at, ratio, f"ratio {ratio} is less than 1"))
@@ -111,7 +115,8 @@ def _values(name: str, values: dict[str, Any], path: str) -> list[FieldError]:
             words = f"ratio {ratio} is greater than max/min = {nano['max'] / nano['min']:f}"
             problems.append(invalid(at, ratio, words))
     if not _may_overcommit(name) and "default" in nano and nano.get("defaultRequest") not in (None, nano["default"]):
-        default, request = shown["default"], shown["defaultRequest"]
+        default = shown["default"]
+        request = shown["defaultRequest"]
         words = f"default value {default} must equal to defaultRequest value {request} in {name}"
         problems.append(invalid(f"{path}.defaultRequest[{name}]", request, words))
     return problems

@@ -26,7 +26,8 @@ NAME_LABEL = "kubernetes.io/metadata.name"
 def default_namespace(obj: Object) -> Object:
     """A Namespace carries its name as a label."""
     metadata = obj.get("metadata") or {}
-    name, labels = metadata.get("name"), metadata.get("labels") or {}
+    name = metadata.get("name")
+    labels = metadata.get("labels") or {}
     if name and labels.get(NAME_LABEL) != name:
         obj = {**obj, "metadata": {**metadata, "labels": {**labels, NAME_LABEL: name}}}
     return made_at(completed(obj, {"spec": {}}), "status", lambda status: filled(status, {"phase": "Active"}))
@@ -81,7 +82,8 @@ class NamespaceStrategy(Strategy):
 
     def _label(self, obj: Object) -> None:
         metadata = obj["metadata"]
-        labels, name = metadata.get("labels") or {}, metadata.get("name", "")
+        labels = metadata.get("labels") or {}
+        name = metadata.get("name", "")
         if labels.get(NAME_LABEL) != name:
             metadata["labels"] = {**labels, NAME_LABEL: name}
 

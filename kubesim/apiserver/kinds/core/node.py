@@ -36,7 +36,8 @@ _STATUS: Object = {
          "kubeProxyVersion", "operatingSystem", "architecture"), "",
     ),
 }  # fmt: skip
-ROLE_PREFIX, ROLE_LABEL = "node-role.kubernetes.io/", "kubernetes.io/role"
+ROLE_PREFIX = "node-role.kubernetes.io/"
+ROLE_LABEL = "kubernetes.io/role"
 
 
 def default_node(obj: Object) -> Object:
@@ -56,7 +57,8 @@ class NodeStrategy(Strategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """podCIDRs and providerID cannot change once they are set."""
-        spec, before = obj.get("spec") or {}, old.get("spec") or {}
+        spec = obj.get("spec") or {}
+        before = old.get("spec") or {}
         if spec is before:
             return []
         problems = []

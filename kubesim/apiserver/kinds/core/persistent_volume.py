@@ -79,7 +79,8 @@ class VolumeStrategy(Strategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The source cannot change."""
-        spec, before = obj.get("spec") or {}, old.get("spec") or {}
+        spec = obj.get("spec") or {}
+        before = old.get("spec") or {}
         if spec == before:
             return []
         problems = self.validate(obj)
@@ -139,7 +140,8 @@ def _sources(spec: Object) -> list[FieldError]:
 
 
 def _local(source: Object, *, has_nodes: bool) -> list[FieldError]:
-    at, path = "spec.local.path", source.get("path") or ""
+    at = "spec.local.path"
+    path = source.get("path") or ""
     problems = no_backsteps(path, at) if path else [required(at)]
     return problems if has_nodes else [*problems, required("spec.nodeAffinity", "Local volume requires node affinity")]
 
@@ -153,7 +155,8 @@ def _csi(source: Object) -> list[FieldError]:
         if secret is None:
             continue
         for field, rule in (("name", dns_subdomain), ("namespace", dns_label)):
-            at, value = f"spec.csi.{name}.{field}", secret.get(field) or ""
+            at = f"spec.csi.{name}.{field}"
+            value = secret.get(field) or ""
             problems += each(at, value, rule(value)) if value else [required(at)]
     return problems
 
@@ -172,7 +175,8 @@ def volume_warnings(obj: Object) -> list[str]:
 
 
 def _cells(volume: Object, _now: Moment) -> list[Any]:
-    spec, status = spec_of(volume), status_of(volume)
+    spec = spec_of(volume)
+    status = status_of(volume)
     claim = spec.get("claimRef") or {}
     phase = status.get("phase", "")
     return [

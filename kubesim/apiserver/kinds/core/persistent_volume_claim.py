@@ -53,11 +53,13 @@ class ClaimStrategy(Strategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The volume may be named once; a bound claim may ask for more storage and another attributes class."""
-        wanted, before = obj.get("spec") or {}, old.get("spec") or {}
+        wanted = obj.get("spec") or {}
+        before = old.get("spec") or {}
         if wanted == before:
             return []
         problems = self.validate(obj)
-        spec, status = wanted, obj.get("status") or {}
+        spec = wanted
+        status = obj.get("status") or {}
         if not before.get("volumeName"):
             before = with_fields(before, {"volumeName": spec.get("volumeName")})
         if status.get("phase") == "Bound":
@@ -102,9 +104,11 @@ def _with_requests_of(spec: Object, old: Object) -> Object:
 
 
 def _cells(claim: Object, _now: Moment) -> list[Any]:
-    spec, status = spec_of(claim), status_of(claim)
+    spec = spec_of(claim)
+    status = status_of(claim)
     phase = "Terminating" if claim["metadata"].get("deletionTimestamp") else status.get("phase", "")
-    capacity, modes = "", ""
+    capacity = ""
+    modes = ""
     if spec.get("volumeName"):
         modes = access_modes(status.get("accessModes") or ())
         capacity = str((status.get("capacity") or {}).get("storage", ""))

@@ -184,7 +184,8 @@ class _Containers:
             sidecar = container.get("name", "") in self._sidecars
             self._count(container, sidecar)
             state = container.get("state") or {}
-            terminated, waiting = state.get("terminated"), state.get("waiting")
+            terminated = state.get("terminated")
+            waiting = state.get("waiting")
             if terminated is not None and terminated.get("exitCode", 0) == 0:
                 continue
             if sidecar and container.get("started"):
@@ -201,12 +202,14 @@ class _Containers:
         return False
 
     def _main_containers(self, pod: Object) -> None:
-        self.restarts, self.last_restart = self.restartable_restarts, self.last_restartable_restart
+        self.restarts = self.restartable_restarts
+        self.last_restart = self.last_restartable_restart
         running = False
         for container in reversed(status_of(pod).get("containerStatuses") or ()):
             self._count(container, False)
             state = container.get("state") or {}
-            terminated, waiting = state.get("terminated"), state.get("waiting")
+            terminated = state.get("terminated")
+            waiting = state.get("waiting")
             if waiting and waiting.get("reason"):
                 self.reason = waiting["reason"]
             elif terminated is not None:
@@ -254,7 +257,8 @@ def _summary(pod: Object) -> _Containers:
 
 
 def _cells(pod: Object, now: Moment) -> list[Any]:
-    spec, status = spec_of(pod), status_of(pod)
+    spec = spec_of(pod)
+    status = status_of(pod)
     summary = _summary(pod)
     restarts = str(summary.restarts)
     if summary.restarts and summary.last_restart and parse_timestamp_ns(summary.last_restart):
@@ -314,7 +318,9 @@ GATED = {
     "lastProbeTime": None,
     "lastTransitionTime": None,
 }
-GUARANTEED, BURSTABLE, BEST_EFFORT = "Guaranteed", "Burstable", "BestEffort"
+GUARANTEED = "Guaranteed"
+BURSTABLE = "Burstable"
+BEST_EFFORT = "BestEffort"
 QOS_RESOURCES = ("cpu", "memory")
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
@@ -348,13 +354,15 @@ class PodStrategy(Strategy):
         """Reverts changes by the kubelet of owners and quality of service."""
         super().prepare_for_status_update(obj, old)
         keep(obj["metadata"], old["metadata"], "ownerReferences")
-        status, before = obj.get("status") or {}, old.get("status") or {}
+        status = obj.get("status") or {}
+        before = old.get("status") or {}
         if not status.get("qosClass") and before.get("qosClass"):
             obj["status"] = {**status, "qosClass": before["qosClass"]}
 
     def validate(self, obj: Object) -> list[FieldError]:
         """The spec; containers to look around with come later."""
-        spec, name = obj.get("spec") or {}, obj["metadata"].get("name") or ""
+        spec = obj.get("spec") or {}
+        name = obj["metadata"].get("name") or ""
         return self._shapes.problems(spec, lambda: self._problems(spec, name)) if name else self._problems(spec, name)
 
     def _problems(self, spec: Object, name: str) -> list[FieldError]:
@@ -368,7 +376,8 @@ class PodStrategy(Strategy):
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """The name and the spec."""
-        spec, metadata = obj.get("spec") or {}, obj["metadata"]
+        spec = obj.get("spec") or {}
+        metadata = obj["metadata"]
         found = name_warnings(metadata["name"], "the Pod's hostname")
         if metadata.get("annotations"):
             return found + pod_warnings(spec, metadata)
@@ -376,7 +385,8 @@ class PodStrategy(Strategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """Only a few fields may change."""
-        spec, before = obj.get("spec") or {}, old.get("spec") or {}
+        spec = obj.get("spec") or {}
+        before = old.get("spec") or {}
         if spec is before or spec == before:
             return []
         problems = validate_pod_spec(spec, "spec", obj["metadata"]["name"]) + validate_only_pod(spec)
@@ -401,13 +411,16 @@ def qos_class(spec: Object) -> str:
 
     The resources of the Pod as a whole decide alone, if it has any; else those of every container.
     """
-    anything, guaranteed = False, True
+    anything = False
+    guaranteed = True
     whole = spec.get("resources")
     containers = (*(spec.get("containers") or ()), *(spec.get("initContainers") or ()))
     for resources in [whole] if whole is not None else [each.get("resources") or {} for each in containers]:
-        requests, limits = resources.get("requests") or {}, resources.get("limits") or {}
+        requests = resources.get("requests") or {}
+        limits = resources.get("limits") or {}
         for name in QOS_RESOURCES:
-            request, limit = milli(requests.get(name, 0)), milli(limits.get(name, 0))
+            request = milli(requests.get(name, 0))
+            limit = milli(limits.get(name, 0))
             anything = anything or bool(request or limit)
             guaranteed = guaranteed and bool(limit) and request in (0, limit)
             if name in requests and request != limit:

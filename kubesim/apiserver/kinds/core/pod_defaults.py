@@ -214,7 +214,8 @@ def _host_ports(container: Object) -> Object:
 def pod_level_resources(spec: Object) -> Object:
     """The spec with defaults for the resources of the Pod as a whole."""
     own: Object = spec.get("resources") or {}
-    limits, requests = own.get("limits") or {}, own.get("requests") or {}
+    limits = own.get("limits") or {}
+    requests = own.get("requests") or {}
     if not limits and not requests:
         return spec
     pages = {

@@ -89,7 +89,8 @@ class ResourceQuotaStrategy(Strategy):
 
 
 def _scopes(spec: Object, hard: list[str]) -> list[FieldError]:
-    scopes, path = list(spec.get("scopes") or ()), "spec.scopes"
+    scopes = list(spec.get("scopes") or ())
+    path = "spec.scopes"
     problems = []
     for scope in scopes:
         if scope not in SCOPES:
@@ -99,7 +100,8 @@ def _scopes(spec: Object, hard: list[str]) -> list[FieldError]:
 
 
 def _selector(spec: Object, hard: list[str]) -> list[FieldError]:
-    selector, path = spec.get("scopeSelector"), "spec.scopeSelector.matchExpressions"
+    selector = spec.get("scopeSelector")
+    path = "spec.scopeSelector.matchExpressions"
     if selector is None:
         return []
     expressions: list[Object] = selector.get("matchExpressions") or []
@@ -115,7 +117,8 @@ def _selector(spec: Object, hard: list[str]) -> list[FieldError]:
 
 
 def _operator(scope: str, expression: Object, path: str) -> list[FieldError]:
-    operator, values = expression.get("operator", ""), expression.get("values") or []
+    operator = expression.get("operator", "")
+    values = expression.get("values") or []
     problems = []
     if scope in ONLY_EXISTS and operator != EXISTS:
         problems.append(invalid(f"{path}.operator", operator, MUST_EXIST))
@@ -145,7 +148,8 @@ def _conflicts(scopes: Iterable[str], path: str, shown: object) -> list[FieldErr
 
 def _cells(quota: Object, _now: Moment) -> list[Any]:
     status = status_of(quota)
-    hard, used = status.get("hard") or {}, status.get("used") or {}
+    hard = status.get("hard") or {}
+    used = status.get("used") or {}
     limits: list[str] = []
     requests: list[str] = []
     for name in sorted(hard):

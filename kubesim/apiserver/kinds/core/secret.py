@@ -18,7 +18,8 @@ from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Pri
 from kubesim.apiserver.kinds.core.config_map import BYTES_MAX, ConfigMapStrategy, size_of
 
 TLS = "kubernetes.io/tls"
-OPAQUE, SERVICE_ACCOUNT_TOKEN = "Opaque", "kubernetes.io/service-account-token"
+OPAQUE = "Opaque"
+SERVICE_ACCOUNT_TOKEN = "kubernetes.io/service-account-token"
 ACCOUNT_NAME = "kubernetes.io/service-account.name"
 # type → the keys that its data must have.
 KEYS = {
@@ -27,7 +28,8 @@ KEYS = {
     "kubernetes.io/dockercfg": (".dockercfg",),
     "kubernetes.io/dockerconfigjson": (".dockerconfigjson",),
 }
-BASIC_AUTH, BASIC_KEYS = "kubernetes.io/basic-auth", ("username", "password")
+BASIC_AUTH = "kubernetes.io/basic-auth"
+BASIC_KEYS = ("username", "password")
 JSON_TYPES = ("kubernetes.io/dockercfg", "kubernetes.io/dockerconfigjson")
 REDACTED = "<secret contents redacted>"
 CERTIFICATE_MISSING = "tls: failed to find any PEM data in certificate input"
@@ -64,7 +66,8 @@ class SecretStrategy(ConfigMapStrategy):
 
     def validate(self, obj: Object) -> list[FieldError]:
         """The keys of the type."""
-        type_, data = obj.get("type", OPAQUE), obj.get("data") or {}
+        type_ = obj.get("type", OPAQUE)
+        data = obj.get("data") or {}
         problems = validate_secret_data(data)
         wrong_keys = len(problems)
         problems += [required(f"data[{key}]") for key in KEYS.get(type_, ()) if key not in data]

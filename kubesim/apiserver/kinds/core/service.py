@@ -59,7 +59,9 @@ from kubesim.sim import Simulation
 
 AFFINITY_SECONDS = 10800
 SERVICE_NETWORK = IPv4Network("10.96.0.0/12")
-NODE_PORT_FIRST, NODE_PORT_LAST, NODE_PORT_FIRST_DRAWN = 30000, 32767, 30086
+NODE_PORT_FIRST = 30000
+NODE_PORT_LAST = 32767
+NODE_PORT_FIRST_DRAWN = 30086
 
 
 def default_service(obj: Object) -> Object:
@@ -126,7 +128,8 @@ class ServiceStrategy(Strategy):
     def prepare_for_update(self, obj: Object, old: Object) -> None:
         """Keeps allocated values that the update leaves out, and clears fields that the new type does not need."""
         super().prepare_for_update(obj, old)
-        spec, before = obj.get("spec") or {}, old["spec"]
+        spec = obj.get("spec") or {}
+        before = old["spec"]
         changed = without_idle_fields(with_allocated_values(_normalized(spec, before), before), before)
         if changed is not spec:
             obj["spec"] = changed
@@ -209,7 +212,8 @@ class ServiceStrategy(Strategy):
             except PoolError as error:
                 problem = invalid("spec.clusterIPs", [address], str(error))
                 raise refuse(self.resource, obj["metadata"]["name"], [problem]) from None
-        spec["clusterIP"], spec["clusterIPs"] = address, [address]
+        spec["clusterIP"] = address
+        spec["clusterIPs"] = [address]
         spec.setdefault("ipFamilies", ["IPv4"])
         spec.setdefault("ipFamilyPolicy", "SingleStack")
 
@@ -238,7 +242,8 @@ class ServiceStrategy(Strategy):
 
 def _normalized(spec: Object, before: Object) -> Object:
     """The spec with `clusterIPs` adjusted if only `clusterIP` has changed."""
-    address, addresses = spec.get("clusterIP"), spec.get("clusterIPs")
+    address = spec.get("clusterIP")
+    addresses = spec.get("clusterIPs")
     if address == before.get("clusterIP") or not addresses or addresses != before.get("clusterIPs"):
         return spec
     if address:

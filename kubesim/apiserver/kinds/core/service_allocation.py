@@ -20,7 +20,10 @@ from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 
 HEADLESS = "None"
-CLUSTER_IP, NODE_PORT, LOAD_BALANCER, EXTERNAL_NAME = "ClusterIP", "NodePort", "LoadBalancer", "ExternalName"
+CLUSTER_IP = "ClusterIP"
+NODE_PORT = "NodePort"
+LOAD_BALANCER = "LoadBalancer"
+EXTERNAL_NAME = "ExternalName"
 TYPES = (CLUSTER_IP, EXTERNAL_NAME, LOAD_BALANCER, NODE_PORT)
 ADDRESS_FIELDS = ("ipFamilies", "ipFamilyPolicy")
 DRAWS_MAX = 64
@@ -123,7 +126,8 @@ class Pool:
     """Numbers from `first` to `last`, each with at most one holder. Draws come from `first_drawn` on."""
 
     def __init__(self, first: int, last: int, first_drawn: int, random: Random) -> None:
-        self.first, self.last = first, last
+        self.first = first
+        self.last = last
         self._first_drawn = first_drawn
         self._random = random
         self._used: dict[int, None] = {}

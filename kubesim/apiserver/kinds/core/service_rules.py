@@ -66,7 +66,8 @@ def validate_addresses(spec: Object) -> list[FieldError]:
     if spec.get("type") == EXTERNAL_NAME:
         return []
     problems: list[FieldError] = []
-    given, first = cluster_ips(spec), spec.get("clusterIP") or ""
+    given = cluster_ips(spec)
+    first = spec.get("clusterIP") or ""
     if spec.get("clusterIPs") and first != given[0]:
         words = "first value must match `clusterIP`" if first else "must be empty when `clusterIP` is not specified"
         problems.append(invalid("spec.clusterIPs", given, words))
@@ -127,7 +128,9 @@ def _one_family(spec: Object, families: list[str]) -> list[FieldError]:
 
 def validate_service(spec: Object) -> list[FieldError]:
     """What is wrong with a Service."""
-    kind, headless, ports = spec.get("type") or "", is_headless(spec), spec.get("ports") or []
+    kind = spec.get("type") or ""
+    headless = is_headless(spec)
+    ports = spec.get("ports") or []
     problems: list[FieldError] = []
     if not ports and not headless and kind != EXTERNAL_NAME:
         problems.append(required("spec.ports"))
@@ -171,7 +174,9 @@ def _type(spec: Object, kind: str, *, headless: bool) -> list[FieldError]:
 
 def _port(entry: Object, at: str, names: set[str], *, needs_name: bool) -> list[FieldError]:
     problems: list[FieldError] = []
-    name, number, protocol = entry.get("name") or "", entry.get("port") or 0, entry.get("protocol") or ""
+    name = entry.get("name") or ""
+    number = entry.get("port") or 0
+    protocol = entry.get("protocol") or ""
     if name:
         problems += each(f"{at}.name", name, dns_label(name))
         if name in names:
@@ -213,7 +218,8 @@ def _ports_together(ports: list[Object], kind: str) -> list[FieldError]:
 
 
 def _affinity(spec: Object) -> list[FieldError]:
-    affinity, config = spec.get("sessionAffinity") or "", spec.get("sessionAffinityConfig")
+    affinity = spec.get("sessionAffinity") or ""
+    config = spec.get("sessionAffinityConfig")
     at = "spec.sessionAffinityConfig"
     if affinity not in AFFINITIES:
         where = "spec.sessionAffinity"
@@ -226,7 +232,8 @@ def _affinity(spec: Object) -> list[FieldError]:
         return [required(at, words)]
     if config.get("clientIP") is None:
         return [required(f"{at}.clientIP", words)]
-    seconds, where = config["clientIP"].get("timeoutSeconds"), f"{at}.clientIP.timeoutSeconds"
+    seconds = config["clientIP"].get("timeoutSeconds")
+    where = f"{at}.clientIP.timeoutSeconds"
     if seconds is None:
         return [required(where, words)]
     if 0 < seconds <= AFFINITY_SECONDS_MAX:
@@ -245,7 +252,8 @@ def _ranges(spec: Object, kind: str) -> list[FieldError]:
 
 def _traffic(spec: Object, kind: str) -> list[FieldError]:
     problems: list[FieldError] = []
-    external, at = spec.get("externalTrafficPolicy") or "", "spec.externalTrafficPolicy"
+    external = spec.get("externalTrafficPolicy") or ""
+    at = "spec.externalTrafficPolicy"
     if kind not in (NODE_PORT, LOAD_BALANCER) and not (kind == CLUSTER_IP and spec.get("externalIPs")):
         if external:
             problems.append(invalid(at, external, "may only be set for externally-accessible services"))
@@ -254,7 +262,8 @@ def _traffic(spec: Object, kind: str) -> list[FieldError]:
     if check := spec.get("healthCheckNodePort"):
         at = "spec.healthCheckNodePort"
         problems += each(at, check, port_number(check)) if needs_health_check(spec) else [invalid(at, check, HEALTH)]
-    internal, at = spec.get("internalTrafficPolicy"), "spec.internalTrafficPolicy"
+    internal = spec.get("internalTrafficPolicy")
+    at = "spec.internalTrafficPolicy"
     if internal not in (None, *TRAFFIC_POLICIES):
         problems.append(not_supported(at, internal, TRAFFIC_POLICIES))
     distribution = spec.get("trafficDistribution")
@@ -290,7 +299,8 @@ def _kept(name: str, now: list[str], before: list[str], unset: str) -> list[Fiel
 def service_warnings(obj: Object) -> list[str]:
     """Warnings about a Service that is valid."""
     spec: Object = obj.get("spec") or {}
-    kind, headless = spec.get("type"), is_headless(spec) and spec.get("type") == CLUSTER_IP
+    kind = spec.get("type")
+    headless = is_headless(spec) and spec.get("type") == CLUSTER_IP
     external = spec.get("externalIPs") or ()
     found = []
     if "service.kubernetes.io/topology-aware-hints" in (obj["metadata"].get("annotations") or {}):

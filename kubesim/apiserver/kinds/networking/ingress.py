@@ -43,7 +43,8 @@ from kubesim.apiserver.validation.addresses import parse_address
 
 IS_DEFAULT = ("ingressclass.kubernetes.io/is-default-class",)
 PATH_TYPES = ("Exact", "ImplementationSpecific", "Prefix")
-NOT_IN_PATHS, NOT_AT_END = ("//", "/./", "/../", "%2f", "%2F"), ("/..", "/.")
+NOT_IN_PATHS = ("//", "/./", "/../", "%2f", "%2F")
+NOT_AT_END = ("/..", "/.")
 ABSOLUTE = "must be an absolute path"
 SCOPES = ("Cluster", "Namespace")
 CONTROLLER_LENGTH_MAX = 250
@@ -99,7 +100,8 @@ class IngressClassStrategy(Strategy):
 
 def validate_ingress(spec: Object) -> list[FieldError]:
     """What is wrong with the spec of an Ingress."""
-    rules, backend = spec.get("rules") or [], spec.get("defaultBackend")
+    rules = spec.get("rules") or []
+    backend = spec.get("defaultBackend")
     problems: list[FieldError] = []
     if not rules and backend is None:
         problems.append(invalid("spec", spec.get("rules"), "either `defaultBackend` or `rules` must be specified"))
@@ -139,7 +141,8 @@ def _rule(rule: Object, path: str) -> list[FieldError]:
 
 
 def _path(entry: Object, at: str) -> list[FieldError]:
-    kind, text = entry.get("pathType"), entry.get("path") or ""
+    kind = entry.get("pathType")
+    text = entry.get("path") or ""
     where = f"{at}.path"
     if kind is None:
         return [required(f"{at}.pathType", "pathType must be specified")]
@@ -157,14 +160,16 @@ def _path(entry: Object, at: str) -> list[FieldError]:
 
 
 def _backend(backend: Object, path: str) -> list[FieldError]:
-    service, resource = backend.get("service"), backend.get("resource")
+    service = backend.get("service")
+    resource = backend.get("resource")
     if resource is not None:
         if service is not None:
             return [invalid(path, "", "cannot set both resource and service backends")]
         return _reference(resource, f"{path}.resource")
     if service is None:
         return [invalid(path, "", "resource or service backend is required")]
-    at, name = f"{path}.service", service.get("name") or ""
+    at = f"{path}.service"
+    name = service.get("name") or ""
     problems = each(f"{at}.name", name, dns_label(name)) if name else [required(f"{at}.name")]
     port: Object = service.get("port") or {}
     if port.get("name") and port.get("number"):
@@ -181,7 +186,8 @@ def _reference(reference: Object, path: str) -> list[FieldError]:
     if reference.get("apiGroup") is not None:
         problems += each(f"{path}.apiGroup", reference["apiGroup"], dns_subdomain(reference["apiGroup"]))
     for name in ("kind", "name"):
-        at, value = f"{path}.{name}", reference.get(name) or ""
+        at = f"{path}.{name}"
+        value = reference.get(name) or ""
         problems += each(at, value, path_segment(value)) if value else [required(at)]
     return problems
 
@@ -196,7 +202,8 @@ def ingress_annotation_problems(annotation: str | None, name: str | None) -> lis
 
 def validate_ingress_class(spec: Object) -> list[FieldError]:
     """What is wrong with the spec of an IngressClass."""
-    at, controller = "spec.controller", spec.get("controller") or ""
+    at = "spec.controller"
+    controller = spec.get("controller") or ""
     problems = [] if controller else [required(at)]
     if controller:
         if len(controller) > CONTROLLER_LENGTH_MAX:
@@ -215,7 +222,8 @@ def validate_ingress_class(spec: Object) -> list[FieldError]:
 
 def _parameters(parameters: Object, path: str) -> list[FieldError]:
     problems = _reference(parameters, path)
-    scope, namespace = parameters.get("scope"), parameters.get("namespace")
+    scope = parameters.get("scope")
+    namespace = parameters.get("namespace")
     if scope not in SCOPES:
         at = f"{path}.scope"
         return [*problems, not_supported(at, scope, SCOPES) if scope is not None else required(at)]

@@ -67,7 +67,9 @@ def validate_network_policy(spec: Object) -> list[FieldError]:
 
 def _port(entry: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
-    protocol, port, end = entry.get("protocol"), entry.get("port"), entry.get("endPort")
+    protocol = entry.get("protocol")
+    port = entry.get("port")
+    end = entry.get("endPort")
     if protocol not in (None, *PROTOCOLS):
         problems.append(not_supported(f"{path}.protocol", protocol, PROTOCOLS))
     at = f"{path}.endPort"

@@ -117,14 +117,16 @@ def _inner(element: str, walk: Walk, before: Any, after: Any, taken: FieldSet, r
 
 
 def _lists(walk: Walk, old: list[Any], new: list[Any], taken: FieldSet, removed: FieldSet) -> None:
-    item, node = walk.item, walk.node
+    item = walk.item
+    node = walk.node
     assert node is not None, "only a type says that the items of a list have names"
     if walk.key and are_pairs(walk.key, old, new):  # The usual case: conditions, containers.
         for index, after in enumerate(new):
             if old[index] is not after:
                 _values(item_element(node, index, after), item, old[index], after, taken, removed)
         return
-    befores, afters = _by_element(walk, old), _by_element(walk, new)
+    befores = _by_element(walk, old)
+    afters = _by_element(walk, new)
     for element, after in afters.items():
         before = befores.get(element)
         if before is None and len(after) == 1:

@@ -26,7 +26,10 @@ import orjson
 from kubesim.api.schema.node import ANY, INT_OR_STRING, LIST, MAP, OBJECT, QUANTITY, SCHEMA_OR_OTHER, Node
 
 CACHE_SIZE = 4096  # Elements have addresses and uids in them, so a cluster that runs for days fills any cache.
-FIELD, KEY, VALUE, INDEX = "f:", "k:", "v:", "i:"
+FIELD = "f:"
+KEY = "k:"
+VALUE = "v:"
+INDEX = "i:"
 # Go's JSON encoder does this for the sake of HTML.
 _HTML = {ord("<"): "\\u003c", ord(">"): "\\u003e", ord("&"): "\\u0026", 0x2028: "\\u2028", 0x2029: "\\u2029"}
 # The order among kinds of elements, and of values: numbers, strings, booleans, lists, maps, null.
@@ -75,7 +78,8 @@ def value_element(value: Any) -> str:
 @lru_cache(CACHE_SIZE)
 def sort_key(element: str) -> tuple[Any, ...]:
     """Elements compare as these do."""
-    prefix, text = element[:2], element[2:]
+    prefix = element[:2]
+    text = element[2:]
     if prefix == FIELD:
         return 0, text
     if prefix == INDEX:
@@ -93,7 +97,8 @@ def canonical(element: str) -> str:
         raise ElementError("key must be 2 characters long:")
     if element[1] != ":":
         raise ElementError(f"missing colon: {element}")
-    prefix, text = element[:2], element[2:]
+    prefix = element[:2]
+    text = element[2:]
     if prefix not in _ORDER:
         return ""
     if prefix == FIELD:
@@ -118,7 +123,8 @@ def path_text(path: Iterable[str]) -> str:
 
 def element_text(element: str) -> str:
     """One element as messages show it."""
-    prefix, text = element[:2], element[2:]
+    prefix = element[:2]
+    text = element[2:]
     if prefix == FIELD:
         return f".{text}"
     if prefix == INDEX:

@@ -88,7 +88,9 @@ def _merge_lists(node: Node, live: list[Any], config: list[Any]) -> list[Any]:
         if left < len(befores) and right < len(afters):
             if befores[left] == afters[right]:
                 take(befores[left])
-                left, right, turn = left + 1, right + 1, turn + 1
+                left = left + 1
+                right = right + 1
+                turn = turn + 1
                 continue
             if befores[left] in wanted and following is not None and following != befores[left]:
                 left += 1

@@ -112,7 +112,8 @@ NEVER = ("no", "none", "false")
 
 def workload(context: Context, name: str, objects: list[Object]) -> Object:
     """The workload of a service; what its Pods refer to is added to `objects`."""
-    service, own = context.services[name], context.names[name]
+    service = context.services[name]
+    own = context.names[name]
     pod = pod_spec(context, name, objects)
     # Compose sets no REDIS_PORT=tcp://… for a service called redis, and programs take such variables for their own.
     pod["enableServiceLinks"] = False
@@ -192,7 +193,8 @@ NETWORK_LABEL = "network/"
 
 def services_of(context: Context, name: str) -> list[Object]:
     """The Service of a service, and one for each other name that it is reached by."""
-    own, service = context.names[name], context.services[name]
+    own = context.names[name]
+    service = context.services[name]
     spec: dict[str, Any] = {"selector": {"app": own}}
     ports = context.ports(name)
     if ports:

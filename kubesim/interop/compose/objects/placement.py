@@ -11,12 +11,14 @@ from kubesim.interop.compose.objects.context import Context, filled
 from kubesim.interop.compose.schema import Service
 
 CONSTRAINT = re.compile(r"\s*([\w./-]+)\s*(==|!=)\s*(\S+)\s*")
-HOSTNAME, CONTROL_PLANE = "kubernetes.io/hostname", "node-role.kubernetes.io/control-plane"
+HOSTNAME = "kubernetes.io/hostname"
+CONTROL_PLANE = "node-role.kubernetes.io/control-plane"
 
 
 def resources_of(service: Service) -> Object:
     """Requests and limits of a container."""
-    limits, reserved = service.deploy.resources.limits, service.deploy.resources.reservations
+    limits = service.deploy.resources.limits
+    reserved = service.deploy.resources.reservations
     return filled(
         {
             "requests": _amounts(reserved.cpus, reserved.memory or service.mem_reservation),
@@ -46,14 +48,17 @@ def placement_of(context: Context, name: str) -> dict[str, Any]:
     """The fields of a Pod that choose its node."""
     placement = context.services[name].deploy.placement
     selector: dict[str, str] = {}
-    expressions, tolerations = [], []
+    expressions = []
+    tolerations = []
     for text in placement.constraints:
         found = CONSTRAINT.fullmatch(text)
         label = _label(found[1], found[3]) if found is not None else None
         if found is None or label is None:
             context.say(name, f'the constraint "{text}" is lost')
             continue
-        key, value, same = label[0], label[1], (found[2] == "==") == label[2]
+        key = label[0]
+        value = label[1]
+        same = (found[2] == "==") == label[2]
         if same:
             selector[key] = value
             if key == CONTROL_PLANE:

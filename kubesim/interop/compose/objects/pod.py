@@ -30,7 +30,8 @@ SYSTEM_USERS = {"root": 0, "nobody": 65534}
 def pod_spec(context: Context, name: str, objects: list[Object]) -> Object:
     """The Pod's spec; the configuration and the claims that it refers to are added to `objects`."""
     service = context.services[name]
-    first, mounts = _init_containers(context, name, objects), mounts_of(context, name, objects)
+    first = _init_containers(context, name, objects)
+    mounts = mounts_of(context, name, objects)
     volumes = {volume["name"]: volume for _, others in first for volume in others.volumes.values()}
     return filled(
         {
@@ -98,7 +99,8 @@ def _container(context: Context, name: str, mounts: Mounts, objects: list[Object
 
 def _init_containers(context: Context, name: str, objects: list[Object]) -> list[tuple[Object, Mounts]]:
     """What runs before a service's container, in order, and the volumes that it needs."""
-    service, found = context.services[name], []
+    service = context.services[name]
+    found = []
     for other, dependency in service.depends_on.items():
         if other not in context.services:
             continue
@@ -114,7 +116,8 @@ def _init_containers(context: Context, name: str, objects: list[Object]) -> list
 
 def _waiting(context: Context, name: str) -> Object:
     """Ends when a service is ready: only then does its name lead to a Pod."""
-    own, ports = context.names[name], [port for port, protocol in context.ports(name) if protocol == "TCP"]
+    own = context.names[name]
+    ports = [port for port, protocol in context.ports(name) if protocol == "TCP"]
     line = WAIT_FOR_PORT.format(name=own, port=ports[0]) if ports else ""
     line = line or WAIT_FOR_NAME.format(name=own, folder=ACCOUNT_FOLDER)
     return {"name": f"wait-for-{own}", "image": WAITING_IMAGE, "command": ["sh", "-c", line]}
@@ -138,7 +141,8 @@ def _hook_container(context: Context, name: str, number: int, mounts: Mounts) ->
 
 def _hooks(context: Context, name: str) -> Object:
     """`post_start` and `pre_stop`; Kubernetes has one command of each."""
-    service, found = context.services[name], {}
+    service = context.services[name]
+    found = {}
     for field, key in (("post_start", "postStart"), ("pre_stop", "preStop")):
         hooks: list[Hook] = getattr(service, field)
         if hooks:
@@ -332,7 +336,9 @@ class Mounts(msgspec.Struct, frozen=True):
 
 def mounts_of(context: Context, name: str, objects: list[Object]) -> Mounts:
     """The volumes of a service; the claims and files that they refer to are added to `objects`."""
-    service, found, skipped = context.services[name], Mounts({}, []), set[str]()
+    service = context.services[name]
+    found = Mounts({}, [])
+    skipped = set[str]()
     for mount in service.volumes:
         if any(mount.target.startswith(f"{folder}/") for folder in skipped) and not mount.source:
             continue  # It kept a folder of the image free from a folder of the user's machine.
@@ -400,7 +406,8 @@ def _claim(context: Context, name: str, objects: list[Object]) -> None:
 
 def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
     """Mounts what Compose takes from the user's machine."""
-    path, build = Path(mount.source), context.services[service].build
+    path = Path(mount.source)
+    build = context.services[service].build
     if build is not None and (path == Path(build.context) or path.is_relative_to(build.context)) and path.is_dir():
         context.say(service, f"{mount.target}: {path.name}/ is not mounted; the image has the code")
         return False

@@ -17,7 +17,9 @@ from kubesim.lessons.scenario.schema import Fault
 
 OUTPUT_SHOWN = 300
 CONTROL_PLANE = "control-plane"
-NODE, KUBELET, LINK = "node", "kubelet", "link"
+NODE = "node"
+KUBELET = "kubelet"
+LINK = "link"
 # What makes a fault undone at the end of a run.
 UNDOES = {"crash": "restart", "stop": "restart", "pause": "resume", "partition": "repair"}
 

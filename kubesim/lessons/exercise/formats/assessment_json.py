@@ -23,7 +23,9 @@ from kubesim.lessons.scenario import ScenarioError
 FILE = "assessment.json"
 ANSWER_HEADING = re.compile(r"^#+ *Question +(\w+)[^\n]*\n", re.MULTILINE | re.IGNORECASE)
 WORKERS_MAX = 100
-SERVER, AGENT = "k3d-cluster-server-0", "k3d-cluster-agent-"  # Questions name the nodes of the cluster there.
+# Questions name the nodes of the cluster there.
+SERVER = "k3d-cluster-server-0"
+AGENT = "k3d-cluster-agent-"
 
 
 def read(path: Path) -> Task:
@@ -69,7 +71,8 @@ def question(path: Path, fields: Fields, solutions: dict[str, str]) -> Step:
 
 def verification(path: Path, fields: Fields) -> Path | None:
     """The script of a check. One that is missing gives no points, as in CK-X, and does not stop the exam."""
-    name, folder = "verificationScriptFile", "scripts/validation"
+    name = "verificationScriptFile"
+    folder = "scripts/validation"
     return fields.files(name, folder=folder)[0] if (path.parent / folder / fields.text(name)).exists() else None
 
 

@@ -43,7 +43,8 @@ def read(path: Path) -> Task:
         steps = [Step("Introduction", "", (), ())]
     if not steps:
         raise ScenarioError(f"{path}: details.steps is missing, so there is nothing to do")
-    intro, finish = step(details.part("intro"), 0), step(details.part("finish"), 0)
+    intro = step(details.part("intro"), 0)
+    finish = step(details.part("finish"), 0)
     first = steps[0]
     text = "\n\n".join(filter(None, (intro.text, first.text)))
     steps[0] = first._replace(text=text, setup=(*intro.setup, *first.setup))
@@ -74,9 +75,12 @@ def step(fields: Fields, number: int) -> Step:
 
 def home_files(path: Path, assets: Fields) -> tuple[dict[str, Path], tuple[str, ...]]:
     """Where in the home folder each asset goes that belongs there, and those that `chmod` lets their owner run."""
-    root, found, programs = path.resolve().parent / "assets", {}, []
+    root = path.resolve().parent / "assets"
+    found = {}
+    programs = []
     for each in assets.parts("host01"):
-        pattern, target = each.needed("file"), each.text("target")
+        pattern = each.needed("file")
+        target = each.text("target")
         if (home := ROOTS_HOME.match(target)) is None:
             continue
         if pattern.startswith("/") or ".." in pattern.split("/"):

@@ -49,7 +49,8 @@ def script(path: Path, task: Fields, field: str, usual: str) -> tuple[Path, ...]
 
 def answer_check(part: Fields) -> Check:
     """One entry of `expect`."""
-    wanted, unwanted = part.text("contains"), part.text("notContains")
+    wanted = part.text("contains")
+    unwanted = part.text("notContains")
     try:
         re.compile(wanted or unwanted or part.refuse("contains", "is missing"))
     except re.error as error:

@@ -25,7 +25,8 @@ ON_NODES = {"kubelet": "kubelet", "kube-proxy": "kube-proxy", "container-runtime
 
 def states(cluster: SimCluster) -> list[Object]:
     """The processes of the control plane, and whether each runs."""
-    host, etcd = cluster.faults.hosts[CONTROL_PLANE], cluster.etcd
+    host = cluster.faults.hosts[CONTROL_PLANE]
+    etcd = cluster.etcd
     members = etcd.cluster.processes() if isinstance(etcd, Balancer) else []
     processes = dict.fromkeys((*members, *cluster.apiserver_processes, *host.processes.values()))
     lone = State.STOPPED if cluster.sim.network.is_down(etcd.name) else State.RUNNING
@@ -43,7 +44,8 @@ async def switch(
     if missing := [process for process in processes if process not in known]:
         raise NotFoundError(f'this cluster has no "{missing[0]}"')
     if not processes:  # An etcd of one member has no machine that could be switched off.
-        network, etcd = cluster.sim.network, cluster.etcd.name
+        network = cluster.sim.network
+        etcd = cluster.etcd.name
         cluster.sim.trace.emit("fault", verb=verb, name=etcd)
         (network.take_down if verb == "stop" else network.bring_up)(etcd)
     for process in processes:

@@ -55,7 +55,8 @@ def _service(found: Any, port: Any) -> Object:
 
 async def packet_way(cluster: SimCluster, body: Object) -> Object:
     """The way of a packet: {"from", "to", "namespace"}."""
-    source, target = str(body.get("from") or ""), str(body.get("to") or "")
+    source = str(body.get("from") or "")
+    target = str(body.get("to") or "")
     if not source or not target:
         raise BadRequestError('say from where and to where: {"from": "pod/web", "to": "db:5432"}')
     try:

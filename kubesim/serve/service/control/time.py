@@ -123,7 +123,9 @@ class TimeControl:
         """Lets components go on until one of them has changed something; what that was, in words."""
         if self._steps:
             raise ConflictError("another step is under way; `kubesim pause` ends it")
-        observer, origins, changes = self._cluster.observer, self._cluster.sim.trace.origins, list[Change]()
+        observer = self._cluster.observer
+        origins = self._cluster.sim.trace.origins
+        changes = list[Change]()
         unsubscribe = observer.listen(changes.append)
         try:
             while True:

@@ -83,7 +83,8 @@ class Watching:
 
     def lines(self, body: Body) -> Fields:
         """The answer for {"tell", "after"}."""
-        how_much, after = body.get("tell", "story"), body.get("after")
+        how_much = body.get("tell", "story")
+        after = body.get("after")
         if how_much not in TELLING:
             raise BadRequestError(f'"{how_much}" cannot be told; there is {", ".join(TELLING)}')
         if after is not None and (isinstance(after, bool) or not isinstance(after, int) or after < 0):

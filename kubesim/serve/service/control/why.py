@@ -89,7 +89,8 @@ def resource_and_name(past: Past, wanted: str) -> tuple[Resource, str]:
     """`pod/web-1`, `deploy/web`, or a Pod's name alone."""
     kind, slash, name = wanted.partition("/")
     if not slash:
-        kind, name = "pods", wanted
+        kind = "pods"
+        name = wanted
     if not name:
         raise BadRequestError('say which object, for instance "pod/web-1"')
     resource = PODS if kind == "pods" else find_resource(kind) or past.custom_resource(kind)
@@ -105,7 +106,8 @@ def some_of(names: list[str]) -> str:
 
 def moment(clock: Clock, text: str) -> int:
     """The virtual time that a user means: a date, a time of day (the last one before now), or how long ago."""
-    now_ns, began_ns = clock.now_ns(), clock.unix_ns() - clock.now_ns()
+    now_ns = clock.now_ns()
+    began_ns = clock.unix_ns() - clock.now_ns()
     ago = AGO.fullmatch(text)
     if ago is not None and text:
         hours, minutes, seconds = (float(part or 0) for part in ago.groups())
