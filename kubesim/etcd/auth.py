@@ -50,7 +50,8 @@ class AuthState(msgspec.Struct, frozen=True, array_like=True):
         """Whether a user may read (or write) every key of a range."""
         if not self.enabled or self.is_root(user):
             return True
-        reached, end = key, end_of(key, range_end)
+        reached = key
+        end = end_of(key, range_end)
         for first, last in sorted(self._ranges(user, kind)):
             if first <= reached and (last is None or reached < last):
                 if last is None or (end is not None and end <= last):
@@ -75,7 +76,8 @@ class AuthChangedError(EtcdError):
     """Another change came first: look, and make yours from there."""
 
     message = "etcdserver: users or roles have changed meanwhile"
-    reason, code = "Aborted", 10
+    reason = "Aborted"
+    code = 10
 
 
 def end_of(key: bytes, range_end: bytes) -> bytes | None:

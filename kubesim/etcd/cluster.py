@@ -37,7 +37,8 @@ from kubesim.etcd.store import MvccStore
 from kubesim.sim import Process, Simulation, next_turn
 
 TICK_SECONDS = 0.1  # --heartbeat-interval; an election timeout is ten of them.
-REPLACE_RETRY_SECONDS, REPLACE_TRIES_MAX = 1.0, 3600
+REPLACE_RETRY_SECONDS = 1.0
+REPLACE_TRIES_MAX = 3600
 FIRST_ADDRESS = 200  # 192.168.49.200: out of the way of nodes.
 
 
@@ -191,11 +192,15 @@ class Cluster:
 
     def _trace_leader(self) -> None:
         """Records in the trace which leader a majority follows, or that there is none."""
-        leading, running, members = self.replicas.get(self.leader), len(self.replicas), len(self.names)
+        leading = self.replicas.get(self.leader)
+        running = len(self.replicas)
+        members = len(self.names)
         following = sum(replica.raft.leader == leading.raft.id for replica in self.replicas.values()) if leading else 0
-        now, is_elected = ("", 0, running), False
+        now = ("", 0, running)
+        is_elected = False
         if leading is not None and 2 * following > members:
-            now, is_elected = (self.leader, following, running), leading.raft.term > self._term
+            now = (self.leader, following, running)
+            is_elected = leading.raft.term > self._term
             self._term = leading.raft.term
             if not is_elected and following < running:
                 return  # Some members do not follow the leader yet, or prepare another election.
@@ -253,7 +258,8 @@ class Cluster:
     async def _change_members(self, name: str) -> None:
         """What an administrator does: `etcdctl member remove` and `member add`, as soon as there is a leader."""
         for _ in range(REPLACE_TRIES_MAX):
-            leader, number = self.replicas.get(self.leader), self.disks[name].number
+            leader = self.replicas.get(self.leader)
+            number = self.disks[name].number
             if leader is not None:
                 voters = leader.raft.conf_state.voters
                 gone = [voter for voter in voters if self._names[voter] == name and voter != number]

@@ -42,105 +42,120 @@ class EmptyKeyError(EtcdError):
     """Every request names a key; the smallest one is a zero byte."""
 
     message = "etcdserver: key is not provided"
-    reason, code = "InvalidArgument", 3
+    reason = "InvalidArgument"
+    code = 3
 
 
 class KeyNotFoundError(EtcdError):
     """To keep a key's value or lease there must be a key."""
 
     message = "etcdserver: key not found"
-    reason, code = "InvalidArgument", 3
+    reason = "InvalidArgument"
+    code = 3
 
 
 class ValueProvidedError(EtcdError):
     """Either keep the value or bring a new one."""
 
     message = "etcdserver: value is provided"
-    reason, code = "InvalidArgument", 3
+    reason = "InvalidArgument"
+    code = 3
 
 
 class LeaseProvidedError(EtcdError):
     """Either keep the lease or bring a new one."""
 
     message = "etcdserver: lease is provided"
-    reason, code = "InvalidArgument", 3
+    reason = "InvalidArgument"
+    code = 3
 
 
 class DuplicateKeyError(EtcdError):
     """A key can change only once in a transaction: its state at a revision would be ambiguous."""
 
     message = "etcdserver: duplicate key given in txn request"
-    reason, code = "InvalidArgument", 3
+    reason = "InvalidArgument"
+    code = 3
 
 
 class TooManyOperationsError(EtcdError):
     """Split the transaction."""
 
     message = "etcdserver: too many operations in txn request"
-    reason, code = "InvalidArgument", 3
+    reason = "InvalidArgument"
+    code = 3
 
 
 class RequestTooLargeError(EtcdError):
     """Store something smaller; the limit is --max-request-bytes of a real member."""
 
     message = "etcdserver: request is too large"
-    reason, code = "InvalidArgument", 3
+    reason = "InvalidArgument"
+    code = 3
 
 
 class CompactedError(EtcdError):
     """What was overwritten before the compacted revision is gone. Read the latest, go on from there."""
 
     message = "etcdserver: mvcc: required revision has been compacted"
-    reason, code = "OutOfRange", 11
+    reason = "OutOfRange"
+    code = 11
 
 
 class FutureRevisionError(EtcdError):
     """That revision does not exist yet."""
 
     message = "etcdserver: mvcc: required revision is a future revision"
-    reason, code = "OutOfRange", 11
+    reason = "OutOfRange"
+    code = 11
 
 
 class LeaseNotFoundError(EtcdError):
     """Grant a new lease and write the keys again."""
 
     message = "etcdserver: requested lease not found"
-    reason, code = "NotFound", 5
+    reason = "NotFound"
+    code = 5
 
 
 class LeaseExistsError(EtcdError):
     """Choose another id, or none and let etcd choose."""
 
     message = "etcdserver: lease already exists"
-    reason, code = "FailedPrecondition", 9
+    reason = "FailedPrecondition"
+    code = 9
 
 
 class LeaseTtlTooLargeError(EtcdError):
     """A lease lasts at most 9,000,000,000 seconds."""
 
     message = "etcdserver: too large lease TTL"
-    reason, code = "OutOfRange", 11
+    reason = "OutOfRange"
+    code = 11
 
 
 class NoSpaceError(EtcdError):
     """Make room on the disk that holds the log, and the next write succeeds. Upstream: the alarm NOSPACE."""
 
     message = "etcdserver: mvcc: database space exceeded"
-    reason, code = "ResourceExhausted", 8
+    reason = "ResourceExhausted"
+    code = 8
 
 
 class StoppedError(EtcdError):
     """The log cannot be written, and not for lack of room. A restart reads back what it holds."""
 
     message = "etcdserver: server stopped"
-    reason, code = "Unavailable", 14
+    reason = "Unavailable"
+    code = 14
 
 
 class RequestTimedOutError(EtcdError):
     """The request or its answer was lost. A write may have happened: read before you try again."""
 
     message = "etcdserver: request timed out"
-    reason, code = "Unavailable", 14
+    reason = "Unavailable"
+    code = 14
     definite = False
 
 

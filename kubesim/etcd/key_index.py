@@ -126,7 +126,8 @@ class RevisionLog:
     def copy(self) -> RevisionLog:
         """The log as it is now."""
         log = RevisionLog()
-        log.first, log._entries = self.first, self._entries.copy()
+        log.first = self.first
+        log._entries = self._entries.copy()
         return log
 
     def forget(self, kv: KeyValue) -> None:

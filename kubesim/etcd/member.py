@@ -188,7 +188,8 @@ class Member(EtcdClient):
 
     def _apply(self, request: WriteRequest, answer: asyncio.Future[Any] | None, failure: EtcdError | None) -> None:
         """Carries out a request that was logged, unless that failed, and answers it before its watch events leave."""
-        response, self._woken = None, []
+        response = None
+        self._woken = []
         if failure is None:
             try:
                 response = self.machine.apply(request)
@@ -199,7 +200,8 @@ class Member(EtcdClient):
                 answer.set_result(response)
             else:
                 answer.set_exception(failure)
-        woken, self._woken = self._woken, None
+        woken = self._woken
+        self._woken = None
         for watch in woken:
             watch.wake()
 
@@ -403,7 +405,8 @@ class Committer:
         """Brings what waits to the disk, all of it at once, until nothing waits."""
         try:
             while self._waiting:
-                group, self._waiting = self._waiting, []
+                group = self._waiting
+                self._waiting = []
                 failure: EtcdError | None = None
                 try:
                     await off_loop(self._storage.sync)

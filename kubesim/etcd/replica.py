@@ -105,7 +105,8 @@ class Replica(Member):
         self._answers: dict[int, asyncio.Future[Any]] = {}  # Requests and reads that wait, by number.
         self._reads: list[tuple[int, int]] = []  # Reads that wait for an index to be applied: (index, number).
         self._leader_changed: asyncio.Future[None] = sim.loop.create_future()
-        self._leader, self._elected_at = 0, -ELECTION_SECONDS
+        self._leader = 0
+        self._elected_at = -ELECTION_SECONDS
         self._begun: Ready | None = None  # The disk is busy with it, or there is no room to keep what it commits.
         self._is_working = False
         self._ticks_without_leader = 0
@@ -269,7 +270,8 @@ class Replica(Member):
         """
         self._number += 1
         began = self._loop.time()
-        number, answer = self._number, self._loop.create_future()
+        number = self._number
+        answer = self._loop.create_future()
         self._answers[number] = answer
         try:
             is_asked = self._is_taken(ask, number)
@@ -327,7 +329,8 @@ class ReplicaDisk:
     def save(self, ready: Ready) -> None:
         """Keeps what has to be kept before Raft's promises leave."""
         if ready.snapshot is not None:
-            self.snapshot, self.entries = ready.snapshot, []
+            self.snapshot = ready.snapshot
+            self.entries = []
         if ready.entries:  # A new leader may have something else where there were entries already.
             del self.entries[ready.entries[0].index - self.snapshot.index - 1 :]
             self.entries += ready.entries

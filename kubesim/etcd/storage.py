@@ -33,7 +33,9 @@ from kubesim.sim.tasks import next_turn
 
 FORMAT = 2  # 1 was one file for the whole state: `kubesim.etcd.snapshot`.
 KEYS_PER_RECORD = 256
-SNAPSHOT, LOG, UNFINISHED = ".snap", ".wal", ".tmp"
+SNAPSHOT = ".snap"
+LOG = ".wal"
+UNFINISHED = ".tmp"
 LOG_BYTES_MAX = 64 << 20
 
 
@@ -97,7 +99,8 @@ class Storage:
 
     def restore(self, machine: StateMachine) -> None:
         """Brings a new state machine to where the last one was."""
-        header, store = self._header, machine.store
+        header = self._header
+        store = machine.store
         decode_keys = msgspec.msgpack.Decoder(tuple[KeyValue, ...]).decode
         install(machine, header.revision, header.leases, (kv for record in self._keys for kv in decode_keys(record)))
         machine.auth = header.auth
@@ -107,7 +110,8 @@ class Storage:
             with suppress(EtcdError):
                 machine.apply(decode_entry(record).request)
         store.compacted_revision = max(store.compacted_revision, header.revision)
-        self._keys, self._requests = [], []
+        self._keys = []
+        self._requests = []
 
     def append(self, unix_ns: int, request: WriteRequest) -> None:
         """Keeps a request; NoSpaceError or StoppedError if that is not possible, and then nothing is kept of it."""
@@ -174,7 +178,8 @@ class Storage:
                 raise DamagedError(path, 0, f"what was written before it, from request {self.index + 1} on, is missing")
             if contents.torn and path is not paths[-1]:
                 raise DamagedError(path, contents.size, "its end is missing")
-            self.torn, size = contents.torn, contents.size
+            self.torn = contents.torn
+            size = contents.size
             if contents.records:
                 header_of(path, contents.records[0])
                 self._requests += contents.records[1:]
@@ -194,7 +199,8 @@ class Storage:
     def _begin_log(self) -> None:
         """From here on requests go into a new log, unless the present one is still empty."""
         if self.index > self._first:
-            old, self._log = self._log, self._new_log()
+            old = self._log
+            self._log = self._new_log()
             self._first = self.index
             old.close()
 
@@ -206,7 +212,8 @@ def discard_damaged(folder: Path) -> list[str]:
     there is kept beside, in files that end in `.damaged`. DamagedError if the beginning of a snapshot is lost.
     """
     lost = [path.name for path in sorted(folder.glob(f"*{SNAPSHOT}")) if wal.repair(path, keeps_rest=True)]
-    is_broken, logs = False, sorted(folder.glob(f"*{LOG}"))
+    is_broken = False
+    logs = sorted(folder.glob(f"*{LOG}"))
     for path in logs:
         if is_broken:
             path.rename(f"{path}{wal.DAMAGED}")

@@ -44,7 +44,8 @@ from kubesim.etcd.txn import Branch, check_put, check_txn, choose, in_range, pla
 Observer = Callable[[int, list[Event]], None]
 Response = RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse
 
-_PUT, _DELETE = EventType.PUT, EventType.DELETE
+_PUT = EventType.PUT
+_DELETE = EventType.DELETE
 
 
 class MvccStore:
@@ -106,7 +107,8 @@ class MvccStore:
         """Takes over the next revision of another store, whose leases are no concern of this one."""
         changes: list[Event] = []
         for event in events:
-            key, previous = event.kv.key, self._index.latest.get(event.kv.key)
+            key = event.kv.key
+            previous = self._index.latest.get(event.kv.key)
             if event.type is _DELETE:
                 self._delete(key, changes)
             else:
@@ -162,7 +164,9 @@ class MvccStore:
     def _range(self, request: RangeRequest, latest_revision: int) -> RangeResponse:
         if request.options is not None:
             return arranged(request, lambda plain: self._range(plain, latest_revision))
-        key, limit, revision = request.key, request.limit, request.revision
+        key = request.key
+        limit = request.limit
+        revision = request.revision
         latest = self._index.latest
         if 0 < revision < latest_revision:
             kvs = self._index.range_at(key, request.range_end, revision)
@@ -197,8 +201,10 @@ class MvccStore:
         return TxnResponse(0, step.succeeded, self._run(step, changes))
 
     def _put(self, request: PutRequest, changes: list[Event]) -> PutResponse:
-        revision, key = self.revision + 1, request.key
-        value, lease = request.value, request.lease
+        revision = self.revision + 1
+        key = request.key
+        value = request.value
+        lease = request.lease
         previous = self._index.latest.get(key)
         if previous is not None:
             value = previous.value if request.ignore_value else value
@@ -296,7 +302,8 @@ PROPERTIES: dict[SortTarget, Callable[[KeyValue], Any]] = {
 
 def arranged(request: RangeRequest, read: Callable[[RangeRequest], RangeResponse]) -> RangeResponse:
     """The answer to a request with options. `read` answers one without."""
-    options, limit = request.options, request.limit
+    options = request.options
+    limit = request.limit
     assert options is not None, "the store answers the others itself"
     reads_all = limit <= 0 or replace(options, sort_target=SortTarget.KEY) != RangeOptions()
     response = read(replace(request, options=None, keys_only=False, limit=0 if reads_all else limit + 1))

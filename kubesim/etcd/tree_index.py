@@ -138,7 +138,10 @@ class StoreView:
     def __init__(
         self, living: list[bytes], dead: list[bytes], histories: dict[bytes, KeyIndex], log: RevisionLog
     ) -> None:
-        self._living, self._dead, self._histories, self._log = living, dead, histories, log
+        self._living = living
+        self._dead = dead
+        self._histories = histories
+        self._log = log
 
     def keys(self, prefix: bytes) -> list[bytes]:
         """The keys that begin so, deleted ones too, sorted."""

@@ -42,9 +42,14 @@ OPERATIONS_MAX = 128
 REQUEST_BYTES_MAX = 1_572_864  # 1.5 MiB
 
 # Looking up a member of an Enum class costs more than the comparison that follows.
-_MOD, _VERSION, _CREATE = CompareTarget.MOD, CompareTarget.VERSION, CompareTarget.CREATE
-_VALUE, _LEASE = CompareTarget.VALUE, CompareTarget.LEASE
-_EQUAL, _NOT_EQUAL, _GREATER = CompareResult.EQUAL, CompareResult.NOT_EQUAL, CompareResult.GREATER
+_MOD = CompareTarget.MOD
+_VERSION = CompareTarget.VERSION
+_CREATE = CompareTarget.CREATE
+_VALUE = CompareTarget.VALUE
+_LEASE = CompareTarget.LEASE
+_EQUAL = CompareResult.EQUAL
+_NOT_EQUAL = CompareResult.NOT_EQUAL
+_GREATER = CompareResult.GREATER
 
 _MISSING = KeyValue(b"", b"", 0, 0, 0)
 
@@ -97,7 +102,9 @@ def holds(compare: Compare, index: TreeIndex) -> bool:
 
 
 def _holds_for(compare: Compare, kv: KeyValue) -> bool:
-    actual, operand, result = _property(kv, compare.target), compare.operand, compare.result
+    actual = _property(kv, compare.target)
+    operand = compare.operand
+    result = compare.result
     if result is _EQUAL:
         return bool(actual == operand)
     if result is _NOT_EQUAL:
@@ -122,7 +129,9 @@ def plain_put(request: TxnRequest) -> PutRequest | None:
     """
     if len(request.compare) != 1 or len(request.success) != 1 or len(request.failure) != 1:
         return None
-    compare, put, get = request.compare[0], request.success[0], request.failure[0]
+    compare = request.compare[0]
+    put = request.success[0]
+    get = request.failure[0]
     if type(put) is not PutRequest or type(get) is not RangeRequest or not put.key == compare.key == get.key:
         return None
     if compare.target is not _MOD or compare.result is not _EQUAL or compare.range_end or get.range_end:
@@ -198,7 +207,8 @@ def _written(operations: Sequence[Operation]) -> _Written:
     written = _Written({}, [(op.key, op.range_end) for op in operations if isinstance(op, DeleteRangeRequest)])
     for operation in operations:
         if isinstance(operation, TxnRequest):
-            then, otherwise = _written(operation.success), _written(operation.failure)
+            then = _written(operation.success)
+            otherwise = _written(operation.failure)
             for key in then.puts:
                 written.add(key)
             for key in otherwise.puts:

@@ -108,7 +108,8 @@ def read(path: Path) -> Contents:
     """Every whole record of a log; DamagedError if one of them is not what was written."""
     content = path.read_bytes()
     records: list[bytes] = []
-    position, end = 0, len(content)
+    position = 0
+    end = len(content)
     while position < end:
         if end - position < FRAME.size:
             break

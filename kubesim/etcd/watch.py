@@ -23,7 +23,8 @@ from kubesim.etcd.watcher_group import WatcherGroup
 
 EVENTS_MAX = 1024  # Buffered for one watcher, and sent in one response, except that revisions stay whole.
 
-_PUT, _DELETE = EventType.PUT, EventType.DELETE
+_PUT = EventType.PUT
+_DELETE = EventType.DELETE
 
 
 class Watcher:
@@ -133,7 +134,8 @@ class WatchHub:
             self._fall_behind(watcher, revision + 1)
 
     def _take_events(self, watcher: Watcher) -> WatchResponse:
-        events, watcher.buffer = tuple(watcher.buffer), []
+        events = tuple(watcher.buffer)
+        watcher.buffer = []
         watcher.heard_since_tick = True
         revision = self._store.revision
         if not watcher.synced and not watcher.canceled:
@@ -143,7 +145,8 @@ class WatchHub:
 
     def _catch_up(self, watcher: Watcher) -> None:
         """Fills the buffer from history; the watcher is synced if that reaches the present."""
-        store, reached = self._store, watcher.next_revision - 1
+        store = self._store
+        reached = watcher.next_revision - 1
         if watcher.next_revision < store.compacted_revision:
             watcher.compacted_revision = store.compacted_revision
             self._end(watcher)

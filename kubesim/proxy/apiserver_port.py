@@ -27,7 +27,8 @@ from kubesim.api.wire import BearerToken, Request, Response, Transport
 ADDRESS = "kubernetes.default.svc"
 PUBLIC = ("/healthz", "/livez", "/readyz")
 VERSION = {"major": "1", "minor": str(KUBERNETES_MINOR), "gitVersion": KUBERNETES_VERSION, "platform": "linux/amd64"}
-PLAIN_TEXT, JSON = "text/plain; charset=utf-8", "application/json"
+PLAIN_TEXT = "text/plain; charset=utf-8"
+JSON = "application/json"
 VERBS = {"DELETE": "delete", "PATCH": "patch", "POST": "create", "PUT": "update"}
 NAMES = ("kubernetes", "kubernetes.default", ADDRESS, f"{ADDRESS}.cluster.local", "10.96.0.1")
 DAY_SECONDS = 86400

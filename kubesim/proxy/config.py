@@ -9,7 +9,9 @@ import msgspec
 
 from kubesim.api.services import HEADLESS_SERVICE
 
-IPTABLES, IPVS, NFTABLES = "iptables", "ipvs", "nftables"
+IPTABLES = "iptables"
+IPVS = "ipvs"
+NFTABLES = "nftables"
 MODES = (IPTABLES, IPVS, NFTABLES)
 IPVS_DEPRECATION = (  # Since 1.35, in the log of kube-proxy and in an Event about its node.
     "The ipvs proxier is now deprecated and may be removed in a future release. Please use 'nftables' instead."

@@ -28,7 +28,8 @@ from kubesim.proxy.table import Categories
 
 MARK = "0x4000/0x4000"
 WHOLE = 1 << 31  # iptables counts probabilities in 2^31ths, which is why a third is printed as 0.33333333349.
-NEW, AFTER_DNAT = "NEW", "RELATED,ESTABLISHED,DNAT"
+NEW = "NEW"
+AFTER_DNAT = "RELATED,ESTABLISHED,DNAT"
 
 
 class Rule(NamedTuple):
@@ -123,8 +124,11 @@ def network(address: str) -> str:
 
 # -- iptables ------------------------------------------------------------------------------------------
 
-SERVICES, EXTERNAL, NODE_PORTS = "KUBE-SERVICES", "KUBE-EXTERNAL-SERVICES", "KUBE-NODEPORTS"
-MARK_MASQ, FIREWALL = "KUBE-MARK-MASQ", "KUBE-PROXY-FIREWALL"
+SERVICES = "KUBE-SERVICES"
+EXTERNAL = "KUBE-EXTERNAL-SERVICES"
+NODE_PORTS = "KUBE-NODEPORTS"
+MARK_MASQ = "KUBE-MARK-MASQ"
+FIREWALL = "KUBE-PROXY-FIREWALL"
 Rules = dict[str, list[Rule]]  # By chain.
 
 
@@ -201,7 +205,8 @@ def _plan(port: ServicePort, found: Categories) -> _Plan:
 
 def _entrances(plan: _Plan, rules: PortRules) -> None:
     """The rules that find the Service by address."""
-    port, services = plan.port, rules.nat.setdefault(SERVICES, [])
+    port = plan.port
+    services = rules.nat.setdefault(SERVICES, [])
     if plan.internal:
         target = plan.svl if port.internal_local else plan.svc
         services.append(
@@ -224,7 +229,8 @@ def _entrances(plan: _Plan, rules: PortRules) -> None:
 
 def _refusals(plan: _Plan, rules: PortRules) -> None:
     """The rules that answer for a Service without endpoints: REJECT if there are none at all, DROP if none is here."""
-    port, exist = plan.port, plan.found.exist
+    port = plan.port
+    exist = plan.found.exist
     target, comment = (
         ("DROP", f"{plan.name} has no local endpoints") if exist else ("REJECT", f"{plan.name} has no endpoints")
     )
@@ -305,9 +311,12 @@ def _endpoint_chain(plan: _Plan, ip: str, address: str) -> list[Rule]:
 # marked gets the node's address as its source.
 # Upstream: iptablesJumpChains and syncProxyRules in pkg/proxy/iptables/proxier.go.
 
-FILTER, NAT = "filter", "nat"
-PORTALS, EXTERNAL_PORTALS = "kubernetes service portals", "kubernetes externally-visible service portals"
-LB_FIREWALL, HEALTH = "kubernetes load balancer firewall", "kubernetes health check service ports"
+FILTER = "filter"
+NAT = "nat"
+PORTALS = "kubernetes service portals"
+EXTERNAL_PORTALS = "kubernetes externally-visible service portals"
+LB_FIREWALL = "kubernetes load balancer firewall"
+HEALTH = "kubernetes health check service ports"
 LAST = "kubernetes service nodeports; NOTE: this must be the last rule in this chain"
 
 
@@ -362,7 +371,8 @@ class Walk:
         self._memory = memory
         self._now = now
         self._filter, self._nat = _joined(rules)
-        self._address, self._port = packet.destination, packet.port
+        self._address = packet.destination
+        self._port = packet.port
         self._marked = False
         self._translated = False
         self._remember = ""
@@ -414,7 +424,9 @@ class Walk:
 
     def _translate(self, rule: Rule) -> None:
         address, _, port = rule.to.rpartition(":")
-        self._address, self._port, self._translated = address, int(port), True
+        self._address = address
+        self._port = int(port)
+        self._translated = True
         self._remember = rule.recent
 
     def _matches(self, rule: Rule) -> bool:
@@ -451,7 +463,8 @@ class Walk:
 
 def _joined(rules: Iterable[PortRules]) -> tuple[Rules, Rules]:
     """The standing chains with the rules of some ports in them."""
-    of_filter, of_nat = dict(FILTER_CHAINS), dict(NAT_CHAINS)
+    of_filter = dict(FILTER_CHAINS)
+    of_nat = dict(NAT_CHAINS)
     for each in rules:
         for name, chain in each.filter.items():
             of_filter[name] = [*of_filter[name], *chain]

@@ -72,7 +72,8 @@ class IpvsWalk:
     def verdict(self, service: str, *, is_service_ip: bool) -> Verdict:
         """Where it goes."""
         packet = self._packet
-        address, port = packet.destination, packet.port
+        address = packet.destination
+        port = packet.port
         server = self._servers.get((address, port, packet.protocol))
         if server is None:
             if is_service_ip:  # The address is this machine's (kube-ipvs0), but nothing listens at the port.
@@ -108,7 +109,8 @@ class IpvsWalk:
 
     def _is_dropped(self) -> bool:
         """Whether the table filter keeps it from the virtual server."""
-        packet, entry = self._packet, self._entry()
+        packet = self._packet
+        entry = self._entry()
         closed = (packet.destination, packet.protocol, packet.port)
         if packet.from_here and closed in self._closed:
             rule = closed_rule(closed)
@@ -127,7 +129,8 @@ class IpvsWalk:
 
     def _is_marked(self) -> bool:
         """Whether it has to leave with the node's address."""
-        packet, entry = self._packet, self._entry()
+        packet = self._packet
+        entry = self._entry()
         rule = ""
         if (BALANCER, entry) in self._sets:
             self._hit(NAT, PORTAL)
@@ -196,10 +199,20 @@ def listing(ports: Iterable[IpvsPort], cidr: str) -> Iterator[str]:
 #
 # Upstream: writeIptablesRules, iptablesJumpChain and ipsetWithIptablesChain in pkg/proxy/ipvs/proxier.go.
 
-NAT, FILTER = "nat", "filter"
-MARK, MARKED = "-j KUBE-MARK-MASQ", "--mark 0x4000/0x4000"
-FOREIGN, EXTERNAL, PORTAL, LOCAL_BALANCER, BALANCER_MARK = "foreign", "external", "portal", "balancer local", "balancer"
-MARKS, HAIRPIN, MASQUERADE, UNKNOWN_PORT, NOT_WELCOME = "mark", "hairpin", "masquerade", "unknown port", "not welcome"
+NAT = "nat"
+FILTER = "filter"
+MARK = "-j KUBE-MARK-MASQ"
+MARKED = "--mark 0x4000/0x4000"
+FOREIGN = "foreign"
+EXTERNAL = "external"
+PORTAL = "portal"
+LOCAL_BALANCER = "balancer local"
+BALANCER_MARK = "balancer"
+MARKS = "mark"
+HAIRPIN = "hairpin"
+MASQUERADE = "masquerade"
+UNKNOWN_PORT = "unknown port"
+NOT_WELCOME = "not welcome"
 # What KUBE-IPVS-FILTER lets through, in its order.
 SERVED = (BALANCER, CLUSTER_IP, EXTERNAL_IP, EXTERNAL_IP_LOCAL, HEALTH_CHECK)
 
@@ -222,9 +235,11 @@ def _asking(chain: str, name: str, ports: str, target: str, comment: str = "", b
 
 
 def _node_ports(protocol: str, suffix: str = "") -> dict[str, Rule]:
-    name, ports = protocol.upper() + suffix, "dst,dst" if suffix else "dst"
+    name = protocol.upper() + suffix
+    ports = "dst,dst" if suffix else "dst"
     kind = " with type 'hash ip:port'" if suffix else ""
-    local, other = f"KUBE-NODE-PORT-LOCAL-{name}", f"KUBE-NODE-PORT-{name}"
+    local = f"KUBE-NODE-PORT-LOCAL-{name}"
+    other = f"KUBE-NODE-PORT-{name}"
     why = f"Kubernetes nodeport {protocol.upper()} port"
     before = f"-p {protocol} "
     return {

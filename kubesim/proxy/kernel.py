@@ -226,7 +226,9 @@ class Kernel:
         return self._surroundings.policies.refusal(INGRESS, connection.source, *to)
 
     async def _pass_on(self, connection: Connection, node: str) -> Reply:
-        network, here, there = self._sim.network, kernel_of(self.name), kernel_of(node)
+        network = self._sim.network
+        here = kernel_of(self.name)
+        there = kernel_of(node)
         if not await cross(network, here, there, patient=not connection.probing):
             return self._failed(connection, LOST, f"no packet gets from {self.name} to {node}", ())
         handler = network.handler(there)
@@ -238,7 +240,8 @@ class Kernel:
         return reply
 
     async def _to_apiserver(self, connection: Connection) -> Reply:
-        network, here = self._sim.network, kernel_of(self.name)
+        network = self._sim.network
+        here = kernel_of(self.name)
         if network.refuses(here, APISERVER):
             return self._failed(connection, REFUSED, "no apiserver listens there", ())
         patient = not connection.probing
@@ -251,7 +254,8 @@ class Kernel:
         call = connection.data
         if not isinstance(call, HttpCall):
             return reply
-        trust, certificates = self._surroundings.trust, ""
+        trust = self._surroundings.trust
+        certificates = ""
         if call.check is not None:
             certificates = certificate_of(trust) if trust is not None else SIGNED
             if reason := call.distrust(certificates):

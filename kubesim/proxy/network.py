@@ -110,7 +110,8 @@ class Outside:
         if not node:
             return self._failed(connection, LOST, why)
         hops = (Hop("node", node, f"{connection.destination} {why}"),) if connection.trace else ()
-        here, there = kernel_of(OUTSIDE), kernel_of(node)
+        here = kernel_of(OUTSIDE)
+        there = kernel_of(node)
         arriving = msgspec.structs.replace(connection, arrived=True, source=connection.source or OUTSIDE_ADDRESS)
         if not await cross(self._network, here, there, patient=not connection.probing):
             return with_hops(self._failed(connection, LOST, f"{node} does not answer: its machine is down"), hops)

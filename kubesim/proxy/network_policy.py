@@ -17,7 +17,8 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.proxy.packet import is_in
 
-INGRESS, EGRESS = "Ingress", "Egress"
+INGRESS = "Ingress"
+EGRESS = "Egress"
 Rule = Mapping[str, Any]
 
 
@@ -125,7 +126,8 @@ def _is_peer(
         )
     if other.pod is None:
         return False
-    spaces, pods = peer.get("namespaceSelector"), peer.get("podSelector")
+    spaces = peer.get("namespaceSelector")
+    pods = peer.get("podSelector")
     if spaces is None:
         if other.namespace != own.namespace:
             return False

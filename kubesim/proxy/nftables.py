@@ -20,8 +20,10 @@ from kubesim.proxy.service_port import Endpoint, ServicePort
 from kubesim.proxy.table import Categories
 
 MARK = "meta mark set meta mark | 0x00004000"
-SERVICE_IPS, NODE_PORTS = "service-ips", "service-nodeports"
-NO_ENDPOINT_SERVICES, NO_ENDPOINT_NODE_PORTS = "no-endpoint-services", "no-endpoint-nodeports"
+SERVICE_IPS = "service-ips"
+NODE_PORTS = "service-nodeports"
+NO_ENDPOINT_SERVICES = "no-endpoint-services"
+NO_ENDPOINT_NODE_PORTS = "no-endpoint-nodeports"
 FIREWALL_IPS = "firewall-ips"
 REJECT_CHAIN = "reject-chain"
 
@@ -103,7 +105,9 @@ class NftPort(msgspec.Struct, frozen=True):
 def nft_rules_of(port: ServicePort, found: Categories, node: NodeFacts, cluster_cidr: str) -> NftPort:
     """All that a port adds on `node`."""
     base = nft_base(port)
-    service, local, external = f"service-{base}", f"local-{base}", f"external-{base}"
+    service = f"service-{base}"
+    local = f"local-{base}"
+    external = f"external-{base}"
     internal_chain = local if port.internal_local else service
     result = NftPort([], {}, {}, port.protocol.lower(), found.reachable)
     has_internal = found.exist and bool(found.local or not port.internal_local)
@@ -130,7 +134,8 @@ def _elements(
     """The entries of the maps: where packets come in, and where they are refused."""
     internal_chain, external_chain, base = chains
     has_internal, has_external = has
-    protocol, number = port.protocol.lower(), str(port.port)
+    protocol = port.protocol.lower()
+    number = str(port.port)
     refusal = "drop" if found.exist else f"goto {REJECT_CHAIN}"
 
     def add(map_: str, key: tuple[str, ...], verdict: str, comment: str = "") -> None:
@@ -275,7 +280,8 @@ class NftWalk:
         self._memory = memory
         self._now = now
         self._is_cluster_ip = is_in(packet.destination, config.service_cidr) and has_address(packet.destination)
-        self._address, self._port = packet.destination, packet.port
+        self._address = packet.destination
+        self._port = packet.port
         self._marked = False
         self._remember = ""
         self._hits: list[Hit] = []
@@ -313,7 +319,8 @@ class NftWalk:
 
     def _look_up(self, name: str) -> str:
         """A map with the packet's destination as its key: what becomes of it, "" if it goes on."""
-        protocol, port = self._packet.protocol.lower(), str(self._port)
+        protocol = self._packet.protocol.lower()
+        port = str(self._port)
         by_port = name in (NODE_PORTS, NO_ENDPOINT_NODE_PORTS)
         if by_port and self._address != self._node:
             return ""
@@ -342,7 +349,8 @@ class NftWalk:
                 return DROP
             elif rule.kind == "dnat":
                 address, _, port = (self._drawn(rule.choices) if rule.choices else rule.target).rpartition(":")
-                self._address, self._port = address, int(port)
+                self._address = address
+                self._port = int(port)
                 return ACCEPT
             else:
                 return self._run(self._drawn(rule.choices) if rule.choices else rule.target)

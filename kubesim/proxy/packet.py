@@ -11,8 +11,12 @@ from typing import NamedTuple
 
 import msgspec
 
-TCP, UDP, SCTP = "TCP", "UDP", "SCTP"
-ACCEPT, DROP, REJECT = "ACCEPT", "DROP", "REJECT"
+TCP = "TCP"
+UDP = "UDP"
+SCTP = "SCTP"
+ACCEPT = "ACCEPT"
+DROP = "DROP"
+REJECT = "REJECT"
 
 Draw = Callable[[], float]  # From 0 to 1, without 1.
 

@@ -33,7 +33,8 @@ class NodeRules:
 
     def route(self, packet: Packet, *, draw: Draw, memory: Memory, now: float) -> Verdict:
         """Where a packet goes that this node sends or receives."""
-        config, address = self.config, self.node.address
+        config = self.config
+        address = self.node.address
         found = self._candidates(packet)
         service = found[0][1].name if found else ""
         if config.mode == IPTABLES:

@@ -124,7 +124,9 @@ class Table:
 # choice to the node or its zone, if every ready endpoint has one and some are meant for here.
 # Upstream: pkg/proxy/topology.go.
 
-SAME_NODE, SAME_ZONE, ANYWHERE = "PreferSameNode", "PreferSameZone", ""
+SAME_NODE = "PreferSameNode"
+SAME_ZONE = "PreferSameZone"
+ANYWHERE = ""
 
 
 class Categories(msgspec.Struct, frozen=True):
@@ -145,7 +147,9 @@ def categorize(endpoints: Sequence[Endpoint], port: ServicePort, node: NodeFacts
     """The endpoints of a port as `node` may use them."""
     cluster: tuple[Endpoint, ...] = ()
     local: tuple[Endpoint, ...] = ()
-    mode, exist, local_is_ending = ANYWHERE, False, False
+    mode = ANYWHERE
+    exist = False
+    local_is_ending = False
     if port.uses_cluster_endpoints:
         mode = topology_mode(endpoints, node)
         cluster = tuple(each for each in endpoints if each.ready and fits(each, mode, node))

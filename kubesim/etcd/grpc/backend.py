@@ -21,7 +21,8 @@ from kubesim.etcd.messages import KeyValue, RangeRequest
 from kubesim.etcd.store import MvccStore
 
 REVISION = Struct(">Q1sQ")
-SEPARATOR, TOMBSTONE = b"_", b"t"
+SEPARATOR = b"_"
+TOMBSTONE = b"t"
 CASTAGNOLI = 0x82F63B78
 ALL = (b"\0", b"\0")
 KEYS = b"key"  # The name of the bucket.

@@ -158,7 +158,8 @@ class Election:
 
     async def proclaim(self, request: Any) -> Any:
         """Another value of the leader."""
-        place, line = self._place(request), self._line(request.leader.name)
+        place = self._place(request)
+        line = self._line(request.leader.name)
         if not await line.change(place, request.leader.lease, request.value):
             raise NOT_LEADER
         return pb.ProclaimResponse(header=self._served.header())

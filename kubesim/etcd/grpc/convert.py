@@ -30,8 +30,11 @@ from kubesim.etcd.messages import (
 )
 
 # Enums count from 0 on the wire, in the order in which the store's own are written.
-EVENT_TYPES, SORT_ORDERS, SORT_TARGETS = tuple(EventType), tuple(SortOrder), tuple(SortTarget)
-COMPARE_RESULTS, COMPARE_TARGETS = tuple(CompareResult), tuple(CompareTarget)
+EVENT_TYPES = tuple(EventType)
+SORT_ORDERS = tuple(SortOrder)
+SORT_TARGETS = tuple(SortTarget)
+COMPARE_RESULTS = tuple(CompareResult)
+COMPARE_TARGETS = tuple(CompareTarget)
 OPERANDS = {
     CompareTarget.VERSION: "version",
     CompareTarget.CREATE: "create_revision",

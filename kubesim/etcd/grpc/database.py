@@ -25,7 +25,8 @@ from kubesim.etcd.state_machine import StateMachine
 from kubesim.etcd.storage import Storage
 from kubesim.sim import Simulation
 
-LEASES, META_BUCKET = b"lease", b"meta"
+LEASES = b"lease"
+META_BUCKET = b"meta"
 EMPTY = (b"alarm", b"auth", b"authRoles", b"authUsers", b"cluster", b"members", b"members_removed")
 COMPACTED = (b"finishedCompactRev", b"scheduledCompactRev")
 SECTOR_BYTES = 512  # A database has whole sectors, so one more hash at its end shows.
@@ -131,8 +132,12 @@ async def restore_into(sim: Simulation, folder: Path, snapshot: bytes) -> int:
 # Upstream: go.etcd.io/bbolt, page.go, bucket.go, db.go.
 
 PAGE_BYTES = 4096
-MAGIC, VERSION = 0xED0CDAED, 2
-BRANCH, LEAF, META, FREELIST = 0x01, 0x02, 0x04, 0x10
+MAGIC = 0xED0CDAED
+VERSION = 2
+BRANCH = 0x01
+LEAF = 0x02
+META = 0x04
+FREELIST = 0x10
 IS_BUCKET = 1
 HEADER = Struct("<QHHI")  # The page's number, its kind, how many elements it has, and how many pages follow as a part.
 META_FIELDS = Struct("<IIIIQQQQQ")  # Magic, version, page size, flags, root, sequence, free list, pages, transaction.
@@ -140,7 +145,8 @@ CHECKSUM = Struct("<Q")
 LEAF_ELEMENT = Struct("<IIII")  # Flags, distance to the key, length of the key, length of the value.
 BRANCH_ELEMENT = Struct("<IIQ")  # Distance to the key, length of the key, page.
 BUCKET = Struct("<QQ")  # Root page, sequence.
-FNV_BASIS, FNV_PRIME = 0xCBF29CE484222325, 0x100000001B3
+FNV_BASIS = 0xCBF29CE484222325
+FNV_PRIME = 0x100000001B3
 
 Record = tuple[bytes, bytes]
 Element = tuple[bytes, bytes]  # The fixed part without the distance, and what it points to.
@@ -188,11 +194,13 @@ class Pages:
         """Writes elements into as many pages as they need; the first key and the number of each."""
         pages: list[tuple[bytes, int]] = []
         waiting: list[Element] = []
-        first, size = b"", HEADER.size
+        first = b""
+        size = HEADER.size
         for key, fixed, data in elements:
             if waiting and size + len(fixed) + len(data) > PAGE_BYTES:
                 pages.append((first, self._page(kind, waiting)))
-                waiting, size = [], HEADER.size
+                waiting = []
+                size = HEADER.size
             first = first if waiting else key
             waiting.append((fixed, data))
             size += len(fixed) + len(data)
@@ -202,7 +210,8 @@ class Pages:
 
     def _page(self, kind: int, elements: list[Element]) -> int:
         at = 4 if kind == LEAF else 0  # Where in an element its distance to the key stands.
-        heads, distance = [], sum(len(fixed) for fixed, _ in elements)
+        heads = []
+        distance = sum(len(fixed) for fixed, _ in elements)
         for fixed, data in elements:
             heads.append(fixed[:at] + distance.to_bytes(4, "little") + fixed[at + 4 :])
             distance += len(data) - len(fixed)

@@ -7,8 +7,15 @@ from __future__ import annotations
 
 from kubesim.etcd.errors import EtcdError
 
-UNKNOWN, INVALID_ARGUMENT, NOT_FOUND, PERMISSION_DENIED, FAILED_PRECONDITION = 2, 3, 5, 7, 9
-UNIMPLEMENTED, UNAVAILABLE, DATA_LOSS, UNAUTHENTICATED = 12, 14, 15, 16
+UNKNOWN = 2
+INVALID_ARGUMENT = 3
+NOT_FOUND = 5
+PERMISSION_DENIED = 7
+FAILED_PRECONDITION = 9
+UNIMPLEMENTED = 12
+UNAVAILABLE = 14
+DATA_LOSS = 15
+UNAUTHENTICATED = 16
 
 
 def refusal(code: int, message: str, *, by: str = "etcdserver: ") -> type[EtcdError]:

@@ -28,7 +28,8 @@ from kubesim.etcd.grpc.messages import METHODS, Method
 from kubesim.etcd.grpc.served_member import VERSION, WITHOUT_LEADER, Served
 from kubesim.etcd.messages import RangeRequest
 
-PREFIX, OLD_PREFIX = "/v3/", "/v3/kv/lease/"
+PREFIX = "/v3/"
+OLD_PREFIX = "/v3/kv/lease/"
 FOR_EVER_SECONDS = 1e9  # aiohttp counts in the loop's time, which may run at any speed.
 HERE = re.compile(r"localhost|[0-9.]+|[0-9a-f:]+")
 HTTP_CODES = {
@@ -234,7 +235,8 @@ class Metrics:
 
     def collect(self) -> Iterator[Metric]:
         """What prometheus_client asks a collector for."""
-        served, store = self._served, self._served.member.store
+        served = self._served
+        store = self._served.member.store
         version = GaugeMetricFamily("etcd_server_version", "Which version is running.", labels=["server_version"])
         version.add_metric([VERSION], 1)
         yield version

@@ -91,7 +91,8 @@ class Maintenance:
 
     async def move_leader(self, request: Any) -> Any:
         """Makes another member lead."""
-        served, member = self._served, self._served.member
+        served = self._served
+        member = self._served.member
         ids = [peer.id for peer in served.peers]
         if served.leader_id != served.member_id:
             raise NOT_LEADING

@@ -95,7 +95,8 @@ def add_field(message: descriptor_pb2.DescriptorProto, words: list[str], enums: 
 
 def methods() -> list[Method]:
     """Every method of every service."""
-    found, service = [], ""
+    found = []
+    service = ""
     for line in SERVICES.strip().splitlines():
         name, request, *rest = line.split()
         if name == "service":

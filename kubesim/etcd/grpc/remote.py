@@ -137,7 +137,9 @@ class RemoteMember(Member):
             answered.set_result(None)
 
     async def _ask_once(self, ask: Callable[[GrpcClient], Coroutine[Any, Any, Result]]) -> Result:
-        client, patience_seconds = self._clients[0], REQUEST_TIMEOUT_SECONDS * self._loop.speed  # In real seconds.
+        # In real seconds.
+        client = self._clients[0]
+        patience_seconds = REQUEST_TIMEOUT_SECONDS * self._loop.speed
         try:
             async with asyncio.timeout(patience_seconds):
                 response = await self._cross(ask(client))
@@ -189,7 +191,8 @@ class RemoteMember(Member):
         for _, changes in groupby(events, lambda event: event.kv.mod_revision):
             self.store.follow(tuple(changes))
         if self.store.revision >= self._newest:
-            waiting, self._behind = self._behind, []
+            waiting = self._behind
+            self._behind = []
             for callback in waiting:
                 callback()
 

@@ -37,7 +37,9 @@ from kubesim.etcd.storage import Storage
 from kubesim.sim.chance import new_salt, new_secret
 
 VERSION = "3.5.1"  # The version of the API; etcdctl and apiservers check it before they use a feature.
-DEFAULT_NAME, DEFAULT_TOKEN, DEFAULT_PEER_URL = "default", "etcd-cluster", "http://localhost:2380"
+DEFAULT_NAME = "default"
+DEFAULT_TOKEN = "etcd-cluster"
+DEFAULT_PEER_URL = "http://localhost:2380"
 WITHOUT_LEADER = "etcdserver: no leader"
 SESSION_SECONDS = 60
 RAFT_TERM = 2  # What a cluster of one begins with: its only member was elected once.

@@ -27,7 +27,8 @@ from kubesim.sim import Tasks
 
 NO_WATCH = -1
 NOT_PERMITTED = f"rpc error: code = PermissionDenied desc = {PERMISSION.message}"
-EMPTY_RANGE, DUPLICATE_ID = "mvcc: watcher range is empty", "mvcc: duplicate watch ID provided on the WatchStream"
+EMPTY_RANGE = "mvcc: watcher range is empty"
+DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream"
 
 
 class Watch:

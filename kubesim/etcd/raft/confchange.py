@@ -115,7 +115,8 @@ def leave_joint(conf: ConfState) -> ConfState:
 
 
 def _apply(conf: ConfState, changes: Iterable[ConfChangeSingle]) -> ConfState:
-    voters, learners = set(conf.voters), set(conf.learners)
+    voters = set(conf.voters)
+    learners = set(conf.learners)
     for change in changes:
         if change.node_id <= 0:
             raise ConfChangeError(f"a member's id is a positive number, not {change.node_id}")

@@ -52,7 +52,8 @@ def _ask_for_votes(state: State, request: MessageType, term: int, context: str |
     So is the request: it says how long the log is. A candidate that loses part of it in a crash could otherwise
     stand again in the same term and win with votes that were meant for the longer log.
     """
-    log, conf = state.log, state.conf_state
+    log = state.log
+    conf = state.conf_state
     for voter in sorted({*conf.voters, *conf.voters_outgoing}):
         if voter == state.id:
             _answer(state, request, voter, term, granted=True)

@@ -59,7 +59,8 @@ def resume(state: State) -> None:
         elif state.id not in conf.voters + conf.voters_outgoing:
             transfer(state, max(conf.voters, key=lambda voter: state.progress[voter].match))
     if state.postponed_reads and state.committed_in_term:
-        postponed, state.postponed_reads = state.postponed_reads, []
+        postponed = state.postponed_reads
+        state.postponed_reads = []
         for request in postponed:
             read_index(state, request)
     _release_reads(state)  # One of them may have waited for a member that is removed now.

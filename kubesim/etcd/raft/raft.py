@@ -152,7 +152,8 @@ class Raft(State):
     def ready(self) -> Ready | None:
         """What to do now, in the order that `Ready` states, or None. Call `advance` before the next one."""
         assert self._ready is None, "the last Ready is not done: call advance()"
-        log, snapshot = self.log, self.snapshot_to_install
+        log = self.log
+        snapshot = self.snapshot_to_install
         hard_state = self._current_hard_state()
         soft_state = self._current_soft_state()
         if not (
@@ -179,13 +180,17 @@ class Raft(State):
             soft_state=None if soft_state is self._soft_state else soft_state,
         )
         self._own_promises = [message for message in self.promises if message.to == self.id]
-        self._hard_state, self._soft_state = hard_state, soft_state
-        self.messages, self.promises, self.read_states = [], [], []
+        self._hard_state = hard_state
+        self._soft_state = soft_state
+        self.messages = []
+        self.promises = []
+        self.read_states = []
         return ready
 
     def advance(self) -> None:
         """The last Ready is persisted, sent and applied."""
-        ready, self._ready = self._ready, None
+        ready = self._ready
+        self._ready = None
         assert ready is not None, "there is no Ready that could be done"
         self.log.stable_to(ready.entries)
         if self.snapshot_to_install is ready.snapshot:

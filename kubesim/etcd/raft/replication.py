@@ -83,7 +83,8 @@ def handle_append_response(state: State, message: Message) -> None:
 
 def maybe_commit(state: State) -> bool:
     """Commits what a majority has, if it ends in an entry of this term. True if the commit index moved."""
-    conf, progress = state.conf_state, state.progress
+    conf = state.conf_state
+    progress = state.progress
     index = reached_by_majority([progress[voter].match for voter in conf.voters])
     if conf.voters_outgoing:
         index = min(index, reached_by_majority([progress[voter].match for voter in conf.voters_outgoing]))
