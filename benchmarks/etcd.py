@@ -42,7 +42,7 @@ def kept(folder: Path, **options: bool) -> Callable[[Simulation], Etcd]:
 
     def make(sim: Simulation) -> Etcd:
         member = Member(sim)
-        member.keep_in(Storage(folder), **options)
+        member.attach_storage(Storage(folder), **options)
         return member
 
     return make

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from benchmarks.measure import Figure, now
 from kubesim.api.stored import Object, Stored
-from kubesim.proxy.config import MODES, NodeFacts, ProxyConfig
-from kubesim.proxy.packet import Memory, Packet
+from kubesim.proxy.config import MODES, ProxyConfig, ProxyNode
+from kubesim.proxy.packet import ConnectionState, Packet
 from kubesim.proxy.rules import NodeRules
 from kubesim.proxy.table import Table
 from kubesim.sim.simulation import collecting_rarely
 
 SERVICES, ENDPOINTS = 10_000, 3
-NODE = NodeFacts("node-1", "192.168.49.2")
+NODE = ProxyNode("node-1", "192.168.49.2")
 
 
 def proxy() -> list[Figure]:
@@ -53,7 +53,7 @@ def packets(rules: NodeRules, count: int = 5_000) -> float:
 
 def route(rules: NodeRules, number: int) -> None:
     packet = Packet("10.244.9.9", address(number), 80)
-    assert rules.route(packet, draw=lambda: 0.4, memory=Memory(), now=0.0).was_translated
+    assert rules.route(packet, draw=lambda: 0.4, memory=ConnectionState(), now=0.0).was_translated
 
 
 def address(number: int) -> str:

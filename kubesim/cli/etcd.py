@@ -88,11 +88,12 @@ def status(file: Path, output: str) -> None:
     Example:
       kubesim etcd snapshot status backup.db
     """
-    from kubesim.etcd.grpc.database import NoDatabaseError, status_of
+    from kubesim.etcd.grpc.bolt import InvalidDatabaseError
+    from kubesim.etcd.grpc.database import status_of
 
     try:
         found = status_of(content_of(file))
-    except NoDatabaseError as error:
+    except InvalidDatabaseError as error:
         raise no_snapshot(file, error) from None
     if output == "json":
         print_json(
@@ -121,7 +122,8 @@ def restore(file: Path, folder: Path) -> None:
       kubesim etcd serve --data-dir restored.etcd
     """
     from kubesim.etcd import EtcdError
-    from kubesim.etcd.grpc.database import NoDatabaseError, restore_into
+    from kubesim.etcd.grpc.bolt import InvalidDatabaseError
+    from kubesim.etcd.grpc.database import restore_into
     from kubesim.sim.wall_timers import run_in_wall_time
 
     content = content_of(file)
@@ -129,7 +131,7 @@ def restore(file: Path, folder: Path) -> None:
         raise click.ClickException(f"{folder} is not empty; choose another with --data-dir")
     try:
         revision = run_in_wall_time(lambda sim: restore_into(sim, folder, content))
-    except NoDatabaseError as error:
+    except InvalidDatabaseError as error:
         raise no_snapshot(file, error) from None
     except (OSError, EtcdError) as error:
         raise click.ClickException(f"{folder} cannot be written ({error})") from None

@@ -1,9 +1,9 @@
-"""Users, roles and permissions: who may read and write which keys.
+"""etcd's role-based access control: users, roles and their permissions on key ranges.
 
-They are a small part of the state, so a change is logged as the whole that it leads to (`AuthRequest`). It counts only
-if it was made from the present one: of two at the same time the second is refused, and its author looks again.
+This state is small, so each change is logged as the complete new state (`AuthRequest`). A change applies only if it was
+derived from the current state. Of two concurrent changes the second is rejected, and the caller retries.
 
-Upstream: server/auth/{store,range_perm_cache}.go, which logs each change for itself.
+Upstream: server/auth/{store,range_perm_cache}.go, which logs individual changes.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ import msgspec
 
 from kubesim.etcd.errors import EtcdError
 
-ROOT = "root"  # The user who must exist before authentication is enabled, and the role that may do everything.
+ROOT = "root"  # The user that must exist before authentication is enabled, and the role with all permissions.
 READ, WRITE, READWRITE = range(3)
 
 
 class Permission(msgspec.Struct, frozen=True, array_like=True):
-    """What a role may do with the keys of [key, range_end)."""
+    """A role's permission to read or write the keys in [key, range_end)."""
 
     kind: int
     key: bytes
@@ -27,14 +27,17 @@ class Permission(msgspec.Struct, frozen=True, array_like=True):
 
 
 class User(msgspec.Struct, frozen=True, array_like=True):
-    """A user; without a `password_hash` only a certificate proves who it is."""
+    """A user. Without a `password_hash` it can authenticate only with a client certificate."""
 
     password_hash: bytes = b""
     roles: tuple[str, ...] = ()
 
 
 class AuthState(msgspec.Struct, frozen=True, array_like=True):
-    """All of it. `serial` counts the changes, `revision` those that etcd counts: enabling is none."""
+    """All users and roles.
+
+    `serial` counts every change. `revision` is etcd's auth revision, which does not count enabling authentication.
+    """
 
     serial: int = 0
     revision: int = 1
@@ -43,7 +46,7 @@ class AuthState(msgspec.Struct, frozen=True, array_like=True):
     roles: dict[str, tuple[Permission, ...]] = {}
 
     def is_root(self, user: str) -> bool:
-        """Whether a user may do everything."""
+        """Whether the user has the root role."""
         return user in self.users and ROOT in self.users[user].roles
 
     def permits(self, user: str, kind: int, key: bytes, range_end: bytes = b"") -> bool:
@@ -51,35 +54,37 @@ class AuthState(msgspec.Struct, frozen=True, array_like=True):
         if not self.enabled or self.is_root(user):
             return True
         reached = key
-        end = end_of(key, range_end)
-        for first, last in sorted(self._ranges(user, kind)):
+        end = range_upper_bound(key, range_end)
+        for first, last in sorted(self._permitted_ranges(user, kind)):
             if first <= reached and (last is None or reached < last):
                 if last is None or (end is not None and end <= last):
                     return True
                 reached = last
         return False
 
-    def _ranges(self, user: str, kind: int) -> Iterator[tuple[bytes, bytes | None]]:
+    def _permitted_ranges(self, user: str, kind: int) -> Iterator[tuple[bytes, bytes | None]]:
         for role in self.users[user].roles if user in self.users else ():
             for permission in self.roles.get(role, ()):
                 if permission.kind in (kind, READWRITE):
-                    yield permission.key, end_of(permission.key, permission.range_end)
+                    yield permission.key, range_upper_bound(permission.key, permission.range_end)
 
 
 class AuthRequest(msgspec.Struct, frozen=True, array_like=True, tag="auth"):
-    """Replaces users, roles and permissions."""
+    """Replaces all users, roles and permissions."""
 
     state: AuthState
 
 
 class AuthChangedError(EtcdError):
-    """Another change came first: look, and make yours from there."""
+    """A concurrent change was applied first. Read the new state and retry."""
 
-    message = "etcdserver: users or roles have changed meanwhile"
+    message = "etcdserver: users or roles were changed concurrently"
     reason = "Aborted"
     code = 10
 
 
-def end_of(key: bytes, range_end: bytes) -> bytes | None:
-    """The first key behind a range; None if it has no end."""
-    return None if range_end == b"\0" else range_end or key + b"\0"
+def range_upper_bound(key: bytes, range_end: bytes) -> bytes | None:
+    """The exclusive upper bound of a range, or None if it is unbounded."""
+    if range_end == b"\0":
+        return None
+    return range_end or key + b"\0"

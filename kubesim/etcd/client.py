@@ -1,4 +1,4 @@
-"""The interface to etcd for the rest of kubesim: one member, a Raft cluster and a remote etcd serve it.
+"""The client interface to etcd. A single member, a Raft cluster and an external etcd all implement it.
 
 Upstream: go.etcd.io/etcd/client/v3.
 """
@@ -23,30 +23,33 @@ from kubesim.etcd.messages import (
 
 
 class Watch(Protocol):
-    """One watch on the store."""
+    """A watch on a key or a range of keys."""
 
     async def next(self) -> WatchResponse:
-        """Waits for and returns everything that happened since the last call, in order of revision."""
+        """Waits for events and returns all that occurred since the last call, in revision order."""
         ...
 
     async def push_to(self, receive: Callable[[WatchResponse], None]) -> None:
-        """Calls `receive` with what `next` would return, while nothing unusual happens; then `next` goes on."""
+        """Delivers responses to `receive` without waking a task for each one.
+
+        This is an optimization. It may return at any time, and the caller then continues with `next`.
+        """
         ...
 
     def request_progress(self) -> None:
-        """Asks for a WatchResponse without events that says up to which revision this watch is complete."""
+        """Requests a progress notification: a response without events that reports the watch's revision."""
         ...
 
     def cancel(self) -> None:
-        """Ends the watch; a waiting `next` returns `canceled=True`."""
+        """Cancels the watch. A pending `next` returns `canceled=True`."""
         ...
 
 
 class EtcdClient(Protocol):
-    """The etcd v3 key-value, watch and lease API. Errors: `kubesim.etcd.errors.EtcdError`."""
+    """The etcd v3 KV, Watch and Lease APIs. Failures raise `kubesim.etcd.errors.EtcdError`."""
 
     async def range(self, request: RangeRequest) -> RangeResponse:
-        """Reads; CompactedError below the compacted revision, FutureRevisionError above the latest."""
+        """Reads a key or a range. Raises CompactedError or FutureRevisionError if the revision is not available."""
         ...
 
     async def put(self, request: PutRequest) -> PutResponse:
@@ -54,29 +57,29 @@ class EtcdClient(Protocol):
         ...
 
     async def delete_range(self, request: DeleteRangeRequest) -> DeleteRangeResponse:
-        """Deletes keys."""
+        """Deletes a key or a range of keys."""
         ...
 
     async def txn(self, request: TxnRequest) -> TxnResponse:
-        """Compares, then acts, as one revision."""
+        """Runs a transaction atomically."""
         ...
 
     async def compact(self, revision: int) -> None:
-        """Forgets what was overwritten before `revision`; CompactedError or FutureRevisionError if it cannot."""
+        """Discards old values up to `revision`. Raises CompactedError or FutureRevisionError if it is not available."""
         ...
 
     def watch(self, request: WatchRequest) -> Watch:
-        """Begins a watch."""
+        """Starts a watch."""
         ...
 
     async def lease_grant(self, ttl_seconds: int, lease_id: int = 0) -> int:
-        """A new lease (`lease_id` 0: etcd picks one); its keys are deleted when it expires."""
+        """Creates a lease, whose keys are deleted when it expires. If `lease_id` is 0, etcd chooses the ID."""
         ...
 
     async def lease_revoke(self, lease_id: int) -> None:
-        """Ends a lease now and deletes its keys."""
+        """Revokes a lease and deletes its keys."""
         ...
 
     async def lease_keep_alive(self, lease_id: int) -> int:
-        """Starts the lease's time anew; returns its TTL in seconds."""
+        """Renews a lease and returns its TTL in seconds."""
         ...

@@ -1,13 +1,12 @@
-"""Several members that are one etcd: each on a machine of its own, where faults can reach it.
+"""A multi-member etcd cluster. Each member runs on a separate simulated machine, so it can fail independently.
 
-A cluster of three goes on when one member dies, a cluster of five when two do. Time passes for Raft (heartbeats and
-election timeouts, in ticks of 100 ms) only while that can matter: from a fault of a member or of a link between
-members until all of them follow one leader again and have its whole log. In between a cluster costs nothing but the
-messages of its writes.
+Three members tolerate one failure, and five tolerate two. Raft's clock (heartbeats and election timeouts, in ticks of
+100 ms) runs only while it can matter: from a fault of a member or a link until all members follow one leader again and
+have its whole log. The rest of the time the cluster is quiesced, and sends messages only for client requests.
 
-The members are `etcd-0`, `etcd-1` … ; on each of these machines runs the process `etcd/NAME`, which writes to
-`disk/NAME`. A member whose disk is damaged does not start. One with a new disk has lost its term and vote, so it
-comes back as another member: the others remove the old one and add it.
+The machines are named `etcd-0`, `etcd-1` and so on. Each runs the process `etcd/NAME`, which writes to `disk/NAME`. A
+member with a corrupt disk does not start. A member with a wiped disk has lost its term and vote, so it must rejoin
+under a new ID: a configuration change removes the old ID and adds the new one.
 """
 
 from __future__ import annotations
@@ -27,9 +26,10 @@ from kubesim.etcd.raft import (
     Message,
     RaftError,
     Snapshot,
-    quiesced,
+    is_quiesced,
 )
-from kubesim.etcd.replica import Replica, ReplicaDisk
+from kubesim.etcd.replica import Replica
+from kubesim.etcd.replica_disk import ReplicaDisk
 from kubesim.etcd.snapshot import StoreState, state_of
 from kubesim.etcd.state_machine import StateMachine
 from kubesim.etcd.storage import Storage
@@ -39,11 +39,11 @@ from kubesim.sim import Process, Simulation, next_turn
 TICK_SECONDS = 0.1  # --heartbeat-interval; an election timeout is ten of them.
 REPLACE_RETRY_SECONDS = 1.0
 REPLACE_TRIES_MAX = 3600
-FIRST_ADDRESS = 200  # 192.168.49.200: out of the way of nodes.
+FIRST_ADDRESS = 200  # Members get the addresses after 192.168.49.200, clear of the nodes.
 
 
 class Cluster:
-    """The members, their disks, and the messages between them."""
+    """Runs the members, owns their disks and carries Raft messages between them."""
 
     def __init__(self, sim: Simulation, size: int) -> None:
         self._sim = sim
@@ -52,61 +52,61 @@ class Cluster:
         numbers = tuple(range(1, size + 1))
         self._voters = numbers
         self.disks = {name: ReplicaDisk(number, numbers) for number, name in zip(numbers, self.names, strict=True)}
-        self._names = dict(zip(numbers, self.names, strict=True))  # Of all members that ever were, by number.
-        self.replicas: dict[str, Replica] = {}  # Those that run.
-        self._past = StateMachine(sim.loop, lambda: 0, lambda _: None)  # Of the member that died last.
+        self._names = dict(zip(numbers, self.names, strict=True))  # By Raft ID, including removed members.
+        self.replicas: dict[str, Replica] = {}  # The running members.
+        self._last_machine = StateMachine(sim.loop, lambda: 0, lambda _: None)  # Of the member that stopped last.
         self._storage: Storage | None = None
         self._survives_power_loss = False
         self.is_full = False
-        self._kept = 0  # The index of the last entry that the storage has.
+        self._persisted_index = 0  # The index of the last entry in the storage.
         self._ticking: asyncio.TimerHandle | None = None
-        self._traced = ("", 0, 0)  # The last record in the trace: leader, followers, running members.
+        self._traced = ("", 0, 0)  # The last trace record: leader, number of followers, number of running members.
         self._term = 0  # The term of the last election in the trace.
         self._processes: dict[str, Process] = {}
         for number, name in self._names.items():
             host = sim.add_host(name, f"192.168.49.{FIRST_ADDRESS + number}")
             host.disk = MachineDisk(self, name)
-            host.add(f"disk/{name}", forever)
-            self._processes[name] = host.add(f"etcd/{name}", self._runner(name))
+            host.add(f"disk/{name}", wait_forever)
+            self._processes[name] = host.add(f"etcd/{name}", self._process_main(name))
         sim.network.subscribe(self.wake)
 
     def processes(self) -> list[Process]:
-        """The members as processes, whether they run or not."""
+        """The processes of all members, running or not."""
         return list(self._processes.values())
 
     @property
     def leader(self) -> str:
-        """The name of the leader of the newest term; "" if there is none."""
-        leading = [(replica.raft.term, name) for name, replica in self.replicas.items() if replica.is_leader]
-        return max(leading)[1] if leading else ""
+        """The name of the leader with the highest term, or "" if there is none."""
+        leader = [(replica.raft.term, name) for name, replica in self.replicas.items() if replica.is_leader]
+        return max(leader)[1] if leader else ""
 
     @property
     def store(self) -> MvccStore:
-        """The newest state that a running member has, for readers outside of the simulation."""
-        return self._newest.store
+        """The store of the most up-to-date running member, for readers outside the simulation."""
+        return self._latest_machine.store
 
     @property
-    def _newest(self) -> StateMachine:
+    def _latest_machine(self) -> StateMachine:
         machines = [replica.machine for replica in self.replicas.values()]
-        return max(machines, key=lambda machine: machine.store.revision, default=self._past)
+        return max(machines, key=lambda machine: machine.store.revision, default=self._last_machine)
 
-    # -- what a user keeps ------------------------------------------------------------------------------
+    # -- persistence, backup and restore ----------------------------------------------------------------
 
-    def keep_in(self, storage: Storage, *, survives_power_loss: bool = False) -> None:
-        """All members begin with the state that `storage` has, and what they agree on is kept there, before any answer.
+    def attach_storage(self, storage: Storage, *, survives_power_loss: bool = False) -> None:
+        """Starts all members from the state in `storage`, and persists each committed write there before it is applied.
 
-        The disks of the members are simulated; this one is real, and stands for all of them.
+        The members' disks are simulated. This storage is on the real disk, and is shared by all of them.
         """
         if not storage.is_new:
             machine = StateMachine(self._sim.loop, lambda: 0, lambda _: None)
             storage.restore(machine)
             machine.lessor.close()
-            self.begin_with(state_of(machine))
+            self.bootstrap_from(state_of(machine))
         self._storage = storage
         self._survives_power_loss = survives_power_loss
 
-    def begin_with(self, state: StoreState) -> None:
-        """Every member finds this on a new disk when it starts."""
+    def bootstrap_from(self, state: StoreState) -> None:
+        """Gives every member a new disk with this state, for its next start."""
         numbers = tuple(disk.number for disk in self.disks.values())
         for name, number in zip(self.names, numbers, strict=True):
             disk = self.disks[name] = ReplicaDisk(number, numbers)
@@ -114,71 +114,71 @@ class Cluster:
             disk.hard_state = HardState(term=1, commit=1)
 
     def state(self) -> StoreState:
-        """The present state of the member that knows most."""
-        return state_of(self._newest)
+        """The current state of the most up-to-date member."""
+        return state_of(self._latest_machine)
 
     def take_snapshot(self) -> StoreState:
-        """The present state, as `etcdctl snapshot save` keeps it."""
+        """Returns a snapshot of the current state, like `etcdctl snapshot save`."""
         state = self.state()
         self._sim.trace.emit("etcd_saved", revision=state.revision)
         return state
 
     async def restore(self, state: StoreState, bump: int = 0) -> None:
-        """What an administrator does after a disaster: all members stop, get an old state, and start as a new cluster.
+        """Performs disaster recovery: stops all members and starts them as a new cluster from a snapshot.
 
-        The revision goes back as well. A watch that has seen a later one waits until it comes again, and misses
-        what is written until then. With `bump` (--bump-revision and --mark-compacted) the revision goes forward by so
-        much instead, and all before it counts as compacted: every watch ends, and its reader lists anew.
+        The revision goes back too. A watch that has seen a later revision waits for it to be reached again, and misses
+        all writes until then. `bump` (--bump-revision with --mark-compacted) avoids this: it raises the revision and
+        marks all earlier ones as compacted, so every watch is canceled and its client lists again.
         """
         state = state._replace(revision=state.revision + bump)
         before = self.store.revision
         for process in self._processes.values():
             await process.stop()
-        self.begin_with(state)
-        self._term = self._kept = 0
+        self.bootstrap_from(state)
+        self._term = self._persisted_index = 0
         self._sim.trace.emit("etcd_restored", revision=state.revision, before=before)
         for process in self._processes.values():
             process.start()
-        await next_turn()  # They are there.
+        await next_turn()  # Let the members start.
         if self._storage is not None:
             await self.save()
 
     async def save(self) -> None:
-        """Replaces the log of the storage by a snapshot, and those of the members."""
-        assert self._storage is not None, "there is a storage to save to"
-        await self._storage.save(self._newest, self._sim.clock.unix_ns())
+        """Writes a snapshot to the storage, and compacts the Raft logs of the members."""
+        assert self._storage is not None, "call attach_storage first"
+        await self._storage.save(self._latest_machine, self._sim.clock.unix_ns())
         for replica in self.replicas.values():
             replica.snapshot()
 
     def end(self) -> None:
-        """Lets go of the storage; the members were stopped before."""
+        """Closes the storage. The members must already be stopped."""
         if self._storage is not None:
             self._storage.close()
 
-    def keep(self, index: int, request: WriteRequest) -> None:
-        """Called by every member before it applies an entry; the first one counts."""
-        if self._storage is not None and index > self._kept:
-            self.is_full = True
+    def persist_entry(self, index: int, request: WriteRequest) -> None:
+        """Appends a committed entry to the storage. Every member calls this, and only the first call writes."""
+        if self._storage is not None and index > self._persisted_index:
+            self.is_full = True  # Stays set if the append raises NoSpaceError.
             self._storage.append(self._sim.clock.unix_ns(), request)
             self.is_full = False
             if self._survives_power_loss:
                 self._storage.sync()
-            self._kept = index
+            self._persisted_index = index
 
     @property
     def has_alarm(self) -> bool:
-        """Whether a member has no room left. One is enough: all must be able to keep the same."""
+        """Whether any member has raised the NOSPACE alarm. One alarm blocks writes on the whole cluster."""
         return any(disk.is_full for disk in self.disks.values())
 
     def set_alarm(self, name: str, *, is_on: bool) -> None:
-        """A member has no room left, or has room again."""
+        """Raises or disarms the NOSPACE alarm of a member."""
         self.disks[name].is_full = is_on
         self._sim.trace.emit("etcd_alarm", name=name, is_on=is_on, is_writable=not self.has_alarm)
 
-    # -- time -------------------------------------------------------------------------------------------
+    # -- Raft ticks -------------------------------------------------------------------------------------
 
     def wake(self) -> None:
-        """Starts Raft's ticks after a possible fault, until the cluster is at rest again."""
+        """Starts Raft's ticks after a possible fault. They stop when the cluster is quiesced again."""
         if self._ticking is None and self.replicas:
             self._ticking = self._sim.loop.call_later(TICK_SECONDS, self._tick)
 
@@ -187,42 +187,42 @@ class Cluster:
         for replica in list(self.replicas.values()):
             replica.tick()
         self._trace_leader()
-        if not self.is_at_rest():
+        if not self.is_quiesced():
             self.wake()
 
     def _trace_leader(self) -> None:
-        """Records in the trace which leader a majority follows, or that there is none."""
-        leading = self.replicas.get(self.leader)
+        """Records in the trace which leader a quorum follows, or that there is none."""
+        leader = self.replicas.get(self.leader)
         running = len(self.replicas)
         members = len(self.names)
-        following = sum(replica.raft.leader == leading.raft.id for replica in self.replicas.values()) if leading else 0
+        following = sum(replica.raft.leader == leader.raft.id for replica in self.replicas.values()) if leader else 0
         now = ("", 0, running)
         is_elected = False
-        if leading is not None and 2 * following > members:
+        if leader is not None and 2 * following > members:
             now = (self.leader, following, running)
-            is_elected = leading.raft.term > self._term
-            self._term = leading.raft.term
+            is_elected = leader.raft.term > self._term
+            self._term = leader.raft.term
             if not is_elected and following < running:
-                return  # Some members do not follow the leader yet, or prepare another election.
+                return  # Some members do not follow the leader yet, or are starting another election.
         if now != self._traced:
             self._traced = now
             facts = {"term": self._term, "following": now[1], "running": running, "members": members}
             self._sim.trace.emit("etcd_leader", name=now[0], elected=is_elected, **facts)
 
-    def is_at_rest(self) -> bool:
-        """Whether every member runs, reaches every other one, and has nothing left to send."""
+    def is_quiesced(self) -> bool:
+        """Whether all members are running, can reach each other and have nothing left to send."""
         endpoints = [f"etcd/{name}" for name in self.names]
         return (
             len(self.replicas) == len(self.names)
             and (self._network.is_free or all(self._is_open(a, b) for a in endpoints for b in endpoints if a != b))
-            and quiesced(replica.raft for replica in self.replicas.values())
+            and is_quiesced(replica.raft for replica in self.replicas.values())
         )
 
     def _is_open(self, source: str, target: str) -> bool:
-        return Context().run(self._network.is_open, source, target)  # The caller may be a process that has died.
+        return Context().run(self._network.is_open, source, target)  # The caller may be a crashed process.
 
-    def _runner(self, name: str) -> Callable[[], Coroutine[Any, Any, None]]:
-        """The main function of a member's process: it lives until it is cancelled."""
+    def _process_main(self, name: str) -> Callable[[], Coroutine[Any, Any, None]]:
+        """Returns the main function of a member's process, which runs until it is canceled."""
 
         async def main() -> None:
             disk = self.disks[name]
@@ -231,56 +231,56 @@ class Cluster:
                 self._processes[name].crash()
             replica = Replica(self._sim.on(self._sim.faults.hosts[name]), f"etcd/{name}", disk, self)
             self.replicas[name] = replica
-            replica.work()
+            replica.process_ready()
             if len(self.replicas) == len(self.names) and not self._term:
-                last = self.replicas[self.names[-1]]  # Whichever of them started last.
-                last.raft.campaign()  # All are new and here: there is nothing to wait for.
-                last.work()
+                last = self.replicas[self.names[-1]]
+                last.raft.campaign()  # The cluster is new and complete, so skip the first election timeout.
+                last.process_ready()
             self.wake()
             try:
-                await forever()
+                await wait_forever()
             finally:
                 del self.replicas[name]
-                self._past = replica.machine
+                self._last_machine = replica.machine
                 replica.crash()
 
         return main
 
-    # -- members and messages ---------------------------------------------------------------------------
+    # -- membership and messages ------------------------------------------------------------------------
 
     def replace(self, name: str) -> None:
-        """The disk of a machine is new: its member is another one from the next start on."""
+        """Gives a machine an empty disk. At its next start the member joins under a new ID."""
         number = max(self._names) + 1
         self._names[number] = name
         self.disks[name] = ReplicaDisk(number, self._voters)
         self._sim.loop.create_task(self._change_members(name), name=f"replace {name}", context=Context())
 
     async def _change_members(self, name: str) -> None:
-        """What an administrator does: `etcdctl member remove` and `member add`, as soon as there is a leader."""
+        """Does the equivalent of `etcdctl member remove` and `member add` as soon as there is a leader."""
         for _ in range(REPLACE_TRIES_MAX):
             leader = self.replicas.get(self.leader)
             number = self.disks[name].number
             if leader is not None:
                 voters = leader.raft.conf_state.voters
-                gone = [voter for voter in voters if self._names[voter] == name and voter != number]
-                if number in voters and not gone:
+                old_ids = [voter for voter in voters if self._names[voter] == name and voter != number]
+                if number in voters and not old_ids:
                     return
-                changes = [ConfChangeSingle(ConfChangeType.REMOVE_NODE, voter) for voter in gone]
+                changes = [ConfChangeSingle(ConfChangeType.REMOVE_NODE, voter) for voter in old_ids]
                 with suppress(RaftError):
                     added = ConfChangeSingle(ConfChangeType.ADD_NODE, number)
                     leader.raft.propose_conf_change(ConfChange((*changes, added)))
-                    leader.work()
+                    leader.process_ready()
             await asyncio.sleep(REPLACE_RETRY_SECONDS)
 
     def send(self, source: str, message: Message) -> None:
-        """Brings a message to another member: at once, later or never, as the network is."""
+        """Sends a message to another member. Network faults may delay or drop it."""
         name = self._names[message.to]
         if self._network.is_free or self._is_open(source, f"etcd/{name}"):
             self._deliver(name, message)
             return
-        self._sim.loop.create_task(self._carry(source, name, message), context=Context())
+        self._sim.loop.create_task(self._send_over_network(source, name, message), context=Context())
 
-    async def _carry(self, source: str, name: str, message: Message) -> None:
+    async def _send_over_network(self, source: str, name: str, message: Message) -> None:
         if await self._network.cross(source, f"etcd/{name}"):
             self._deliver(name, message)
 
@@ -291,29 +291,29 @@ class Cluster:
 
 
 class MachineDisk:
-    """The disk of one machine, as faults know it."""
+    """The disk faults of one member's machine."""
 
     def __init__(self, cluster: Cluster, name: str) -> None:
         self._cluster = cluster
         self._name = name
 
     def corrupt(self) -> None:
-        """The log can no longer be read: the member does not start again."""
+        """Corrupts the log, so that the member cannot restart."""
         self._cluster.disks[self._name].is_damaged = True
 
     def wipe(self) -> None:
-        """Replaces the disk by an empty one."""
+        """Replaces the disk with an empty one."""
         self._cluster.replace(self._name)
 
     def fill(self) -> None:
-        """The database has reached its limit: this member raises the alarm NOSPACE, and all members obey it."""
+        """Fills the database to its quota: the member raises the NOSPACE alarm."""
         self._cluster.set_alarm(self._name, is_on=True)
 
     def free(self) -> None:
-        """An administrator has compacted and defragmented it, and has disarmed the alarm."""
+        """Frees space and disarms the alarm, as an administrator does after compaction and defragmentation."""
         self._cluster.set_alarm(self._name, is_on=False)
 
 
-async def forever() -> None:
-    """Lives until it is cancelled."""
+async def wait_forever() -> None:
+    """Waits until it is canceled."""
     await asyncio.get_running_loop().create_future()

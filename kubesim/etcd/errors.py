@@ -1,24 +1,24 @@
-"""Everything that etcd refuses, in etcd's own words.
+"""The errors of the etcd API, with etcd's own messages.
 
 EtcdError
 ├── EmptyKeyError             a request without a key
-├── KeyNotFoundError          ignore_value or ignore_lease, and there is nothing to keep
+├── KeyNotFoundError          ignore_value or ignore_lease on a key that does not exist
 ├── ValueProvidedError        ignore_value together with a value
 ├── LeaseProvidedError        ignore_lease together with a lease
 ├── DuplicateKeyError         a transaction would write one key twice
 ├── TooManyOperationsError    a transaction with more than 128 operations
 ├── RequestTooLargeError      a value of more than 1.5 MiB
-├── CompactedError            the revision is forgotten: read or watch from a later one
-├── FutureRevisionError       the revision has not happened yet
-├── LeaseNotFoundError        the lease expired, was revoked, or never was
-├── LeaseExistsError          the lease id is taken
-├── LeaseTtlTooLargeError     a lease of more than 285 years
-├── NoSpaceError              the disk is full: reads go on, writes are refused until there is room
-├── StoppedError              the disk failed: nothing can be promised any more
-└── RequestTimedOutError      no answer came: the only one that leaves open whether it took effect
-    └── LeaderFailedError     … and the members elected another leader meanwhile
+├── CompactedError            the revision has been compacted
+├── FutureRevisionError       the revision does not exist yet
+├── LeaseNotFoundError        the lease has expired, was revoked or never existed
+├── LeaseExistsError          the lease ID is in use
+├── LeaseTtlTooLargeError     a TTL of more than 285 years
+├── NoSpaceError              the disk is full: reads succeed and writes are rejected
+├── StoppedError              the disk failed, so writes cannot be made durable
+└── RequestTimedOutError      no response arrived: a write may or may not have been applied
+    └── LeaderFailedError     a timeout during a leader election
 
-Upstream: api/v3rpc/rpctypes/error.go. `code` and `reason` are the gRPC status that goes over a wire.
+Upstream: api/v3rpc/rpctypes/error.go. `code` and `reason` are the gRPC status.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from typing import ClassVar
 
 
 class EtcdError(Exception):
-    """etcd refused a request. `definite`: nothing was written; only a lost answer cannot promise that."""
+    """A request failed. If `definite` is true, it is certain that nothing was written."""
 
     message: ClassVar[str] = "etcdserver: unknown error"
     reason: ClassVar[str] = "Unknown"
@@ -39,7 +39,7 @@ class EtcdError(Exception):
 
 
 class EmptyKeyError(EtcdError):
-    """Every request names a key; the smallest one is a zero byte."""
+    """Every request needs a key. The smallest key is a zero byte."""
 
     message = "etcdserver: key is not provided"
     reason = "InvalidArgument"
@@ -47,7 +47,7 @@ class EmptyKeyError(EtcdError):
 
 
 class KeyNotFoundError(EtcdError):
-    """To keep a key's value or lease there must be a key."""
+    """`ignore_value` and `ignore_lease` require an existing key."""
 
     message = "etcdserver: key not found"
     reason = "InvalidArgument"
@@ -55,7 +55,7 @@ class KeyNotFoundError(EtcdError):
 
 
 class ValueProvidedError(EtcdError):
-    """Either keep the value or bring a new one."""
+    """`ignore_value` cannot be combined with a value."""
 
     message = "etcdserver: value is provided"
     reason = "InvalidArgument"
@@ -63,7 +63,7 @@ class ValueProvidedError(EtcdError):
 
 
 class LeaseProvidedError(EtcdError):
-    """Either keep the lease or bring a new one."""
+    """`ignore_lease` cannot be combined with a lease."""
 
     message = "etcdserver: lease is provided"
     reason = "InvalidArgument"
@@ -71,7 +71,7 @@ class LeaseProvidedError(EtcdError):
 
 
 class DuplicateKeyError(EtcdError):
-    """A key can change only once in a transaction: its state at a revision would be ambiguous."""
+    """A transaction may change a key only once, or its value at that revision would be ambiguous."""
 
     message = "etcdserver: duplicate key given in txn request"
     reason = "InvalidArgument"
@@ -79,7 +79,7 @@ class DuplicateKeyError(EtcdError):
 
 
 class TooManyOperationsError(EtcdError):
-    """Split the transaction."""
+    """The transaction has too many operations and must be split."""
 
     message = "etcdserver: too many operations in txn request"
     reason = "InvalidArgument"
@@ -87,7 +87,7 @@ class TooManyOperationsError(EtcdError):
 
 
 class RequestTooLargeError(EtcdError):
-    """Store something smaller; the limit is --max-request-bytes of a real member."""
+    """The request exceeds the limit that a real member sets with --max-request-bytes."""
 
     message = "etcdserver: request is too large"
     reason = "InvalidArgument"
@@ -95,7 +95,7 @@ class RequestTooLargeError(EtcdError):
 
 
 class CompactedError(EtcdError):
-    """What was overwritten before the compacted revision is gone. Read the latest, go on from there."""
+    """The revision is older than the compacted revision. Read the latest revision and continue from there."""
 
     message = "etcdserver: mvcc: required revision has been compacted"
     reason = "OutOfRange"
@@ -111,7 +111,7 @@ class FutureRevisionError(EtcdError):
 
 
 class LeaseNotFoundError(EtcdError):
-    """Grant a new lease and write the keys again."""
+    """The lease does not exist. Grant a new lease and write the keys again."""
 
     message = "etcdserver: requested lease not found"
     reason = "NotFound"
@@ -119,7 +119,7 @@ class LeaseNotFoundError(EtcdError):
 
 
 class LeaseExistsError(EtcdError):
-    """Choose another id, or none and let etcd choose."""
+    """The lease ID is in use. Choose another, or let etcd choose."""
 
     message = "etcdserver: lease already exists"
     reason = "FailedPrecondition"
@@ -135,7 +135,7 @@ class LeaseTtlTooLargeError(EtcdError):
 
 
 class NoSpaceError(EtcdError):
-    """Make room on the disk that holds the log, and the next write succeeds. Upstream: the alarm NOSPACE."""
+    """The disk that holds the WAL is full. Writes succeed again once there is space. Upstream: the NOSPACE alarm."""
 
     message = "etcdserver: mvcc: database space exceeded"
     reason = "ResourceExhausted"
@@ -143,7 +143,7 @@ class NoSpaceError(EtcdError):
 
 
 class StoppedError(EtcdError):
-    """The log cannot be written, and not for lack of room. A restart reads back what it holds."""
+    """The WAL cannot be written, for a reason other than a full disk. A restart recovers what it contains."""
 
     message = "etcdserver: server stopped"
     reason = "Unavailable"
@@ -151,7 +151,7 @@ class StoppedError(EtcdError):
 
 
 class RequestTimedOutError(EtcdError):
-    """The request or its answer was lost. A write may have happened: read before you try again."""
+    """The request or its response was lost. A write may have been applied, so read before you retry."""
 
     message = "etcdserver: request timed out"
     reason = "Unavailable"
@@ -160,6 +160,6 @@ class RequestTimedOutError(EtcdError):
 
 
 class LeaderFailedError(RequestTimedOutError):
-    """It was on its way to a leader that is gone, or had none to go to. Upstream: ErrTimeoutDueToLeaderFail."""
+    """The request timed out because the leader failed or there was none. Upstream: ErrTimeoutDueToLeaderFail."""
 
     message = "etcdserver: request timed out, possibly due to previous leader failure"

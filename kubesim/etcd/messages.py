@@ -1,13 +1,13 @@
-"""Requests, responses and events of the etcd v3 API, as plain frozen structs.
+"""The requests, responses and events of the etcd v3 API, as frozen structs.
 
-Names and meanings are etcd's own (api/etcdserverpb/rpc.proto, api/mvccpb/kv.proto). Keys and values are
-bytes; revisions are 64-bit and count transactions that changed something.
+Names and meanings follow api/etcdserverpb/rpc.proto and api/mvccpb/kv.proto. Keys and values are bytes. The revision
+counts the transactions that changed something.
 
-Requests that write are kept in logs, as arrays with a tag (`kubesim.etcd.wal`): a field may be added at the end, with a
-default, and none may be moved or removed.
+Write requests are stored in the WAL as tagged arrays (`kubesim.etcd.storage`). To keep old files readable, add new
+fields only at the end and with a default, and never move or remove a field.
 
-None of these structs can be part of a reference cycle, so Python's cycle collector is told not to look at
-them (`gc=False`): a store keeps one KeyValue per revision, and walking a million of them is not free.
+These structs cannot be part of a reference cycle, so they are hidden from the garbage collector (`gc=False`). A store
+holds one KeyValue per change, and scanning a million of them is slow.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from kubesim.etcd.auth import AuthRequest
 
 
 class KeyValue(msgspec.Struct, frozen=True, gc=False):
-    """A key at one revision. `version` counts writes since it was created; `lease` 0 means none."""
+    """A key at one revision. `version` counts the writes since the key was created. `lease` is 0 if there is none."""
 
     key: bytes
     value: bytes
@@ -32,14 +32,14 @@ class KeyValue(msgspec.Struct, frozen=True, gc=False):
 
 
 class EventType(Enum):
-    """What a watch saw happen to a key."""
+    """The type of a watch event."""
 
     PUT = "PUT"
     DELETE = "DELETE"
 
 
 class Event(msgspec.Struct, frozen=True, gc=False):
-    """One change; a DELETE carries only key and mod_revision. `prev_kv` only if the watch asked for it."""
+    """One change. A DELETE carries only the key and mod_revision. `prev_kv` is set only if the watch requested it."""
 
     type: EventType
     kv: KeyValue
@@ -47,7 +47,7 @@ class Event(msgspec.Struct, frozen=True, gc=False):
 
 
 class SortOrder(Enum):
-    """NONE sorts only by something other than the key, and then what was read up to the limit."""
+    """The sort order of a range. As in etcd, NONE with a target other than KEY sorts only the keys up to the limit."""
 
     NONE = "NONE"
     ASCEND = "ASCEND"
@@ -55,7 +55,7 @@ class SortOrder(Enum):
 
 
 class SortTarget(Enum):
-    """What the keys of a range are sorted by."""
+    """The field by which a range is sorted."""
 
     KEY = "KEY"
     VERSION = "VERSION"
@@ -65,7 +65,7 @@ class SortTarget(Enum):
 
 
 class RangeOptions(msgspec.Struct, frozen=True, gc=False, array_like=True):
-    """Sorts the keys of a range and leaves out those created or changed outside of bounds; 0 is no bound."""
+    """Sorts a range and filters it by create and mod revision. A bound of 0 is ignored."""
 
     sort_order: SortOrder = SortOrder.NONE
     sort_target: SortTarget = SortTarget.KEY
@@ -76,11 +76,11 @@ class RangeOptions(msgspec.Struct, frozen=True, gc=False, array_like=True):
 
 
 class RangeRequest(msgspec.Struct, frozen=True, gc=False, array_like=True, tag="range"):
-    """Keys in [key, range_end); range_end b"" means the one key, b"\\0" everything from key on.
+    """Reads the keys in [key, range_end). An empty `range_end` selects one key, and a zero byte all keys from `key` on.
 
-    `revision` 0 reads the latest. `limit` 0 is no limit. Without `options` the keys come sorted by name. A
-    `serializable` read is answered by the asked member alone, which may be behind; any other one misses no write that
-    was acknowledged.
+    `revision` 0 reads the latest revision, and `limit` 0 means no limit. Without `options` the result is sorted by key.
+    A read is linearizable by default: it sees every acknowledged write. A `serializable` read is served by one member
+    alone and may be stale.
     """
 
     key: bytes
@@ -94,7 +94,7 @@ class RangeRequest(msgspec.Struct, frozen=True, gc=False, array_like=True, tag="
 
 
 class RangeResponse(msgspec.Struct, frozen=True, gc=False):
-    """`count` is how many keys match, whatever the limit; `revision` is the store's at the time of reading."""
+    """`count` is the number of matching keys, regardless of the limit. `revision` is the store's current revision."""
 
     revision: int
     kvs: tuple[KeyValue, ...] = ()
@@ -129,7 +129,7 @@ class DeleteRangeRequest(msgspec.Struct, frozen=True, gc=False, array_like=True,
 
 
 class DeleteRangeResponse(msgspec.Struct, frozen=True, gc=False):
-    """How many keys were deleted. Deleting none makes no new revision."""
+    """The number of deleted keys. Deleting no keys does not create a revision."""
 
     revision: int
     deleted: int = 0
@@ -137,7 +137,7 @@ class DeleteRangeResponse(msgspec.Struct, frozen=True, gc=False):
 
 
 class CompareTarget(Enum):
-    """Which property of a key a condition reads; of a missing key all are 0, its value cannot be compared."""
+    """The field that a comparison reads. For a missing key the numeric fields are 0, and VALUE never matches."""
 
     VERSION = "VERSION"
     CREATE = "CREATE"
@@ -147,7 +147,7 @@ class CompareTarget(Enum):
 
 
 class CompareResult(Enum):
-    """The relation that must hold between the key's property and the given operand."""
+    """The comparison operator."""
 
     EQUAL = "EQUAL"
     GREATER = "GREATER"
@@ -169,7 +169,7 @@ Operation = Union[RangeRequest, PutRequest, DeleteRangeRequest, "TxnRequest"]
 
 
 class TxnRequest(msgspec.Struct, frozen=True, gc=False, array_like=True, tag="txn"):
-    """If all of `compare` hold then `success`, else `failure`: at one revision."""
+    """Atomically runs `success` if all conditions in `compare` are true, and `failure` otherwise."""
 
     compare: tuple[Compare, ...] = ()
     success: tuple[Operation, ...] = ()
@@ -177,9 +177,9 @@ class TxnRequest(msgspec.Struct, frozen=True, gc=False, array_like=True, tag="tx
 
 
 class TxnResponse(msgspec.Struct, frozen=True, gc=False):
-    """Whether the comparison held, and the answers of the operations of that branch, in order.
+    """Whether the conditions were true, and the responses of the operations that ran.
 
-    The response of a nested transaction carries revision 0, as etcd's empty header does.
+    As in etcd, the response of a nested transaction has revision 0.
     """
 
     revision: int
@@ -188,26 +188,26 @@ class TxnResponse(msgspec.Struct, frozen=True, gc=False):
 
 
 class CompactionRequest(msgspec.Struct, frozen=True, gc=False, array_like=True, tag="compact"):
-    """Forgets what was overwritten at or before `revision`."""
+    """Discards all values that were overwritten at or before `revision`."""
 
     revision: int
 
 
 class LeaseGrantRequest(msgspec.Struct, frozen=True, gc=False, array_like=True, tag="lease-grant"):
-    """A new lease. The id is chosen before this is logged, so that every member and every restart has the same."""
+    """Creates a lease. The ID is chosen before the request is logged, so that every replay produces the same lease."""
 
     ttl_seconds: int
     lease_id: int
 
 
 class LeaseRevokeRequest(msgspec.Struct, frozen=True, gc=False, array_like=True, tag="lease-revoke"):
-    """Ends a lease and deletes its keys; also what the end of its time does."""
+    """Revokes a lease and deletes its keys. An expired lease is revoked with the same request."""
 
     lease_id: int
 
 
 class LeaseKeepAliveRequest(msgspec.Struct, frozen=True, gc=False, array_like=True, tag="lease-keep-alive"):
-    """Starts the time of a lease anew. A member that is alone does that without a log; upstream the leader does."""
+    """Renews a lease. Only a multi-member cluster logs this request. Upstream, the leader renews without logging."""
 
     lease_id: int
 
@@ -224,28 +224,28 @@ WriteRequest = (
 )
 
 
-def needs_room(request: WriteRequest) -> bool:
-    """Whether it stores something new: the alarm NOSPACE forbids that, and lets everything pass that deletes."""
+def needs_space(request: WriteRequest) -> bool:
+    """Whether the request stores new data. The NOSPACE alarm rejects such requests, but allows deletes."""
     if isinstance(request, TxnRequest):
         return any(isinstance(operation, PutRequest) for operation in (*request.success, *request.failure))
     return isinstance(request, PutRequest | LeaseGrantRequest)
 
 
 class WatchRequest(msgspec.Struct, frozen=True, gc=False):
-    """Events of [key, range_end) from `start_revision` on (0: from now on)."""
+    """Watches [key, range_end) from `start_revision` on, or from the next revision if that is 0."""
 
     key: bytes
     range_end: bytes = b""
     start_revision: int = 0
     prev_kv: bool = False
     progress_notify: bool = False
-    filters: tuple[EventType, ...] = ()  # Event types that are NOT wanted.
+    filters: tuple[EventType, ...] = ()  # Event types to omit.
 
 
 class WatchResponse(msgspec.Struct, frozen=True, gc=False):
-    """A batch of events, whole revisions only. Without events: a progress notification up to `revision`.
+    """A batch of events from complete revisions. Without events it is a progress notification up to `revision`.
 
-    `compact_revision` > 0: the watch began below it, was cancelled, and nothing more follows.
+    If `compact_revision` is set, the watch was canceled because the history that it needs has been compacted.
     """
 
     revision: int
@@ -255,7 +255,7 @@ class WatchResponse(msgspec.Struct, frozen=True, gc=False):
 
 
 class LeaseTimeToLiveResponse(msgspec.Struct, frozen=True, gc=False):
-    """What is left of a lease, in whole seconds; `ttl_seconds` -1: there is no such lease (any more)."""
+    """The remaining TTL of a lease in whole seconds. `ttl_seconds` is -1 if the lease does not exist."""
 
     lease_id: int
     ttl_seconds: int

@@ -1,11 +1,10 @@
-"""One member of a cluster of several: what it is asked to write becomes an entry of the log that all members share.
+"""A member of a multi-member cluster, which replicates every write through Raft.
 
-A member hands each write to Raft, which gives it a place in the log. Once a majority has it, every member applies it,
-and the one that was asked answers. A read asks the leader how far the log has come, and waits until that is applied
-here, so that it never misses a write that was acknowledged elsewhere.
+The member proposes each write as a Raft log entry. Once a quorum has persisted the entry, it is committed and every
+member applies it. The member that received the request then responds. A linearizable read asks the leader for its
+commit index (ReadIndex) and waits until that index is applied locally, so it never misses an acknowledged write.
 
-On a healthy network a message is a call, so a write is replicated, committed, applied and answered without any time
-passing. Trouble makes the same steps take time.
+On a healthy network a message is a function call, so a write is replicated, committed and applied in zero virtual time.
 
 Upstream: server/etcdserver/{server,raft,v3_server}.go.
 """
@@ -26,34 +25,23 @@ from kubesim.etcd.messages import (
     RangeRequest,
     RangeResponse,
     WriteRequest,
-    needs_room,
+    needs_space,
 )
-from kubesim.etcd.raft import (
-    Config,
-    ConfState,
-    Entry,
-    EntryType,
-    HardState,
-    Message,
-    ProposalDroppedError,
-    Raft,
-    Ready,
-    Role,
-    Snapshot,
-)
+from kubesim.etcd.raft import Config, Entry, EntryType, Message, ProposalDroppedError, Raft, Ready, Role, Snapshot
+from kubesim.etcd.replica_disk import ReplicaDisk
 from kubesim.etcd.snapshot import StoreState, install, state_of
 from kubesim.sim import Simulation, Tasks
 
 REQUEST_TIMEOUT_SECONDS = 7.0  # Five seconds and two election timeouts; upstream: ServerConfig.ReqTimeout.
-READ_RETRY_SECONDS = 0.5  # After that a request is sent again to a silent leader.
+READ_RETRY_SECONDS = 0.5  # A ReadIndex request is sent again after this long without a response.
 RETRY_SECONDS = 1.0
 ENTRIES_KEPT = 5000  # --snapshot-catchup-entries
 TICKS_WITHOUT_LEADER_MAX = 30
-ELECTION_SECONDS = 2.0  # Two election timeouts: so long before an election the old leader may have been lost.
+ELECTION_SECONDS = 2.0  # Two election timeouts: how long before an election the old leader may have failed.
 
 
 class Proposal(NamedTuple):
-    """A write on its way through the log. `member` and `number` identify the waiting request."""
+    """A write request in a log entry. `member` and `number` identify the request that waits for the result."""
 
     member: int
     number: int
@@ -63,28 +51,28 @@ class Proposal(NamedTuple):
 class Peers(Protocol):
     """A member's interface to its cluster: `kubesim.etcd.cluster.Cluster`."""
 
-    is_full: bool  # There is no room to keep another write.
+    is_full: bool  # The real disk has no space for another write.
 
     @property
     def has_alarm(self) -> bool:
-        """Whether whatever needs room has to be refused."""
+        """Whether the NOSPACE alarm is active."""
         ...
 
     def send(self, source: str, message: Message) -> None:
-        """Brings a message of the member at the endpoint `source` to another one."""
+        """Sends a message from the member at the endpoint `source` to another member."""
         ...
 
     def wake(self) -> None:
-        """A member has another leader or other members: time has to pass until all is settled."""
+        """Starts Raft's ticks, because the leader or the membership has changed."""
         ...
 
-    def keep(self, index: int, request: WriteRequest) -> None:
-        """Called before a write is applied; NoSpaceError if that has to wait."""
+    def persist_entry(self, index: int, request: WriteRequest) -> None:
+        """Persists a write before it is applied. Raises NoSpaceError if that must be retried later."""
         ...
 
 
 class Replica(Member):
-    """The member of a cluster that has `disk`."""
+    """One run of a member's process. `disk` holds the state that survives a restart."""
 
     def __init__(
         self,
@@ -95,109 +83,110 @@ class Replica(Member):
     ) -> None:
         super().__init__(sim, name)
         self._peers = peers
-        self._committed: deque[Entry] = deque()  # Still to be applied.
-        self._is_plain = False
+        self._committed: deque[Entry] = deque()  # Committed but not yet applied.
+        self._writes_directly = False
         self._disk = disk
         self._disk_name = name.replace("etcd/", "disk/")
         random = sim.chance.stream(f"{name}/raft")
         self.raft = Raft(Config(disk.number, random.randrange), disk.snapshot, disk.entries, disk.hard_state)
-        self._number = random.getrandbits(LEASE_ID_BITS)  # Of the last request: none may repeat one of an earlier run.
-        self._answers: dict[int, asyncio.Future[Any]] = {}  # Requests and reads that wait, by number.
-        self._reads: list[tuple[int, int]] = []  # Reads that wait for an index to be applied: (index, number).
+        # The last request ID. It starts at a random value so that IDs are not reused after a restart.
+        self._last_request_id = random.getrandbits(LEASE_ID_BITS)
+        self._pending_requests: dict[int, asyncio.Future[Any]] = {}  # Pending writes and reads, by request ID.
+        self._reads: list[tuple[int, int]] = []  # Reads that wait for an index to be applied: (index, request ID).
         self._leader_changed: asyncio.Future[None] = sim.loop.create_future()
         self._leader = 0
         self._elected_at = -ELECTION_SECONDS
-        self._begun: Ready | None = None  # The disk is busy with it, or there is no room to keep what it commits.
-        self._is_working = False
+        self._pending_ready: Ready | None = None  # A Ready that is waiting for a slow or full disk.
+        self._is_processing = False
         self._ticks_without_leader = 0
         self._tasks = Tasks(name)
-        self._install(disk.snapshot)
+        self._apply_snapshot(disk.snapshot)
 
     @property
     def is_leader(self) -> bool:
-        """Whether it leads, as far as it knows."""
+        """Whether this member is in the leader role. It may not know yet that it has been replaced."""
         return self.raft.role is Role.LEADER
 
     def receive(self, message: Message) -> None:
-        """A message of another member has arrived."""
-        if not self.is_over:
+        """Handles a Raft message from another member."""
+        if not self.is_crashed:
             self.raft.step(message)
-            self.work()
+            self.process_ready()
 
     def tick(self) -> None:
-        """100 ms have passed. Ends the watches here if there was no leader for three election timeouts."""
+        """Advances Raft by one tick. Cancels the member's watches after three election timeouts without a leader."""
         self.raft.tick()
-        self.work()
+        self.process_ready()
         self._ticks_without_leader = 0 if self.raft.leader else self._ticks_without_leader + 1
         if self._ticks_without_leader == TICKS_WITHOUT_LEADER_MAX:
-            self.end_watches()
+            self.cancel_watches()
 
     def crash(self) -> None:
-        """The process dies: its watches break, and waiting requests fail without a definite result."""
-        self.is_over = True
-        for answer in self._answers.values():
-            if not answer.done():
-                answer.set_exception(RequestTimedOutError())
+        """Crashes the process: watches are canceled, and pending requests fail with an unknown outcome."""
+        self.is_crashed = True
+        for result in self._pending_requests.values():
+            if not result.done():
+                result.set_exception(RequestTimedOutError())
         self._tasks.cancel()
         self.close()
 
-    def work(self) -> None:
-        """Does what Raft asks for, until nothing is left or the disk takes its time."""
-        if self._is_working or self.is_over:
+    def process_ready(self) -> None:
+        """Handles Raft's Ready batches until there are none left or one has to wait for the disk."""
+        if self._is_processing or self.is_crashed:
             return
-        self._is_working = True
+        self._is_processing = True
         try:
-            while self._begun is None and (ready := self.raft.ready()) is not None:
-                self._begun = ready
+            while self._pending_ready is None and (ready := self.raft.ready()) is not None:
+                self._pending_ready = ready
                 for message in ready.messages:
                     self._peers.send(self.name, message)
                 if ready.must_sync and not (self._network.is_free or self._network.is_open(self.name, self._disk_name)):
-                    self._tasks.spawn(self._write_slowly(), "disk")
+                    self._tasks.spawn(self._wait_for_disk(), "disk")
                 else:
-                    self._finish(ready)
+                    self._persist_and_apply(ready)
         finally:
-            self._is_working = False
+            self._is_processing = False
 
-    async def _write_slowly(self) -> None:
-        """Waits for a disk that is slow, or dead."""
+    async def _wait_for_disk(self) -> None:
+        """Waits for a slow or failed disk, then continues with the pending Ready."""
         while True:
             if await self._network.cross(self.name, self._disk_name):
                 break
             await asyncio.sleep(RETRY_SECONDS)
-        assert self._begun is not None, "a disk finishes what was begun"
-        self._finish(self._begun)
-        self.work()
+        assert self._pending_ready is not None, "a Ready is pending"
+        self._persist_and_apply(self._pending_ready)
+        self.process_ready()
 
-    def _finish(self, ready: Ready) -> None:
-        """Persists first, then keeps the promises; then applies and answers."""
+    def _persist_and_apply(self, ready: Ready) -> None:
+        """Persists a Ready, then sends the messages that depend on it and applies the committed entries."""
         self._disk.save(ready)
-        for message in ready.promises:
+        for message in ready.messages_after_append:
             self._peers.send(self.name, message)
         if ready.snapshot is not None:
-            self._install(ready.snapshot)
+            self._apply_snapshot(ready.snapshot)
         self._committed.extend(ready.committed_entries)
         self._apply_committed()
 
     def _apply_committed(self) -> None:
-        ready = self._begun
-        if self.is_over or ready is None:
+        ready = self._pending_ready
+        if self.is_crashed or ready is None:
             return
         while self._committed:
             entry = self._committed[0]
             if entry.type is EntryType.NORMAL and isinstance(proposal := entry.data, Proposal):
                 try:
-                    self._peers.keep(entry.index, proposal.request)
+                    self._peers.persist_entry(entry.index, proposal.request)
                 except NoSpaceError:
-                    self._loop.call_later(RETRY_SECONDS, self._apply_late)
+                    self._loop.call_later(RETRY_SECONDS, self._retry_apply)
                     return
-                mine = proposal.member == self.raft.id
-                self._apply(proposal.request, self._answers.get(proposal.number) if mine else None, None)
+                is_local = proposal.member == self.raft.id
+                self._apply(proposal.request, self._pending_requests.get(proposal.number) if is_local else None, None)
             self._committed.popleft()
-        self._begun = None
+        self._pending_ready = None
         self.raft.advance()
         self._reads += [(state.index, state.context) for state in ready.read_states if isinstance(state.context, int)]
         if self._reads:
-            self._answer_reads()
+            self._release_reads()
         if ready.soft_state is not None:
             if ready.soft_state.leader not in (0, self._leader):
                 self._elected_at = self._loop.time()
@@ -206,46 +195,46 @@ class Replica(Member):
             self._leader_changed = self._loop.create_future()
             self._peers.wake()
 
-    def _apply_late(self) -> None:
+    def _retry_apply(self) -> None:
         self._apply_committed()
-        self.work()
+        self.process_ready()
 
-    def _install(self, snapshot: Snapshot) -> None:
-        """Begins anew with the state of another member, or of this one's last life."""
+    def _apply_snapshot(self, snapshot: Snapshot) -> None:
+        """Replaces the state machine with a snapshot from the leader or from this member's disk."""
         if isinstance(state := snapshot.data, StoreState):
             self.close()
-            self._begin()
+            self._reset_state()
             install(self.machine, state.revision, state.leases, state.kvs)
             self.machine.auth = state.auth
 
     def snapshot(self, entries_kept: int | None = None) -> None:
-        """Replaces the entries that are applied by a snapshot, but for some that a slow member may still need."""
+        """Takes a snapshot and compacts the Raft log, keeping some entries for slow followers."""
         kept = ENTRIES_KEPT if entries_kept is None else entries_kept
-        if self._begun is None and self.raft.log.applied > self.raft.log.offset + kept:
-            self._disk.keep(self.raft.create_snapshot(state_of(self.machine)))
+        if self._pending_ready is None and self.raft.log.applied > self.raft.log.offset + kept:
+            self._disk.save_snapshot(self.raft.create_snapshot(state_of(self.machine)))
             self.raft.compact(self.raft.log.applied - kept)
 
-    def _answer_reads(self) -> None:
+    def _release_reads(self) -> None:
         applied = self.raft.log.applied
         for index, number in self._reads:
-            if index <= applied and (answer := self._answers.get(number)) is not None and not answer.done():
-                answer.set_result(None)
+            if index <= applied and (result := self._pending_requests.get(number)) is not None and not result.done():
+                result.set_result(None)
         self._reads = [read for read in self._reads if read[0] > applied]
 
-    # -- what clients ask -------------------------------------------------------------------------------
+    # -- client requests --------------------------------------------------------------------------------
 
     async def range(self, request: RangeRequest) -> RangeResponse:
-        """Reads."""
-        return await self._cross(self._range(request))
+        """Reads a key or a range of keys."""
+        return await self._round_trip(self._range(request))
 
     async def _commit(self, request: WriteRequest) -> Any:
-        if self._peers.is_full or (self._peers.has_alarm and needs_room(request)):
+        if self._peers.is_full or (self._peers.has_alarm and needs_space(request)):
             raise NoSpaceError
-        return await self._ask(lambda number: self.raft.propose(Proposal(self.raft.id, number, request)))
+        return await self._submit(lambda number: self.raft.propose(Proposal(self.raft.id, number, request)))
 
     async def _range(self, request: RangeRequest) -> RangeResponse:
         if not request.serializable:
-            await self._ask(self.raft.read_index, repeats=True)
+            await self._submit(self.raft.read_index, idempotent=True)
         return self.store.range(request)
 
     async def _keep_alive(self, lease_id: int) -> int:
@@ -256,87 +245,54 @@ class Replica(Member):
         self._tasks.spawn(self._revoke(lease_id), f"expire {lease_id:x}")
 
     async def _revoke(self, lease_id: int) -> None:
-        """Every member sees the end of a lease; the leader has its keys deleted, and the others wait for that."""
+        """Waits until an expired lease is revoked. It expires on every member, but only the leader revokes it."""
         while lease_id in self.store.leases:
             if self.is_leader:
                 with suppress(LeaseNotFoundError, RequestTimedOutError):
                     await self._commit(LeaseRevokeRequest(lease_id))
             await asyncio.sleep(RETRY_SECONDS)
 
-    async def _ask(self, ask: Callable[[int], None], *, repeats: bool = False) -> Any:
-        """Asks Raft, with a number for the answer, and waits for it; RequestTimedOutError if none comes in time.
+    async def _submit(self, submit: Callable[[int], None], *, idempotent: bool = False) -> Any:
+        """Submits a request to Raft under a new ID and waits for the result, or raises RequestTimedOutError.
 
-        Without a leader it waits for one. What may be asked twice (`repeats`) is asked again after a silence.
+        Without a leader it waits for one. An `idempotent` request is submitted again if no response arrives.
         """
-        self._number += 1
-        began = self._loop.time()
-        number = self._number
-        answer = self._loop.create_future()
-        self._answers[number] = answer
+        self._last_request_id += 1
+        started_at = self._loop.time()
+        number = self._last_request_id
+        result = self._loop.create_future()
+        self._pending_requests[number] = result
         try:
-            is_asked = self._is_taken(ask, number)
-            if not answer.done():  # Something is wrong, or takes time.
+            is_submitted = self._try_submit(submit, number)
+            if not result.done():  # On a healthy cluster the result is already there.
                 async with asyncio.timeout(REQUEST_TIMEOUT_SECONDS):
-                    while not is_asked or (repeats and not await self._is_answered(answer)):
-                        if not is_asked:
+                    while not is_submitted or (idempotent and not await self._wait_for_read(result)):
+                        if not is_submitted:
                             await asyncio.shield(self._leader_changed)
-                        is_asked = self._is_taken(ask, number)
-                    await answer
-            return answer.result()
+                        is_submitted = self._try_submit(submit, number)
+                    await result
+            return result.result()
         except TimeoutError:
-            is_leader_lost = self._elected_at - ELECTION_SECONDS < began < self._elected_at
+            is_leader_lost = self._elected_at - ELECTION_SECONDS < started_at < self._elected_at
             raise (LeaderFailedError if is_leader_lost else RequestTimedOutError) from None
         finally:
-            del self._answers[number]
-            if not answer.cancel() and not answer.cancelled():
-                answer.exception()  # It came too late; asyncio reports exceptions that are never read.
+            del self._pending_requests[number]
+            if not result.cancel() and not result.cancelled():
+                result.exception()  # Retrieve a late exception, or asyncio would log it.
 
-    def _is_taken(self, ask: Callable[[int], None], number: int) -> bool:
-        """Asks once; False if there is no leader to ask."""
+    def _try_submit(self, submit: Callable[[int], None], number: int) -> bool:
+        """Submits the request once. Returns False if Raft dropped it, for example because there is no leader."""
         try:
-            ask(number)
+            submit(number)
         except ProposalDroppedError:
             return False
-        self.work()
+        self.process_ready()
         return True
 
-    async def _is_answered(self, answer: asyncio.Future[Any]) -> bool:
+    async def _wait_for_read(self, result: asyncio.Future[Any]) -> bool:
         try:
             async with asyncio.timeout(READ_RETRY_SECONDS):
-                await asyncio.shield(answer)
+                await asyncio.shield(result)
         except TimeoutError:
             return False
         return True
-
-
-# What a member of a cluster must not forget: its term and vote, and its part of the shared log.
-#
-# It is the disk of a simulated machine: memory that outlives the process, and that faults can strike. Upstream:
-# server/etcdserver/storage.go.
-
-
-class ReplicaDisk:
-    """The disk of the member `number`. `voters` are those that the cluster begins with."""
-
-    def __init__(self, number: int, voters: tuple[int, ...]) -> None:
-        self.number = number
-        self.is_damaged = False
-        self.is_full = False  # The database has reached its limit (--quota-backend-bytes): the alarm NOSPACE is on.
-        self.snapshot = Snapshot(conf_state=ConfState(voters))
-        self.entries: list[Entry] = []  # Those after the snapshot.
-        self.hard_state = HardState()
-
-    def save(self, ready: Ready) -> None:
-        """Keeps what has to be kept before Raft's promises leave."""
-        if ready.snapshot is not None:
-            self.snapshot = ready.snapshot
-            self.entries = []
-        if ready.entries:  # A new leader may have something else where there were entries already.
-            del self.entries[ready.entries[0].index - self.snapshot.index - 1 :]
-            self.entries += ready.entries
-        self.hard_state = ready.hard_state or self.hard_state
-
-    def keep(self, snapshot: Snapshot) -> None:
-        """A snapshot of the member's own replaces the entries up to it."""
-        del self.entries[: snapshot.index - self.snapshot.index]
-        self.snapshot = snapshot

@@ -1,8 +1,8 @@
-"""A store's present state as it is carried over to a new one: every living key with its revisions and version.
+"""Snapshots of the store: every current key with its revisions and version, and the leases.
 
-History is not kept: the new store is as if compacted at that revision, so an earlier watch is cancelled (and lists
-again). `kubesim.etcd.storage` keeps such states on disk. Here is also how format 1 is read, one file for the whole
-state, which is what `kubesim stop` left before there was a log.
+A snapshot has no history. The restored store behaves as if it had been compacted at that revision, so an older watch is
+canceled and its client lists again. `kubesim.etcd.storage` keeps snapshots on disk. This module also reads the older
+format 1, which is a single file without a WAL.
 
 Upstream: etcdutl snapshot save and restore, which copy the whole database.
 """
@@ -23,7 +23,7 @@ FORMAT = 1
 
 
 class Snapshot(msgspec.Struct, frozen=True):
-    """The content of a file of format 1. `unix_ns`: the date of the snapshot on the cluster's own clock."""
+    """The content of a format 1 file. `unix_ns` is the time of the snapshot on the cluster's clock."""
 
     format: int
     unix_ns: int
@@ -33,7 +33,7 @@ class Snapshot(msgspec.Struct, frozen=True):
 
 
 class StoreState(NamedTuple):
-    """A state by reference, as one member hands it to another."""
+    """An in-memory snapshot, such as a leader sends to a follower."""
 
     revision: int
     compacted_revision: int
@@ -43,11 +43,11 @@ class StoreState(NamedTuple):
 
 
 class SnapshotError(ValueError):
-    """These bytes are no snapshot, or one of another version of kubesim."""
+    """The data is not a snapshot, or was written by an incompatible version of kubesim."""
 
 
 def load(content: bytes) -> Snapshot:
-    """Reads a file of format 1."""
+    """Decodes a format 1 file."""
     try:
         snapshot = msgspec.msgpack.decode(content, type=Snapshot)
     except msgspec.MsgspecError as error:
@@ -58,30 +58,30 @@ def load(content: bytes) -> Snapshot:
 
 
 def restore(machine: StateMachine, snapshot: Snapshot) -> None:
-    """Puts the state of a file of format 1 into a machine that was never written to."""
+    """Loads a format 1 snapshot into an empty state machine."""
     leases = ((lease, seconds, seconds) for lease, seconds in snapshot.leases)
     install(machine, snapshot.revision, leases, snapshot.kvs)
 
 
 def state_of(machine: StateMachine) -> StoreState:
-    """The present state; nothing of it will change."""
+    """Returns an immutable snapshot of the current state."""
     store = machine.store
     leases = tuple(machine.lessor.remaining())
-    return StoreState(store.revision, store.compacted_revision, leases, store.living(), machine.auth)
+    return StoreState(store.revision, store.compacted_revision, leases, store.current_kvs(), machine.auth)
 
 
 def install(
     machine: StateMachine, revision: int, leases: Iterable[tuple[int, int, int]], kvs: Iterable[KeyValue]
 ) -> None:
-    """Puts a state into a machine that was never written to. `leases`: (id, seconds left, time to live)."""
+    """Loads keys and leases into an empty state machine. Each lease is (ID, seconds left, TTL)."""
     store = machine.store
     assert not store._index.latest, "only an empty store can be restored"
     for lease, seconds_left, ttl_seconds in leases:
         machine.lessor.restore(lease, seconds_left, ttl_seconds)
     index = store._index
-    for kv in kvs:  # Sorted by key, as the index wants its keys.
+    for kv in kvs:  # Already sorted by key, as the index requires.
         index.latest[kv.key] = kv
-        index._living.append(kv.key)
+        index._existing.append(kv.key)
         index._histories[kv.key] = KeyIndex(kv)
         if kv.lease in store.leases:
             store.leases[kv.lease][kv.key] = None

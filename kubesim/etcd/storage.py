@@ -1,15 +1,16 @@
-"""What one member keeps on disk: its newest snapshot, and the log of all requests since.
+"""A member's data directory: the latest snapshot, and the write-ahead log (WAL) of all later requests.
 
     0000000000000000.wal   the requests from the first one on
     00000000000004d2.snap  the state after 1,234 requests
-    00000000000004d2.wal   the requests since
+    00000000000004d2.wal   the requests after that
 
-A start reads the snapshot and applies the log to it. `save` begins a new log, writes a snapshot beside it piece by
-piece, so that the member goes on answering, and then removes what is older. A member that ended in good order leaves a
-snapshot and no log, by which the next start recognises it.
+At startup the member loads the snapshot and replays the WAL. `save` starts a new WAL file, writes a snapshot in chunks
+so that the member keeps serving requests, and then deletes the older files. A clean shutdown leaves a snapshot and no
+WAL, which is how the next start detects it.
 
-Every file is a log of records (see `kubesim.etcd.wal`) and begins with a `Header`.
-Upstream: server/storage/{storage,wal,snap}.
+Every file is a sequence of records (see `kubesim.etcd.wal`) that starts with a `Header`.
+
+Upstream: server/storage, server/etcdserver/api/snap.
 """
 
 from __future__ import annotations
@@ -24,87 +25,87 @@ import msgspec
 from kubesim.etcd import wal
 from kubesim.etcd.auth import AuthState
 from kubesim.etcd.errors import EtcdError, StoppedError
-from kubesim.etcd.key_index import EMPTY_STORE_REVISION
 from kubesim.etcd.messages import KeyValue, WriteRequest
+from kubesim.etcd.revision_log import EMPTY_STORE_REVISION
 from kubesim.etcd.snapshot import install, state_of
 from kubesim.etcd.state_machine import StateMachine
 from kubesim.etcd.wal import DamagedError, Log
 from kubesim.sim.tasks import next_turn
 
-FORMAT = 2  # 1 was one file for the whole state: `kubesim.etcd.snapshot`.
+FORMAT = 2  # `kubesim.etcd.snapshot` reads format 1.
 KEYS_PER_RECORD = 256
 SNAPSHOT = ".snap"
 LOG = ".wal"
-UNFINISHED = ".tmp"
+TEMPORARY = ".tmp"
 LOG_BYTES_MAX = 64 << 20
 
 
 class Header(msgspec.Struct, frozen=True, array_like=True):
-    """The first record of a file. Only a snapshot has more than the first two."""
+    """The first record of a file. A WAL file sets only the first two fields."""
 
     format: int
-    index: int  # How many requests were logged before.
+    index: int  # The number of requests logged before this file.
     unix_ns: int = 0  # The member's clock.
     revision: int = EMPTY_STORE_REVISION
-    compacted_revision: int = 0  # The history in between was not kept.
+    compacted_revision: int = 0  # May be below `revision`, although a snapshot has no history.
     leases: tuple[tuple[int, int, int], ...] = ()  # (id, seconds left, time to live)
     auth: AuthState = AuthState()
 
 
 class Entry(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """A logged request, and what the member's clock said."""
+    """A WAL record: a request and the member's time when it was logged."""
 
     unix_ns: int
     request: WriteRequest
 
 
 class Storage:
-    """The folder of one member. `index` counts the requests that it was ever asked to keep."""
+    """The data directory of one member. `index` counts all requests that were ever logged in it."""
 
     def __init__(self, folder: Path) -> None:
-        """Reads what is there. DamagedError if it is not what was written."""
+        """Reads the existing files. Raises DamagedError if one is corrupt."""
         if not folder.is_dir():
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-            wal.sync_folder(folder.parent)
+            wal.sync_directory(folder.parent)
         self.folder = folder
-        self.torn = 0  # Bytes of a last request that was not wholly written, so never acknowledged.
+        self.torn = 0  # The size of an incomplete last record (a torn write), which was never acknowledged.
         self._header, self._keys = self._read_snapshot()
         self.index = self._header.index
         self._requests: list[bytes] = []
         self._log = self._read_logs()
-        self._first = self.index - len(self._requests)  # Where the present log begins.
+        self._first = self.index - len(self._requests)  # The index at which the current WAL file starts.
         self._encoder = msgspec.msgpack.Encoder()
-        self._is_long = asyncio.Event()
+        self._log_is_large = asyncio.Event()
 
     @property
     def is_new(self) -> bool:
-        """Whether nothing was ever kept here."""
+        """Whether nothing has ever been stored here."""
         return not self.index and self._header.revision == EMPTY_STORE_REVISION
 
     @property
     def logged(self) -> int:
-        """How many requests `restore` has to apply again: none if the member ended in good order."""
+        """The number of requests that `restore` has to replay. It is 0 after a clean shutdown."""
         return len(self._requests)
 
     @property
     def unix_ns(self) -> int:
-        """What the member's clock said last."""
+        """The last recorded time of the member's clock."""
         last = msgspec.msgpack.decode(self._requests[-1], type=Entry).unix_ns if self._requests else 0
         return max(last, self._header.unix_ns)
 
     @property
     def log_bytes(self) -> int:
-        """How long the present log is."""
+        """The size of the current WAL file."""
         return self._log.size
 
     def restore(self, machine: StateMachine) -> None:
-        """Brings a new state machine to where the last one was."""
+        """Loads the snapshot into an empty state machine and replays the WAL."""
         header = self._header
         store = machine.store
         decode_keys = msgspec.msgpack.Decoder(tuple[KeyValue, ...]).decode
         install(machine, header.revision, header.leases, (kv for record in self._keys for kv in decode_keys(record)))
         machine.auth = header.auth
-        store.compacted_revision = header.compacted_revision  # What was refused the first time is refused again.
+        store.compacted_revision = header.compacted_revision  # So that the replay rejects the same requests.
         decode_entry = msgspec.msgpack.Decoder(Entry).decode
         for record in self._requests:
             with suppress(EtcdError):
@@ -114,35 +115,40 @@ class Storage:
         self._requests = []
 
     def append(self, unix_ns: int, request: WriteRequest) -> None:
-        """Keeps a request; NoSpaceError or StoppedError if that is not possible, and then nothing is kept of it."""
+        """Appends a request to the WAL. Raises NoSpaceError or StoppedError if it cannot, and then stores nothing."""
         self._log.append(self._encoder.encode(Entry(unix_ns, request)))
         self.index += 1
         if self._log.size > LOG_BYTES_MAX:
-            self._is_long.set()
+            self._log_is_large.set()
 
-    async def keep_short(self, save: Callable[[], Awaitable[None]], failed: Callable[[EtcdError], None]) -> None:
-        """Calls `save` whenever the log has grown long, until cancelled. Writes wake it: the clock may be paused."""
-        for left in self.folder.glob(f"{'[0-9a-f]' * 16}{UNFINISHED}"):  # Of a run that was killed in `save`.
+    async def snapshot_when_log_is_large(
+        self, save: Callable[[], Awaitable[None]], failed: Callable[[EtcdError], None]
+    ) -> None:
+        """Calls `save` whenever the WAL exceeds LOG_BYTES_MAX, until canceled.
+
+        Writes trigger the check and not a timer, because the virtual clock may be paused.
+        """
+        for left in self.folder.glob(f"{'[0-9a-f]' * 16}{TEMPORARY}"):  # Left by a crash during `save`.
             left.unlink()
         while True:
-            await self._is_long.wait()
+            await self._log_is_large.wait()
             try:
                 await save()
             except EtcdError as error:
                 failed(error)
-            self._is_long.clear()
+            self._log_is_large.clear()
 
     def sync(self) -> None:
-        """Returns once all that was kept would survive a power cut."""
+        """Syncs the WAL to disk, so that it survives a power failure."""
         self._log.sync()
 
     async def save(self, machine: StateMachine, unix_ns: int) -> None:
-        """Replaces the log by a snapshot of `machine`, which has applied all of it; if that fails, nothing is lost."""
+        """Replaces the WAL with a snapshot of `machine`, which must have applied all of it. A failure loses no data."""
         state = state_of(machine)
         header = Header(FORMAT, self.index, unix_ns, state.revision, state.compacted_revision, state.leases, state.auth)
-        self._begin_log()
+        self._rotate_log()
         path = self.folder / f"{header.index:016x}{SNAPSHOT}"
-        with writing(path) as file:
+        with atomic_file(path) as file:
             file.append(self._encoder.encode(header))
             for start in range(0, len(state.kvs), KEYS_PER_RECORD):
                 file.append(self._encoder.encode(state.kvs[start : start + KEYS_PER_RECORD]))
@@ -152,7 +158,7 @@ class Storage:
                 old.unlink()
 
     def close(self) -> None:
-        """Lets go of the files. An empty log is removed, too: its absence marks an orderly end."""
+        """Closes the WAL. An empty WAL file is deleted, because its absence marks a clean shutdown."""
         self._log.close()
         if self.index == self._first:
             self._log.path.unlink()
@@ -166,22 +172,23 @@ class Storage:
         contents = wal.read(paths[-1])
         if contents.torn or not contents.records:
             raise DamagedError(paths[-1], contents.size, "its end is missing")
-        return header_of(paths[-1], contents.records[0]), contents.records[1:]
+        return decode_header(paths[-1], contents.records[0]), contents.records[1:]
 
     def _read_logs(self) -> Log:
-        """Collects the requests since the snapshot; the result is the log to go on with."""
+        """Reads the requests after the snapshot, and returns the WAL file to append to."""
         paths = [path for path in sorted(self.folder.glob(f"*{LOG}")) if int(path.stem, 16) >= self.index]
         size = 0
         for path in paths:
             contents = wal.read(path)
             if int(path.stem, 16) != self.index:
-                raise DamagedError(path, 0, f"what was written before it, from request {self.index + 1} on, is missing")
+                what = f"the log before it is missing, starting at request {self.index + 1}"
+                raise DamagedError(path, 0, what)
             if contents.torn and path is not paths[-1]:
                 raise DamagedError(path, contents.size, "its end is missing")
             self.torn = contents.torn
             size = contents.size
             if contents.records:
-                header_of(path, contents.records[0])
+                decode_header(path, contents.records[0])
                 self._requests += contents.records[1:]
                 self.index += len(contents.records) - 1
         return Log(paths[-1], size) if size else self._new_log()
@@ -196,8 +203,8 @@ class Storage:
             raise
         return log
 
-    def _begin_log(self) -> None:
-        """From here on requests go into a new log, unless the present one is still empty."""
+    def _rotate_log(self) -> None:
+        """Starts a new WAL file, unless the current one is empty."""
         if self.index > self._first:
             old = self._log
             self._log = self._new_log()
@@ -206,10 +213,10 @@ class Storage:
 
 
 def discard_damaged(folder: Path) -> list[str]:
-    """Makes a damaged folder readable, and returns the names of the files that lost something for it.
+    """Repairs a corrupt data directory and returns the names of the files that lost data.
 
-    A snapshot loses the keys that cannot be read, a log all that follows the damage, in later files, too. What was
-    there is kept beside, in files that end in `.damaged`. DamagedError if the beginning of a snapshot is lost.
+    A snapshot loses its unreadable keys. The WAL loses everything after the corruption, including later files. The
+    originals are kept with the suffix `.damaged`. Raises DamagedError if a snapshot's header is unreadable.
     """
     lost = [path.name for path in sorted(folder.glob(f"*{SNAPSHOT}")) if wal.repair(path, keeps_rest=True)]
     is_broken = False
@@ -224,25 +231,25 @@ def discard_damaged(folder: Path) -> list[str]:
     return lost
 
 
-def header_of(path: Path, record: bytes) -> Header:
-    """The first record of a file; DamagedError if another version of kubesim wrote it."""
+def decode_header(path: Path, record: bytes) -> Header:
+    """Decodes the first record of a file. Raises DamagedError if the format is unsupported."""
     header = msgspec.msgpack.decode(record, type=Header)
     if header.format != FORMAT:
-        raise DamagedError(path, 0, f"format {header.format}, which this version of kubesim does not know")
+        raise DamagedError(path, 0, f"format {header.format} is not supported by this version of kubesim")
     return header
 
 
 @contextmanager
-def writing(path: Path) -> Iterator[Log]:
-    """A new file that is there as a whole, and on the disk, or not at all."""
-    temporary = path.with_suffix(UNFINISHED)
+def atomic_file(path: Path) -> Iterator[Log]:
+    """Creates a file atomically: it is written under a temporary name, synced and then renamed."""
+    temporary = path.with_suffix(TEMPORARY)
     file = Log(temporary)
     try:
         yield file
         file.sync()
         temporary.replace(path)
         try:
-            wal.sync_folder(path.parent)  # Before the caller removes the files that this one replaces.
+            wal.sync_directory(path.parent)  # Must precede the deletion of the files that this one replaces.
         except OSError as error:
             raise StoppedError from error
     finally:

@@ -1,12 +1,11 @@
-"""The store of one etcd member: every key at every revision (multi-version concurrency control).
+"""The MVCC (multi-version concurrency control) store: every key at every revision.
 
-Nothing is overwritten. Each transaction that changes something makes the next revision, and the state at
-any past revision stays readable until it is compacted. Reading the latest value of a key is one dict
-look-up; a prefix is one slice of the sorted keys.
+A write never overwrites a value. Each transaction that changes something creates the next revision, and earlier
+revisions stay readable until they are compacted. Reading the latest value of a key is one dict lookup, and a prefix is
+one slice of the sorted keys.
 
-The store is synchronous and pure: no clock, no loop. `kubesim.etcd.watch` observes its commits,
-`kubesim.etcd.state_machine` gives its leases a time to live, `kubesim.etcd.member` puts it on the network.
-Left out: disks, authentication.
+The store is synchronous and pure: it has no clock and does no I/O. `kubesim.etcd.watch` observes its commits,
+`kubesim.etcd.lease` expires its leases and `kubesim.etcd.member` connects it to the network.
 
 Upstream: server/storage/mvcc/kvstore.go, kvstore_txn.go, server/etcdserver/txn.
 """
@@ -14,13 +13,9 @@ Upstream: server/storage/mvcc/kvstore.go, kvstore_txn.go, server/etcdserver/txn.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any
-
-from msgspec.structs import replace
 
 from kubesim.etcd import compaction
 from kubesim.etcd.errors import CompactedError, EmptyKeyError, FutureRevisionError, KeyNotFoundError, LeaseNotFoundError
-from kubesim.etcd.key_index import EMPTY_STORE_REVISION, RevisionLog
 from kubesim.etcd.messages import (
     DeleteRangeRequest,
     DeleteRangeResponse,
@@ -30,16 +25,15 @@ from kubesim.etcd.messages import (
     Operation,
     PutRequest,
     PutResponse,
-    RangeOptions,
     RangeRequest,
     RangeResponse,
-    SortOrder,
-    SortTarget,
     TxnRequest,
     TxnResponse,
 )
+from kubesim.etcd.range_options import range_with_options
+from kubesim.etcd.revision_log import EMPTY_STORE_REVISION, RevisionLog
 from kubesim.etcd.tree_index import FROM_KEY, StoreView, TreeIndex
-from kubesim.etcd.txn import Branch, check_put, check_txn, choose, in_range, plain_put
+from kubesim.etcd.txn import Branch, check_put, check_txn, compare_and_swap_put, compare_to_path, in_range
 
 Observer = Callable[[int, list[Event]], None]
 Response = RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse
@@ -53,8 +47,8 @@ class MvccStore:
 
     def __init__(self) -> None:
         self.revision = EMPTY_STORE_REVISION
-        self.compacted_revision = 0  # Below it nothing can be read; it itself can. 0: never compacted.
-        self.leases: dict[int, dict[bytes, None]] = {}  # The keys attached to each living lease.
+        self.compacted_revision = 0  # The oldest readable revision, or 0 before the first compaction.
+        self.leases: dict[int, dict[bytes, None]] = {}  # The keys attached to each lease.
         self._index = TreeIndex()
         self._log = RevisionLog()
         self._observers: list[Observer] = []
@@ -63,10 +57,10 @@ class MvccStore:
         """Calls `observer(revision, events)` at every commit, in order of registration."""
         self._observers.append(observer)
 
-    # -- the operations -------------------------------------------------------------------------------
+    # -- operations -------------------------------------------------------------------------------------
 
     def range(self, request: RangeRequest) -> RangeResponse:
-        """Reads, at the latest or at a past revision."""
+        """Reads a key or a range of keys, at the latest or an earlier revision."""
         self._check_range(request)
         return self._range(request, self.revision)
 
@@ -90,21 +84,22 @@ class MvccStore:
         return response
 
     def txn(self, request: TxnRequest) -> TxnResponse:
-        """Compares, then acts: at one revision or, if refused, not at all."""
+        """Runs a transaction: all of its writes share one revision, and a rejected one writes nothing."""
         changes: list[Event] = []
-        if (put := plain_put(request)) is not None and self._holds_plainly(request, put):
+        # Fast path: almost every transaction of an API server is a successful compare-and-swap of one key.
+        if (put := compare_and_swap_put(request)) is not None and self._can_swap(request, put):
             done = self._put(put, changes)
             self._commit(changes)
             return TxnResponse(self.revision, True, (done,))
         check_txn(request)
-        branch = choose(request, self._index)
+        branch = compare_to_path(request, self._index)
         self._check_branch(branch)
-        responses = self._run(branch, changes)
+        responses = self._execute_branch(branch, changes)
         self._commit(changes)
         return TxnResponse(self.revision, branch.succeeded, responses)
 
-    def follow(self, events: Sequence[Event]) -> None:
-        """Takes over the next revision of another store, whose leases are no concern of this one."""
+    def apply_events(self, events: Sequence[Event]) -> None:
+        """Applies the next revision of another store to this replica of it. Leases are not tracked."""
         changes: list[Event] = []
         for event in events:
             key = event.kv.key
@@ -117,7 +112,7 @@ class MvccStore:
         self._commit(changes)
 
     def compact(self, revision: int) -> None:
-        """Forgets what was overwritten at or before `revision`."""
+        """Discards all values that were overwritten at or before `revision`."""
         if revision <= self.compacted_revision:
             raise CompactedError
         if revision > self.revision:
@@ -126,22 +121,22 @@ class MvccStore:
         self.compacted_revision = revision
 
     def thin(self, prefix: bytes, first: int, revision: int) -> list[KeyValue]:
-        """Forgets what was overwritten under `prefix` from `first` to `revision`; the result is that."""
+        """Removes and returns the values under `prefix` that were overwritten between `first` and `revision`."""
         return compaction.thin(self._index, self._log, prefix, first, revision)
 
     def view(self) -> StoreView:
-        """The past up to now, for a reader in another thread."""
+        """Returns a view of the history that another thread can read."""
         return self._index.view(self._log)
 
-    def living(self) -> tuple[KeyValue, ...]:
-        """Every key as it is now, in order."""
+    def current_kvs(self) -> tuple[KeyValue, ...]:
+        """The latest value of every existing key, sorted by key."""
         latest = self._index.latest
         return tuple([latest[key] for key in self._index.keys(FROM_KEY, FROM_KEY)])
 
     # -- for leases and watches -----------------------------------------------------------------------
 
     def delete_keys(self, keys: Iterable[bytes]) -> None:
-        """Deletes keys in the given order, in one revision: what the end of a lease does."""
+        """Deletes keys in the given order in one revision, as the revocation of a lease does."""
         changes: list[Event] = []
         for key in keys:
             self._delete(key, changes)
@@ -153,8 +148,8 @@ class MvccStore:
             return iter(self._index.since(key, revision))
         return (kv for kv in self._log.since(revision) if in_range(kv.key, key, range_end))
 
-    def replaced_by(self, kv: KeyValue) -> KeyValue | None:
-        """What a change replaced; None if it created the key, or if that is compacted away."""
+    def previous_value(self, kv: KeyValue) -> KeyValue | None:
+        """The value that `kv` replaced, or None if it created the key or that value has been compacted."""
         created = kv.create_revision == kv.mod_revision
         found = None if created else self._index.at(kv.key, kv.mod_revision - 1)
         return found if found is not None and found.mod_revision < kv.mod_revision else None
@@ -163,7 +158,7 @@ class MvccStore:
 
     def _range(self, request: RangeRequest, latest_revision: int) -> RangeResponse:
         if request.options is not None:
-            return arranged(request, lambda plain: self._range(plain, latest_revision))
+            return range_with_options(request, lambda without_options: self._range(without_options, latest_revision))
         key = request.key
         limit = request.limit
         revision = request.revision
@@ -178,27 +173,28 @@ class MvccStore:
         else:
             keys = self._index.keys(key, request.range_end)
             count = len(keys)
-            kvs = [] if request.count_only else [latest[k] for k in (keys[:limit] if limit > 0 else keys)]
+            selected = keys[:limit] if limit > 0 else keys
+            kvs = [] if request.count_only else [latest[name] for name in selected]
         if request.count_only:
             return RangeResponse(latest_revision, count=count)
         if request.keys_only:
             kvs = [KeyValue(v.key, b"", v.create_revision, v.mod_revision, v.version, v.lease) for v in kvs]
         return RangeResponse(latest_revision, tuple(kvs), count > len(kvs), count)
 
-    # -- writing: every check has passed, nothing here may fail ---------------------------------------
+    # -- writing: all checks have passed, so nothing here may fail --------------------------------------
 
-    def _run(self, branch: Branch, changes: list[Event]) -> tuple[Response, ...]:
-        return tuple([self._step(step, changes) for step in branch.steps])
+    def _execute_branch(self, branch: Branch, changes: list[Event]) -> tuple[Response, ...]:
+        return tuple([self._execute_operation(step, changes) for step in branch.steps])
 
-    def _step(self, step: Operation | Branch, changes: list[Event]) -> Response:
+    def _execute_operation(self, step: Operation | Branch, changes: list[Event]) -> Response:
         if isinstance(step, PutRequest):
             return self._put(step, changes)
         if isinstance(step, RangeRequest):
-            return self._range(step, self.revision + bool(changes))
+            return self._range(step, self._revision_after(changes))
         if isinstance(step, DeleteRangeRequest):
             return self._delete_range(step, changes)
-        assert isinstance(step, Branch), "`choose` has decided every nested transaction"
-        return TxnResponse(0, step.succeeded, self._run(step, changes))
+        assert isinstance(step, Branch), "compare_to_path has resolved every nested transaction"
+        return TxnResponse(0, step.succeeded, self._execute_branch(step, changes))
 
     def _put(self, request: PutRequest, changes: list[Event]) -> PutResponse:
         revision = self.revision + 1
@@ -212,7 +208,7 @@ class MvccStore:
         kv = self._index.put(key, value, lease, revision)
         old_lease = 0 if previous is None else previous.lease
         if lease != old_lease:
-            self._move(kv.key, old_lease, lease)
+            self._attach_lease(kv.key, old_lease, lease)
         changes.append(Event(_PUT, kv, previous))
         return PutResponse(revision, previous if request.prev_kv else None)
 
@@ -222,19 +218,23 @@ class MvccStore:
         deleted = tuple([latest[key] for key in keys]) if request.prev_kv else ()
         for key in keys:
             self._delete(key, changes)
-        return DeleteRangeResponse(self.revision + bool(changes), len(keys), deleted)
+        return DeleteRangeResponse(self._revision_after(changes), len(keys), deleted)
 
     def _delete(self, key: bytes, changes: list[Event]) -> None:
         revision = self.revision + 1
         last = self._index.latest[key]
-        self._move(last.key, last.lease, 0)
+        self._attach_lease(last.key, last.lease, 0)
         kv = self._index.delete(key, revision)
-        # A transaction nested before this one may have put the key: then it is not what was there before.
+        # If an earlier nested transaction put the key, prev_kv is the value from before the whole transaction.
         before = self._index.at(key, self.revision) if last.mod_revision == revision else last
         changes.append(Event(_DELETE, kv, before))
 
-    def _holds_plainly(self, request: TxnRequest, put: PutRequest) -> bool:
-        """Whether the condition of a plain put (see `plain_put`) is met, and nothing else stands against it."""
+    def _revision_after(self, changes: list[Event]) -> int:
+        """The revision that the store will have once `changes` are committed."""
+        return self.revision + 1 if changes else self.revision
+
+    def _can_swap(self, request: TxnRequest, put: PutRequest) -> bool:
+        """Whether the key of a compare-and-swap has the expected mod_revision, and its lease exists."""
         kv = self._index.latest.get(put.key)
         revision = 0 if kv is None else kv.mod_revision
         return revision == request.compare[0].operand and (not put.lease or put.lease in self.leases)
@@ -247,17 +247,17 @@ class MvccStore:
         for observer in self._observers:
             observer(self.revision, changes)
 
-    def _move(self, key: bytes, old_lease: int, lease: int) -> None:
-        """Attaches a key to another lease; 0 is none."""
+    def _attach_lease(self, key: bytes, old_lease: int, lease: int) -> None:
+        """Moves a key from one lease to another. 0 means no lease."""
         if old_lease in self.leases:
             self.leases[old_lease].pop(key, None)
         if lease:
             self.leases[lease][key] = None
 
-    # -- checks against the state, all before the first write -----------------------------------------
+    # -- checks against the current state, all before the first write -----------------------------------
 
     def _check_branch(self, branch: Branch) -> None:
-        """As a real etcd, complains of a put before it looks at a range."""
+        """Checks all puts before any range, so that the first error is the same as in etcd."""
         operations = branch.operations()
         for operation in operations:
             if isinstance(operation, PutRequest):
@@ -282,42 +282,3 @@ class MvccStore:
             raise FutureRevisionError
         if 0 < request.revision < self.compacted_revision:
             raise CompactedError
-
-
-# Ranges that are sorted or narrowed by revision: `etcdctl get --sort-by`, `--order` and clients of their own.
-#
-# An apiserver never asks for them, so the store's plain way does not know them. As upstream, all keys are read, then
-# the bounds are applied, then they are sorted and cut to the limit; `count` is how many there were before any of it.
-#
-# Upstream: server/etcdserver/txn/range.go.
-
-PROPERTIES: dict[SortTarget, Callable[[KeyValue], Any]] = {
-    SortTarget.KEY: lambda kv: kv.key,
-    SortTarget.VERSION: lambda kv: kv.version,
-    SortTarget.CREATE: lambda kv: kv.create_revision,
-    SortTarget.MOD: lambda kv: kv.mod_revision,
-    SortTarget.VALUE: lambda kv: kv.value,
-}
-
-
-def arranged(request: RangeRequest, read: Callable[[RangeRequest], RangeResponse]) -> RangeResponse:
-    """The answer to a request with options. `read` answers one without."""
-    options = request.options
-    limit = request.limit
-    assert options is not None, "the store answers the others itself"
-    reads_all = limit <= 0 or replace(options, sort_target=SortTarget.KEY) != RangeOptions()
-    response = read(replace(request, options=None, keys_only=False, limit=0 if reads_all else limit + 1))
-    kvs = [kv for kv in response.kvs if is_within(kv, options)]
-    kvs.sort(key=PROPERTIES[options.sort_target], reverse=options.sort_order is SortOrder.DESCEND)
-    more = 0 < limit < len(kvs)
-    kvs = kvs[:limit] if more else kvs
-    if request.keys_only:
-        kvs = [replace(kv, value=b"") for kv in kvs]
-    return replace(response, kvs=tuple(kvs), more=more)
-
-
-def is_within(kv: KeyValue, options: RangeOptions) -> bool:
-    """Whether a key was created and last changed within the bounds."""
-    return options.min_mod_revision <= kv.mod_revision <= (
-        options.max_mod_revision or kv.mod_revision
-    ) and options.min_create_revision <= kv.create_revision <= (options.max_create_revision or kv.create_revision)

@@ -1,11 +1,11 @@
-"""Transactions: what may be asked for, and which way they go. Nothing here writes.
+"""Transactions: validation of requests and evaluation of conditions. Nothing here writes.
 
-A transaction is *compare, then act*: if every condition holds the success operations run, else the failure
-operations, all at one revision. This is how the apiserver turns resourceVersion into optimistic locking:
-if MOD(key) == the version that I read, put, else give me the key as it is now.
+A transaction is an atomic if/then/else. If every condition is true, the success operations run. Otherwise the failure
+operations run. The API server builds optimistic concurrency on this: if the key's mod_revision equals the
+resourceVersion that was read, put the new value, else get the current one.
 
-All conditions, those of nested transactions too, are read before the first write. All reasons to refuse
-are found before the first write as well, so a transaction never happens by half.
+All conditions, including those of nested transactions, are evaluated before the first write. All checks also run before
+the first write, so a transaction is never partly applied.
 
 Upstream: server/etcdserver/api/v3rpc/key.go (checks), server/etcdserver/txn (conditions).
 """
@@ -55,54 +55,54 @@ _MISSING = KeyValue(b"", b"", 0, 0, 0)
 
 
 class Branch(msgspec.Struct, frozen=True, gc=False):
-    """A transaction whose way is decided: its operations, each nested transaction decided as well."""
+    """The branch of a transaction that will run, with nested transactions resolved to their branches too."""
 
     succeeded: bool
     steps: Sequence[Operation | Branch]
 
     def operations(self) -> list[Operation]:
-        """What will run, in order, the operations of nested transactions included."""
+        """The operations in order, including those of nested transactions."""
         flat: list[Operation] = []
         for step in self.steps:
             flat.extend(step.operations() if isinstance(step, Branch) else (step,))
         return flat
 
 
-# -- the way ------------------------------------------------------------------------------------------
+# -- conditions -----------------------------------------------------------------------------------------
 
 
-def choose(request: TxnRequest, index: TreeIndex) -> Branch:
-    """Evaluates the conditions on the latest state."""
+def compare_to_path(request: TxnRequest, index: TreeIndex) -> Branch:
+    """Evaluates the conditions against the latest revision and returns the branch to run."""
     succeeded = True
     for compare in request.compare:
-        if not holds(compare, index):
+        if not apply_compare(compare, index):
             succeeded = False
             break
     steps = request.success if succeeded else request.failure
     for step in steps:
         if isinstance(step, TxnRequest):
-            return Branch(succeeded, [choose(s, index) if isinstance(s, TxnRequest) else s for s in steps])
+            return Branch(succeeded, [compare_to_path(s, index) if isinstance(s, TxnRequest) else s for s in steps])
     return Branch(succeeded, steps)
 
 
-def holds(compare: Compare, index: TreeIndex) -> bool:
-    """Whether a condition is met by its key, or by every key of its range.
+def apply_compare(compare: Compare, index: TreeIndex) -> bool:
+    """Whether a condition is true for its key, or for every key in its range.
 
-    A missing key (an empty range) counts as one whose properties are all 0, but has no value to compare.
+    For a missing key or an empty range, the numeric fields are 0 and a comparison of the value is false.
     """
     kv = index.latest.get(compare.key)
     if compare.range_end:
         keys = index.keys(compare.key, compare.range_end)
         if keys:
-            return all(_holds_for(compare, index.latest[key]) for key in keys)
+            return all(_compare_kv(compare, index.latest[key]) for key in keys)
         kv = None
     if kv is None:
-        return compare.target is not _VALUE and _holds_for(compare, _MISSING)
-    return _holds_for(compare, kv)
+        return compare.target is not _VALUE and _compare_kv(compare, _MISSING)
+    return _compare_kv(compare, kv)
 
 
-def _holds_for(compare: Compare, kv: KeyValue) -> bool:
-    actual = _property(kv, compare.target)
+def _compare_kv(compare: Compare, kv: KeyValue) -> bool:
+    actual = _target_value(kv, compare.target)
     operand = compare.operand
     result = compare.result
     if result is _EQUAL:
@@ -112,7 +112,7 @@ def _holds_for(compare: Compare, kv: KeyValue) -> bool:
     return bool(actual > operand if result is _GREATER else actual < operand)
 
 
-def _property(kv: KeyValue, target: CompareTarget) -> Any:
+def _target_value(kv: KeyValue, target: CompareTarget) -> Any:
     if target is _MOD:
         return kv.mod_revision
     if target is _VERSION:
@@ -122,10 +122,10 @@ def _property(kv: KeyValue, target: CompareTarget) -> Any:
     return kv.lease if target is _LEASE else kv.value
 
 
-def plain_put(request: TxnRequest) -> PutRequest | None:
-    """The put of "if MOD(key) == N, put key, else get key"; None for any other transaction, and for a faulty one.
+def compare_and_swap_put(request: TxnRequest) -> PutRequest | None:
+    """Returns the put of a valid "if MOD(key) == N, put key, else get key", or None for any other transaction.
 
-    Every write of an apiserver is one, so the store takes a short cut for it if the condition holds.
+    The API server's creates and updates have this form, so the store has a fast path for it.
     """
     if len(request.compare) != 1 or len(request.success) != 1 or len(request.failure) != 1:
         return None
@@ -141,11 +141,11 @@ def plain_put(request: TxnRequest) -> PutRequest | None:
     return put if len(put.value) <= REQUEST_BYTES_MAX else None
 
 
-# -- the checks ---------------------------------------------------------------------------------------
+# -- validation -----------------------------------------------------------------------------------------
 
 
 def check_put(request: PutRequest) -> None:
-    """Refuses a put without key, with contradicting flags, or too large."""
+    """Rejects a put that has no key, has conflicting flags or is too large."""
     if not request.key:
         raise EmptyKeyError
     if request.ignore_value and request.value:
@@ -157,16 +157,16 @@ def check_put(request: PutRequest) -> None:
 
 
 def check_txn(request: TxnRequest, operations_max: int = OPERATIONS_MAX) -> None:
-    """Refuses a transaction with too many operations, a bad one, or two that write the same key."""
+    """Rejects a transaction that has too many operations, an invalid one, or two that write the same key."""
     nested = _check_operations(request, operations_max)
     if nested or len(request.success) > 1:
-        _written(request.success)
+        _check_intervals(request.success)
     if nested or len(request.failure) > 1:
-        _written(request.failure)
+        _check_intervals(request.failure)
 
 
 def _check_operations(request: TxnRequest, operations_max: int) -> bool:
-    """Refuses what is wrong with single operations, the first in order; whether transactions are nested in this one."""
+    """Validates each operation in order. Returns whether there are nested transactions."""
     left = operations_max - max(len(request.compare), len(request.success), len(request.failure))
     if left < 0:
         raise TooManyOperationsError
@@ -185,7 +185,7 @@ def _check_operations(request: TxnRequest, operations_max: int) -> bool:
     return nested
 
 
-class _Written(NamedTuple):
+class _Writes(NamedTuple):
     puts: dict[bytes, None]
     deletes: list[tuple[bytes, bytes]]
 
@@ -193,35 +193,35 @@ class _Written(NamedTuple):
         return any(in_range(key, start, end) for start, end in self.deletes)
 
     def add(self, key: bytes, allowed: dict[bytes, None] | None = None) -> None:
-        """Notes a put; `allowed`: the puts of the opposite branch, which never run together with this one."""
+        """Records a put. `allowed` holds the puts of the opposite branch, which cannot run together with this one."""
         if (key in self.puts and not (allowed and key in allowed)) or self.deleted(key):
             raise DuplicateKeyError
         self.puts[key] = None
 
 
-def _written(operations: Sequence[Operation]) -> _Written:
-    """What a branch may put and delete; DuplicateKeyError if a put meets another put or a delete.
+def _check_intervals(operations: Sequence[Operation]) -> _Writes:
+    """Returns the writes of a branch. Raises DuplicateKeyError if a put overlaps another put or a delete.
 
-    As upstream: two deletes may overlap, and a put may precede a delete in a later nested transaction.
+    As upstream, two deletes may overlap, and a put may precede a delete in a later nested transaction.
     """
-    written = _Written({}, [(op.key, op.range_end) for op in operations if isinstance(op, DeleteRangeRequest)])
+    writes = _Writes({}, [(op.key, op.range_end) for op in operations if isinstance(op, DeleteRangeRequest)])
     for operation in operations:
         if isinstance(operation, TxnRequest):
-            then = _written(operation.success)
-            otherwise = _written(operation.failure)
+            then = _check_intervals(operation.success)
+            otherwise = _check_intervals(operation.failure)
             for key in then.puts:
-                written.add(key)
+                writes.add(key)
             for key in otherwise.puts:
-                written.add(key, allowed=then.puts)
-            written.deletes.extend(then.deletes + otherwise.deletes)
+                writes.add(key, allowed=then.puts)
+            writes.deletes.extend(then.deletes + otherwise.deletes)
     for operation in operations:
         if isinstance(operation, PutRequest):
-            written.add(operation.key)
-    return written
+            writes.add(operation.key)
+    return writes
 
 
 def in_range(key: bytes, start: bytes, range_end: bytes) -> bool:
-    """Whether `key` lies in [start, range_end), by etcd's rules for an empty end and a zero byte."""
+    """Whether `key` is in [start, range_end). An empty end selects only `start`, and a zero byte is unbounded."""
     if not range_end:
         return key == start
     return key >= start and (range_end == FROM_KEY or key < range_end)

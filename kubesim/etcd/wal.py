@@ -1,15 +1,15 @@
-"""The write-ahead log: one file of records, each written before the answer that promises it leaves.
+"""The write-ahead log (WAL): a file of records, each written before its request is acknowledged.
 
-A record is a frame of twelve bytes and its content:
+A record is a 12-byte frame followed by its content:
 
-    length, its complement, CRC-32 of the content        (three little-endian 32-bit numbers)
+    length, complement of the length, CRC-32 of the content        (little-endian 32-bit integers)
 
-What a process has written survives its death, `kill -9` included, since the kernel has it; only `sync` makes it survive
-a power cut. So a log that was cut short ends in the middle of a record: this one was never acknowledged, and is cut off
-(`read` returns its size). A bit that flipped later is another matter: its record was acknowledged, so it is named with
-its place and never guessed at. The complement tells a damaged length from a record that is not all there.
+A completed `write` survives a process crash, even `kill -9`, because the kernel has the data. Only `sync` makes it
+survive a power failure. A file that ends in the middle of a record has a *torn write*. That record was never
+acknowledged, so it is safe to discard. A bad checksum elsewhere is corruption of acknowledged data, and is reported
+with its position. The complement distinguishes a corrupt length from a torn write.
 
-A real member does the same with a chain of checksums: server/storage/wal/{encoder,decoder}.go.
+Upstream: server/storage/wal/{encoder,decoder}.go, which chain their checksums.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ from kubesim.etcd.errors import NoSpaceError, StoppedError
 
 FRAME = Struct("<III")
 COMPLEMENT = 0xFFFFFFFF
-SECTOR_BYTES = 512  # What a disk writes as a whole: after a power cut, a sector that never came is full of zeros.
-DAMAGED = ".damaged"  # At the end of the name of a file that was repaired, as it was before.
+SECTOR_BYTES = 512  # The unit of atomic disk writes. After a power failure, an unwritten sector reads as zeros.
+DAMAGED = ".damaged"  # The suffix of the backup of a repaired file.
 FULL = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 
 
 class DamagedError(Exception):
-    """A record that was complete once cannot be read any more. `end`: where the next one begins, if that is known."""
+    """A record is corrupt. `end` is the position of the next record, if that is known."""
 
     def __init__(self, path: Path, position: int, what: str, end: int | None = None) -> None:
         super().__init__(f"{path} is damaged at byte {position} ({what})")
@@ -40,7 +40,7 @@ class DamagedError(Exception):
 
 
 class Contents(NamedTuple):
-    """What a log holds. `size` is where its last whole record ends; what follows (`torn` bytes) was never promised."""
+    """The records of a file. `size` is the end of the last complete record, and `torn` the number of bytes after it."""
 
     records: list[bytes]
     size: int
@@ -48,10 +48,10 @@ class Contents(NamedTuple):
 
 
 class Log:
-    """An open log, written at its end."""
+    """A log file that is open for appending."""
 
     def __init__(self, path: Path, size: int = 0) -> None:
-        """Opens or makes the file, and cuts off what is behind `size`."""
+        """Opens or creates the file and truncates it to `size`."""
         self.path = path
         self.size = size
         self._failed = False
@@ -60,7 +60,7 @@ class Log:
         os.ftruncate(self._file, size)
 
     def append(self, record: bytes) -> None:
-        """Adds a record with one write. If there is no room the log stays as it was, and NoSpaceError says so."""
+        """Appends a record with one write. If the disk is full, raises NoSpaceError and leaves the file unchanged."""
         if self._failed:
             raise StoppedError
         frame = FRAME.pack(len(record), len(record) ^ COMPLEMENT, crc32(record)) + record
@@ -72,28 +72,28 @@ class Log:
             error: OSError | None = None
         except OSError as failure:
             error = failure
-        self._take_back(error)
+        self._roll_back(error)
 
     def sync(self) -> None:
-        """Returns once all that was appended would survive a power cut.
+        """Syncs the file to disk, so that it survives a power failure.
 
-        After a failure the disk's content is unknown, and a second sync proves nothing: the log takes no more writes.
+        After a failed fsync the disk's content is unknown even if a retry succeeds, so the log rejects further writes.
         """
         try:
             (os.fdatasync if hasattr(os, "fdatasync") else os.fsync)(self._file)
             if not self._is_name_synced:
-                sync_folder(self.path.parent)
+                sync_directory(self.path.parent)
                 self._is_name_synced = True
         except OSError as error:
             self._failed = True
             raise StoppedError from error
 
     def close(self) -> None:
-        """Lets go of the file."""
+        """Closes the file."""
         os.close(self._file)
 
-    def _take_back(self, error: OSError | None) -> None:
-        """Removes what a failed write left, and says why it failed; a short write is a full disk."""
+    def _roll_back(self, error: OSError | None) -> None:
+        """Removes a partly written record and raises the matching error. A short write means that the disk is full."""
         try:
             os.ftruncate(self._file, self.size)
         except OSError as failure:
@@ -105,7 +105,7 @@ class Log:
 
 
 def read(path: Path) -> Contents:
-    """Every whole record of a log; DamagedError if one of them is not what was written."""
+    """Reads all complete records of a file. Raises DamagedError if one is corrupt."""
     content = path.read_bytes()
     records: list[bytes] = []
     position = 0
@@ -114,31 +114,31 @@ def read(path: Path) -> Contents:
         if end - position < FRAME.size:
             break
         length, complement, checksum = FRAME.unpack_from(content, position)
-        if not (length or complement) and is_empty(content, position, end):
+        if not (length or complement) and is_all_zeros(content, position, end):
             break
         if length ^ complement != COMPLEMENT:
-            raise DamagedError(path, position, "the length of a record")
+            raise DamagedError(path, position, "invalid record length")
         start = position + FRAME.size
         record = content[start : start + length]
         if len(record) < length:
             break
         if crc32(record) != checksum:
-            if start + length == end and lacks_a_sector(content, start):
+            if start + length == end and has_zeroed_sector(content, start):
                 break
-            raise DamagedError(path, position, f"the checksum of a record of {length} bytes", start + length)
+            raise DamagedError(path, position, f"checksum mismatch in a record of {length} bytes", start + length)
         records.append(record)
         position = start + length
     return Contents(records, position, end - position)
 
 
 def repair(path: Path, *, keeps_rest: bool, may_be_torn: bool = False) -> bool:
-    """Removes what cannot be read, and without `keeps_rest` all that follows; whether there was anything.
+    """Removes corrupt records and, unless `keeps_rest` is set, everything after them. Returns whether there were any.
 
-    An unfinished end is no damage if it `may_be_torn`. The file as it was is kept beside. DamagedError if `keeps_rest`
-    and the first record is lost, which tells what the rest means.
+    With `may_be_torn`, an incomplete last record is not corruption. The original file is kept as a backup. With
+    `keeps_rest`, raises DamagedError if the header is corrupt, since the rest cannot be interpreted without it.
     """
     damaged = False
-    while (error := damage_in(path, needs_a_record=keeps_rest, may_be_torn=may_be_torn)) is not None:
+    while (error := find_damage(path, needs_a_record=keeps_rest, may_be_torn=may_be_torn)) is not None:
         if error.position == 0 and keeps_rest:
             raise error
         content = path.read_bytes()
@@ -150,8 +150,8 @@ def repair(path: Path, *, keeps_rest: bool, may_be_torn: bool = False) -> bool:
     return damaged
 
 
-def damage_in(path: Path, *, needs_a_record: bool, may_be_torn: bool) -> DamagedError | None:
-    """The first damage of a file."""
+def find_damage(path: Path, *, needs_a_record: bool, may_be_torn: bool) -> DamagedError | None:
+    """The first corruption in a file, or None."""
     try:
         contents = read(path)
     except DamagedError as error:
@@ -161,21 +161,21 @@ def damage_in(path: Path, *, needs_a_record: bool, may_be_torn: bool) -> Damaged
     return None
 
 
-def lacks_a_sector(content: bytes, start: int) -> bool:
-    """Whether a sector from `start` on is full of zeros: the power was cut before it reached the disk."""
+def has_zeroed_sector(content: bytes, start: int) -> bool:
+    """Whether a sector from `start` on is all zeros, which means that the power failed before it was written."""
     end = len(content)
     sectors = range(start - start % SECTOR_BYTES, end, SECTOR_BYTES)
     parts = ((max(start, sector), min(end, sector + SECTOR_BYTES)) for sector in sectors)
-    return any(is_empty(content, begin, stop) for begin, stop in parts if stop - begin >= FRAME.size)
+    return any(is_all_zeros(content, begin, stop) for begin, stop in parts if stop - begin >= FRAME.size)
 
 
-def is_empty(content: bytes, start: int, end: int) -> bool:
+def is_all_zeros(content: bytes, start: int, end: int) -> bool:
     """Whether there are only zeros from `start` to `end`."""
     return content.count(0, start, end) == end - start
 
 
-def sync_folder(folder: Path) -> None:
-    """Puts the names in a folder on the disk: the sync of a file does not. Not every file system can do that."""
+def sync_directory(folder: Path) -> None:
+    """Syncs a directory's entries, which syncing a file does not do. File systems without support are ignored."""
     try:
         descriptor = os.open(folder, os.O_RDONLY)
         try:

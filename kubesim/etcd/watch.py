@@ -1,14 +1,17 @@
-"""Watches: every change of some keys, in order, from a revision on, none lost and none twice.
+"""Watches: every change to a range of keys from a revision on, in order and exactly once.
 
-A watcher is *synced* when it has seen everything: a commit then puts its events straight into the
-watcher's buffer. One that begins in the past is *unsynced* and catches up from the history of the store.
-So is one whose reader is too slow: past EVENTS_MAX it leaves the index, keeps only the revision it has
-reached, and reads on from history when its reader comes back. If that part of history was compacted
-meanwhile, the watch is cancelled and says from which revision on there is something to read.
+A watcher is *synced* when it has caught up with the store's revision. Each commit then appends its events directly to
+the watcher's buffer. A watcher that starts at an earlier revision is *unsynced*, and catches up from the store's
+history.
 
-The events of one revision are never split between two responses.
+A slow reader never blocks a write. When a buffer reaches EVENTS_MAX, the watcher becomes unsynced and continues from
+the history after its reader has drained the buffer. If that part of the history has been compacted, the watch is
+canceled and reports the compacted revision. The client must then list again.
 
-This module is pure: a watcher has a buffer and one `wake` callback; waiting belongs to the member.
+The events of one revision are never split across two responses.
+
+This module does no I/O: a watcher has a buffer and a `wake` callback. `MemberWatch` in member.py does the waiting.
+
 Upstream: server/storage/mvcc/watchable_store.go, server/etcdserver/api/v3rpc/watch.go (previous values).
 """
 
@@ -21,75 +24,87 @@ from kubesim.etcd.store import MvccStore
 from kubesim.etcd.tree_index import FROM_KEY
 from kubesim.etcd.watcher_group import WatcherGroup
 
-EVENTS_MAX = 1024  # Buffered for one watcher, and sent in one response, except that revisions stay whole.
+EVENTS_MAX = 1024  # Per buffer and per response. It is exceeded only to keep a revision complete.
 
+# Aliases for the catch-up loop, because looking up an Enum member is slow.
 _PUT = EventType.PUT
 _DELETE = EventType.DELETE
 
 
 class Watcher:
-    """One watch inside the store: what it wants, how far it is, and what waits to be read."""
+    """The store's side of a watch: its key range, its position in the history and its unread events."""
 
     __slots__ = (
-        "buffer", "canceled", "compacted_revision", "filters", "heard_since_tick", "key", "next_revision",
-        "prev_kv", "progress_requested", "range_end", "start_revision", "synced", "wake",
-    )  # fmt: skip
+        "buffer",
+        "canceled",
+        "compacted_revision",
+        "filters",
+        "key",
+        "next_revision",
+        "prev_kv",
+        "progress_requested",
+        "range_end",
+        "sent_since_tick",
+        "start_revision",
+        "synced",
+        "wake",
+    )
 
     def __init__(self, request: WatchRequest, next_revision: int, wake: Callable[[], None] | None = None) -> None:
-        self.key = request.key or FROM_KEY  # No key means the smallest one: a zero byte.
+        self.key = request.key or FROM_KEY  # An empty key means the smallest key, a zero byte.
         self.range_end = request.range_end
         self.prev_kv = request.prev_kv
         self.filters = request.filters
         self.start_revision = request.start_revision
-        self.next_revision = next_revision  # Nothing before it is reported; an unsynced one reads on here.
-        self.synced = False  # Invariant: in the hub's group if and only if synced.
+        self.next_revision = next_revision  # Earlier events are skipped. An unsynced watcher resumes here.
+        self.synced = False  # Invariant: true if and only if the watcher is in WatchableStore._synced.
         self.canceled = False
         self.compacted_revision = 0
         self.progress_requested = False
-        self.heard_since_tick = False
+        self.sent_since_tick = False
         self.buffer: list[Event] = []
-        self.wake = wake  # Called when there is something to take.
+        self.wake = wake  # Called when `WatchableStore.take` has something to return.
 
-    def offer(self, event: Event) -> None:
-        """Buffers an event that this watcher is concerned with, unless it is filtered out."""
+    def send(self, event: Event) -> None:
+        """Appends an event to the buffer and wakes the reader, unless the event is filtered out."""
         if event.type in self.filters:
             return
         if event.prev_kv is not None and not self.prev_kv:
             event = Event(event.type, event.kv)
         self.buffer.append(event)
-        self.notify()
+        self.wake_reader()
 
-    def notify(self) -> None:
-        """Calls `wake`."""
+    def wake_reader(self) -> None:
+        """Notifies the reader that there is something to read."""
         if self.wake is not None:
             self.wake()
 
 
-class WatchHub:
-    """All watches of one store."""
+class WatchableStore:
+    """Adds watches to an MvccStore, by observing its commits."""
 
     def __init__(self, store: MvccStore) -> None:
         self._store = store
-        self._group: WatcherGroup[Watcher] = WatcherGroup()
-        store.observe(self._committed)
+        self._synced: WatcherGroup[Watcher] = WatcherGroup()
+        store.observe(self._notify)
 
-    def open(self, request: WatchRequest, wake: Callable[[], None] | None = None) -> Watcher:
-        """Begins a watch; start_revision 0 is after the present, one in the future is waited for.
+    def watch(self, request: WatchRequest, wake: Callable[[], None] | None = None) -> Watcher:
+        """Starts a watch. A start_revision of 0 means the next revision, and a future one is waited for.
 
-        `wake` is called when there is something to take.
+        `wake` is called when `take` has something to return.
         """
         start = request.start_revision or self._store.revision + 1
         watcher = Watcher(request, start, wake)
         if watcher.range_end not in (b"", FROM_KEY) and watcher.range_end <= watcher.key:
-            watcher.canceled = True  # etcd refuses a range that cannot hold a key.
+            watcher.canceled = True  # etcd rejects an empty range.
         elif start > self._store.revision:
-            self._sync(watcher)
+            self._mark_synced(watcher)
         else:
-            self._catch_up(watcher)
+            self._sync_watcher(watcher)
         return watcher
 
     def take(self, watcher: Watcher) -> WatchResponse | None:
-        """What there is to report; None if nothing yet."""
+        """Returns the watcher's next response, or None if there is nothing to report yet."""
         if watcher.buffer:
             return self._take_events(watcher)
         revision = self._store.revision
@@ -101,50 +116,50 @@ class WatchHub:
         return None
 
     def request_progress(self, watcher: Watcher) -> None:
-        """Makes the watcher report how far it is, after all events up to there.
+        """Requests a progress notification, which is sent after all pending events.
 
-        Not answered, as upstream, while the watch waits for a revision in the future.
+        As upstream, the request is ignored while the watch waits for a future revision.
         """
         if not watcher.canceled and watcher.start_revision <= self._store.revision:
             watcher.progress_requested = True
-            watcher.notify()
+            watcher.wake_reader()
 
     def tick(self, watcher: Watcher) -> None:
-        """The progress interval is over: reports progress unless events have just shown it."""
-        if not watcher.heard_since_tick:
+        """Requests the periodic progress notification, unless events were sent during the last interval."""
+        if not watcher.sent_since_tick:
             self.request_progress(watcher)
-        watcher.heard_since_tick = False
+        watcher.sent_since_tick = False
 
     def cancel(self, watcher: Watcher) -> None:
-        """Ends a watch; what was not read is dropped."""
+        """Cancels a watch and discards its unread events."""
         if not watcher.canceled:
             watcher.buffer = []
             self._end(watcher)
 
-    def _committed(self, revision: int, events: list[Event]) -> None:
-        """Hands a new revision to the synced watchers that are concerned."""
+    def _notify(self, revision: int, events: list[Event]) -> None:
+        """Sends the events of a new revision to the synced watchers of their keys."""
         slow: dict[Watcher, None] = {}
         for event in events:
-            for watcher in self._group.watchers_of(event.kv.key):
+            for watcher in self._synced.watchers_of(event.kv.key):
                 if revision >= watcher.next_revision:
-                    watcher.offer(event)
+                    watcher.send(event)
                     if len(watcher.buffer) >= EVENTS_MAX:
                         slow[watcher] = None
-        for watcher in slow:  # Only now: the revision is whole.
-            self._fall_behind(watcher, revision + 1)
+        for watcher in slow:  # After the loop above, so that no revision is split.
+            self._mark_unsynced(watcher, revision + 1)
 
     def _take_events(self, watcher: Watcher) -> WatchResponse:
         events = tuple(watcher.buffer)
         watcher.buffer = []
-        watcher.heard_since_tick = True
+        watcher.sent_since_tick = True
         revision = self._store.revision
         if not watcher.synced and not watcher.canceled:
-            revision = watcher.next_revision - 1
-            self._catch_up(watcher)
+            revision = watcher.next_revision - 1  # The response is complete only up to here.
+            self._sync_watcher(watcher)
         return WatchResponse(revision, events)
 
-    def _catch_up(self, watcher: Watcher) -> None:
-        """Fills the buffer from history; the watcher is synced if that reaches the present."""
+    def _sync_watcher(self, watcher: Watcher) -> None:
+        """Fills the buffer from the history. The watcher becomes synced if it reaches the current revision."""
         store = self._store
         reached = watcher.next_revision - 1
         if watcher.next_revision < store.compacted_revision:
@@ -152,27 +167,27 @@ class WatchHub:
             self._end(watcher)
             return
         for kv in store.history(watcher.key, watcher.range_end, watcher.next_revision):
-            if kv.mod_revision > reached:
+            if kv.mod_revision > reached:  # Stop only between revisions, never inside one.
                 if len(watcher.buffer) >= EVENTS_MAX:
                     watcher.next_revision = kv.mod_revision
                     return
                 reached = kv.mod_revision
-            before = store.replaced_by(kv) if watcher.prev_kv else None
-            watcher.offer(Event(_PUT if kv.version else _DELETE, kv, before))
+            prev_kv = store.previous_value(kv) if watcher.prev_kv else None
+            watcher.send(Event(_PUT if kv.version else _DELETE, kv, prev_kv))
         watcher.next_revision = store.revision + 1
-        self._sync(watcher)
+        self._mark_synced(watcher)
 
-    def _sync(self, watcher: Watcher) -> None:
+    def _mark_synced(self, watcher: Watcher) -> None:
         watcher.synced = True
-        self._group.add(watcher, watcher.key, watcher.range_end)
+        self._synced.add(watcher, watcher.key, watcher.range_end)
 
-    def _fall_behind(self, watcher: Watcher, next_revision: int) -> None:
+    def _mark_unsynced(self, watcher: Watcher, next_revision: int) -> None:
         watcher.synced = False
         watcher.next_revision = next_revision
-        self._group.remove(watcher, watcher.key, watcher.range_end)
+        self._synced.remove(watcher, watcher.key, watcher.range_end)
 
     def _end(self, watcher: Watcher) -> None:
         if watcher.synced:
-            self._fall_behind(watcher, watcher.next_revision)
+            self._mark_unsynced(watcher, watcher.next_revision)
         watcher.canceled = True
-        watcher.notify()
+        watcher.wake_reader()

@@ -33,11 +33,11 @@ from kubesim.api.traffic import (
 from kubesim.api.wire import DELETED, Options
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording.facts import condition
+from kubesim.proxy.endpoint import Endpoint
 from kubesim.proxy.kernel import Kernel
-from kubesim.proxy.network import OUTSIDE
+from kubesim.proxy.outside import OUTSIDE
 from kubesim.proxy.packet import number_of
 from kubesim.proxy.routes import OUTSIDE_ADDRESS
-from kubesim.proxy.service_port import Endpoint
 from kubesim.sim.clock import date_of
 
 HTTP_PORT, HTTPS_PORT = 80, 443

@@ -1,11 +1,12 @@
-"""The apiserver's own port, as programs in Pods reach it through the Service default/kubernetes.
+"""The API server's HTTPS port, as programs in Pods reach it through the Service default/kubernetes.
 
-Its certificate is signed by the authority that Pods find as ca.crt; a virtual run has none.
+Its certificate is signed by the CA that Pods have in ca.crt. A virtual run has no CA and uses a placeholder.
 
-A request with a token has the rights of its ServiceAccount; without one there are the public pages,
-or 403. Upstream: the role system:public-info-viewer, and the handlers of k8s.io/apiserver.
-Left out: watches and subresources that one connects to, and options in queries (kubectl and client libraries speak to
-the real front).
+A request with a token has the permissions of its ServiceAccount. An anonymous request can read only the public paths,
+and otherwise gets 403. Upstream: the ClusterRole system:public-info-viewer, and the handlers of k8s.io/apiserver.
+
+Left out: watches, streaming subresources and query parameters. kubectl and client libraries use the full HTTP server
+instead.
 """
 
 from __future__ import annotations
@@ -32,19 +33,19 @@ JSON = "application/json"
 VERBS = {"DELETE": "delete", "PATCH": "patch", "POST": "create", "PUT": "update"}
 NAMES = ("kubernetes", "kubernetes.default", ADDRESS, f"{ADDRESS}.cluster.local", "10.96.0.1")
 DAY_SECONDS = 86400
-Said = tuple[int, dict[str, str], bytes]
+HttpResponse = tuple[int, dict[str, str], bytes]
 
 
 @lru_cache(maxsize=16)
 def certificate_of(trust: Trust) -> str:
-    """What it shows, as PEM."""
+    """The API server's serving certificate, as PEM."""
     if trust.sign_request is None:
         return SIGNED
     return trust.sign_request(make_request("kube-apiserver", NAMES), 365 * DAY_SECONDS, ("server auth",))
 
 
-async def answer(call: HttpCall, apiserver: Transport, signer: TokenSigner | None = None) -> Said:
-    """Code, headers and body."""
+async def handle_request(call: HttpCall, apiserver: Transport, signer: TokenSigner | None = None) -> HttpResponse:
+    """Handles a request and returns the status code, headers and body."""
     if not call.tls:
         return 400, {"Content-Type": PLAIN_TEXT}, b"Client sent an HTTP request to an HTTPS server.\n"
     path = call.path.partition("?")[0]
@@ -55,8 +56,16 @@ async def answer(call: HttpCall, apiserver: Transport, signer: TokenSigner | Non
     token = call.headers.get("authorization", "").partition("Bearer ")[2]
     if not token:
         message = f'forbidden: User "system:anonymous" cannot get path "{path}"'
-        status = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure", "message": message,
-                  "reason": "Forbidden", "details": {}, "code": 403}  # fmt: skip
+        status = {
+            "kind": "Status",
+            "apiVersion": "v1",
+            "metadata": {},
+            "status": "Failure",
+            "message": message,
+            "reason": "Forbidden",
+            "details": {},
+            "code": 403,
+        }
         return _json(403, status)
     if path.rstrip("/") == "/api":
         return _json(200, {"kind": "APIVersions", "versions": ["v1"]})
@@ -73,7 +82,7 @@ async def answer(call: HttpCall, apiserver: Transport, signer: TokenSigner | Non
 
 
 def request_of(call: HttpCall, path: str, token: str) -> Request:
-    """What a path and a method ask for: `GET /api/v1/namespaces/default/pods/web`."""
+    """Converts an HTTP call such as `GET /api/v1/namespaces/default/pods/web` to an API request."""
     parts = path.strip("/").split("/")
     version, rest = (parts[1:2], parts[2:]) if parts[0] == "api" else (parts[1:3], parts[3:])
     namespace = rest[1] if rest[:1] == ["namespaces"] and len(rest) > 2 else ""
@@ -85,12 +94,19 @@ def request_of(call: HttpCall, path: str, token: str) -> Request:
     try:
         body = json.loads(call.body) if call.body else None
     except ValueError:
-        raise BadRequestError("the body of the request is no JSON") from None
+        raise BadRequestError("the request body is not valid JSON") from None
     patch_type = call.headers.get("content-type", "") if verb == "patch" else ""
     return Request(
-        verb, resource, namespace, name, subresource, body, patch_type, credential=BearerToken(token),
+        verb,
+        resource,
+        namespace,
+        name,
+        subresource,
+        body,
+        patch_type,
+        credential=BearerToken(token),
         user_agent=call.headers.get("user-agent", ""),
-    )  # fmt: skip
+    )
 
 
 def _body(request: Request, response: Response) -> tuple[int, Any]:
@@ -101,5 +117,5 @@ def _body(request: Request, response: Response) -> tuple[int, Any]:
     return response.code, response.stored.object if response.stored is not None else response.status
 
 
-def _json(code: int, body: Any) -> Said:
+def _json(code: int, body: Any) -> HttpResponse:
     return code, {"Content-Type": JSON}, orjson.dumps(body, option=orjson.OPT_INDENT_2)

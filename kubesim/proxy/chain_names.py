@@ -8,31 +8,32 @@ from __future__ import annotations
 
 from hashlib import sha256
 
-from kubesim.proxy.service_port import Endpoint, ServicePort
+from kubesim.proxy.endpoint import Endpoint
+from kubesim.proxy.service_port import ServicePort
 
 SHORT_HASH_LENGTH = 8
-ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"  # Of base32.
-PAIRS = tuple(first + second for first in ALPHABET for second in ALPHABET)  # What ten bits are written as.
-BASE_LENGTH_MAX = 256 - 16  # What nft allows, without the longest prefix.
+ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"  # The base32 alphabet.
+PAIRS = tuple(first + second for first in ALPHABET for second in ALPHABET)  # The encoding of each 10-bit value.
+BASE_LENGTH_MAX = 256 - 16  # nft's limit for a name, minus the longest prefix.
 
 
 def chain_hash(port: ServicePort) -> str:
-    """What follows KUBE-SVC-, KUBE-SVL-, KUBE-EXT- and KUBE-FW-."""
+    """The suffix of a port's KUBE-SVC-, KUBE-SVL-, KUBE-EXT- and KUBE-FW- chains."""
     return _hash(port.name + port.protocol.lower())
 
 
 def endpoint_chain(port: ServicePort, endpoint: Endpoint) -> str:
-    """KUBE-SEP-…"""
+    """The name of an endpoint's KUBE-SEP- chain."""
     return "KUBE-SEP-" + _hash(port.name + port.protocol.lower() + endpoint.address)
 
 
 def nft_base(port: ServicePort) -> str:
-    """ULMVA6XW-ns1/svc1/tcp/p80."""
+    """The base name of a port's nftables chains, such as ULMVA6XW-ns1/svc1/tcp/p80."""
     return _nft(f"{port.namespace}/{port.service}/{port.protocol.lower()}/{port.port_name}")
 
 
 def nft_endpoint_base(port: ServicePort, endpoint: Endpoint) -> str:
-    """5OJB2KTY-ns1/svc1/tcp/p80__10.180.0.1/80."""
+    """The base name of an endpoint's nftables chain, such as 5OJB2KTY-ns1/svc1/tcp/p80__10.180.0.1/80."""
     name = f"{port.namespace}/{port.service}/{port.protocol.lower()}/{port.port_name}"
     return _nft(f"{name}__{endpoint.ip}/{endpoint.port}")
 
@@ -43,9 +44,15 @@ def _nft(name: str) -> str:
 
 
 def _hash(name: str) -> str:
-    """The first sixteen letters of the hash in base32: eighty bits, ten at a time (much faster than base64's way)."""
+    """The first 16 base32 characters of the SHA-256. Encoding ten bits at a time is much faster than b32encode."""
     bits = int.from_bytes(sha256(name.encode()).digest()[:10], "big")
     return (
-        PAIRS[bits >> 70] + PAIRS[bits >> 60 & 1023] + PAIRS[bits >> 50 & 1023] + PAIRS[bits >> 40 & 1023]
-        + PAIRS[bits >> 30 & 1023] + PAIRS[bits >> 20 & 1023] + PAIRS[bits >> 10 & 1023] + PAIRS[bits & 1023]
-    )  # fmt: skip
+        PAIRS[bits >> 70]
+        + PAIRS[bits >> 60 & 1023]
+        + PAIRS[bits >> 50 & 1023]
+        + PAIRS[bits >> 40 & 1023]
+        + PAIRS[bits >> 30 & 1023]
+        + PAIRS[bits >> 20 & 1023]
+        + PAIRS[bits >> 10 & 1023]
+        + PAIRS[bits & 1023]
+    )

@@ -1,6 +1,6 @@
-"""How a kube-proxy is configured, and the names that all of its modes share.
+"""kube-proxy's configuration, and the constants that all proxy modes share.
 
-Upstream: pkg/proxy/apis/config/types.go. The defaults are those that kubeadm writes.
+Upstream: pkg/proxy/apis/config/types.go. The defaults are kubeadm's.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ class ProxyConfig(msgspec.Struct, frozen=True):
     """The settings of every kube-proxy of a cluster."""
 
     mode: str = IPTABLES
-    cluster_cidr: str = CLUSTER_CIDR  # Of the Pods: what comes from elsewhere is masqueraded.
+    cluster_cidr: str = CLUSTER_CIDR  # The Pod network. Service traffic from other sources is masqueraded.
     service_cidr: str = SERVICE_CIDR
-    min_sync_seconds: float = MIN_SYNC_SECONDS  # Changes within this are taken together.
+    min_sync_seconds: float = MIN_SYNC_SECONDS  # minSyncPeriod: changes within this period are batched.
 
 
-class NodeFacts(msgspec.Struct, frozen=True):
-    """What rules depend on the node for."""
+class ProxyNode(msgspec.Struct, frozen=True):
+    """The properties of a node that its rules depend on."""
 
     name: str
     address: str

@@ -1,12 +1,13 @@
-"""The Services and endpoints for all kube-proxies of a cluster: one watch for all of them.
+"""Watches Services and EndpointSlices once, on behalf of all kube-proxies in the cluster.
 
-In life every node has watches of its own, and every change of an EndpointSlice goes to every node. Here they share one
-table, and a node has something of its own only while it differs: a node that is cut off from the apiserver keeps a copy
-of what it knew (`proxier.py`). Whether one is cut off is asked when the next change arrives.
+In a real cluster each kube-proxy has its own watches, so every EndpointSlice change is sent to every node. Here the
+nodes share one table. A node that is disconnected from the API server keeps a copy of the table (`proxier.py`).
+Connectivity is checked when the next change arrives.
 
-Changes are taken in as by a kube-proxy: at once if the last sync was a second ago or longer, else when that second is
-over, all together. No timer is set for it: reading the table (`current`) brings it up to date.
-Upstream: pkg/proxy/runner/bounded_frequency_runner.go, pkg/proxy/config. Left out: nodes that lag behind one another.
+Syncs are rate-limited as in kube-proxy. A change is applied immediately if the last sync was at least minSyncPeriod
+ago, and otherwise in a batch at the end of that period. This needs no timer, because `current` runs any overdue sync.
+
+Upstream: pkg/proxy/runner/bounded_frequency_runner.go, pkg/proxy/config. Left out: different lag on different nodes.
 """
 
 from __future__ import annotations
@@ -29,8 +30,8 @@ NEVER = float("-inf")
 class Listener(Protocol):
     """A node's kube-proxy."""
 
-    def look(self) -> None:
-        """Called before a change: checks whether this node is still connected."""
+    def check_connection(self) -> None:
+        """Checks whether this node still receives updates. The feed calls this before it applies a change."""
         ...
 
 
@@ -43,23 +44,23 @@ class ServiceFeed:
         self._sim = sim
         self._table = Table()
         self._services: dict[str, Stored] = {}
-        self._slices: dict[str, dict[str, Stored]] = {}  # By key of the Service, then by their own.
+        self._slices: dict[str, dict[str, Stored]] = {}  # By Service key, then by EndpointSlice key.
         self._pending: dict[str, None] = {}  # Changed since the last sync.
         self._synced_seconds = NEVER
         self._nodes: dict[str, Listener] = {}
         self._links_changed = False
-        self._copy: Table | None = None  # Until something changes.
-        self._node_objects: Informer | None = None  # Watched once a Service prefers near endpoints.
+        self._copy: Table | None = None  # Cached until the next change.
+        self._node_objects: Informer | None = None  # Started only when a Service uses topology-aware routing.
 
     # -- for the nodes --------------------------------------------------------------------------------
 
     def current(self) -> Table:
-        """The table as a connected node has it now."""
-        self._settle()
+        """The current table of a connected node."""
+        self._sync_if_due()
         return self._table
 
     def copy(self) -> Table:
-        """What a node knows that is cut off now; the same table for all that are cut off at once."""
+        """A frozen copy of the table for a node that is disconnecting. Nodes that disconnect together share it."""
         if self._copy is None:
             self._copy = self._table.copy()
             for key in self._pending:
@@ -67,63 +68,63 @@ class ServiceFeed:
         return self._copy
 
     def join(self, name: str, node: Listener) -> None:
-        """A node is connected."""
+        """Registers a connected node."""
         self._nodes[name] = node
 
     def leave(self, name: str) -> None:
-        """A node is cut off, or gone."""
+        """Unregisters a node that is disconnected or removed."""
         self._nodes.pop(name, None)
 
     def zone_of(self, node: str) -> str:
-        """The zone in a Node's labels, as far as it is watched; rules ask only for endpoints with hints."""
+        """The zone label of a Node, or "" if Nodes are not being watched. Only topology hints need it."""
         stored = self._node_objects.get(node) if self._node_objects is not None else None
         labels: dict[str, str] = (stored.object["metadata"].get("labels") or {}) if stored is not None else {}
         return labels.get(ZONE, "")
 
-    # -- the watches ----------------------------------------------------------------------------------
+    # -- watches ----------------------------------------------------------------------------------------
 
     async def run(self) -> None:
-        """Watches until cancelled."""
+        """Runs the watches until canceled."""
         services = self.informers.of(SERVICES, label_selector=SELECTOR)
         services.add_handler(
             on_add=self._put_service, on_update=lambda _, new: self._put_service(new), on_delete=self._drop_service
         )
         slices = self.informers.of(ENDPOINT_SLICES, label_selector=SELECTOR)
         slices.add_handler(on_add=self._put_slice, on_update=self._replace_slice, on_delete=self._drop_slice)
-        unsubscribe = self._sim.network.subscribe(self._links)
+        unsubscribe = self._sim.network.subscribe(self._on_link_change)
         try:
             await self.informers.run()
         finally:
             unsubscribe()
 
     async def wait_synced(self) -> None:
-        """Returns once both first lists are there."""
+        """Waits until both informers have synced."""
         await asyncio.sleep(0)
         await self.informers.wait_synced()
 
-    def _links(self) -> None:
+    def _on_link_change(self) -> None:
         self._links_changed = True
 
     def _put_service(self, stored: Stored) -> None:
-        self._begin(stored.key)
+        self._before_change(stored.key)
         self._services[stored.key] = stored
         if stored.object["spec"].get("trafficDistribution"):
             self._watch_nodes()
-        self._end(stored.key, stored.revision)
+        self._after_change(stored.key, stored.revision)
 
     def _drop_service(self, stored: Stored) -> None:
-        self._begin(stored.key)
+        self._before_change(stored.key)
         self._services.pop(stored.key, None)
-        self._end(stored.key, stored.revision)
+        self._after_change(stored.key, stored.revision)
 
     def _put_slice(self, stored: Stored) -> None:
         if not (key := service_of(stored)):
             return
-        self._begin(key)
+        self._before_change(key)
         self._slices.setdefault(key, {})[stored.key] = stored
         if has_hints(stored.object):
             self._watch_nodes()
-        self._end(key, stored.revision)
+        self._after_change(key, stored.revision)
 
     def _replace_slice(self, old: Stored, new: Stored) -> None:
         if service_of(old) != service_of(new):
@@ -135,13 +136,13 @@ class ServiceFeed:
         known = self._slices.get(key)
         if known is None:
             return
-        self._begin(key)
+        self._before_change(key)
         known = {name: each for name, each in known.items() if name != stored.key}
         if known:
             self._slices[key] = known
         else:
             del self._slices[key]
-        self._end(key, stored.revision)
+        self._after_change(key, stored.revision)
 
     def _watch_nodes(self) -> None:
         if self._node_objects is None:
@@ -149,17 +150,17 @@ class ServiceFeed:
 
     # -- changes --------------------------------------------------------------------------------------
 
-    def _begin(self, key: str) -> None:
-        """Called before a change: does the sync that is due, and gives disconnected nodes a copy of the table."""
-        self._settle()
+    def _before_change(self, key: str) -> None:
+        """Runs an overdue sync and gives disconnected nodes a copy of the table, before a change is applied."""
+        self._sync_if_due()
         if self._links_changed:
             self._links_changed = False
             for node in list(self._nodes.values()):
-                node.look()
+                node.check_connection()
         if key in self._slices:
-            self._slices[key] = dict(self._slices[key])  # An entry that was made keeps its own.
+            self._slices[key] = dict(self._slices[key])  # Copy on write: the table's entry shares this dict.
 
-    def _end(self, key: str, revision: int) -> None:
+    def _after_change(self, key: str, revision: int) -> None:
         now = self._sim.clock.now()
         self._copy = None
         self._pending[key] = None
@@ -167,8 +168,8 @@ class ServiceFeed:
             self._sync(now)
         self._table.revision = max(self._table.revision, revision)
 
-    def _settle(self) -> None:
-        """Does the sync that is due, if one is."""
+    def _sync_if_due(self) -> None:
+        """Runs the pending sync if minSyncPeriod has passed."""
         due = self._synced_seconds + self.config.min_sync_seconds
         if self._pending and self._sim.clock.now() >= due:
             self._sync(due)
@@ -181,11 +182,11 @@ class ServiceFeed:
 
 
 def service_of(stored: Stored) -> str:
-    """The key of the Service that a slice belongs to; "" if it says none."""
+    """The key of the Service that owns an EndpointSlice, or "" if the slice has no such label."""
     name = (stored.object["metadata"].get("labels") or {}).get(SERVICE_NAME, "")
     return f"{stored.namespace}/{name}" if name else ""
 
 
 def has_hints(obj: Object) -> bool:
-    """Whether the endpoints of a slice have topology hints: all have, or none."""
+    """Whether an EndpointSlice has topology hints. Either all of its endpoints have them or none does."""
     return any(entry.get("hints") for entry in (obj.get("endpoints") or ())[:1])

@@ -1,9 +1,11 @@
-"""What kube-proxy makes of one port of a Service in mode ipvs: virtual servers, and members of ipsets. Pure.
+"""The IPVS mode of kube-proxy: generates the virtual servers and ipset entries for one Service port.
 
-Every address of a Service is put on the device kube-ipvs0 and becomes a virtual server with its endpoints behind it.
-A handful of iptables rules, the same whatever Services there are, ask ipsets who has to be masqueraded or dropped.
-Upstream: syncProxyRules in pkg/proxy/ipvs/proxier.go. Left out: schedulers but rr, real
-servers that end gracefully.
+Each Service address is bound to the dummy interface kube-ipvs0 and becomes a virtual server, with the endpoints as its
+real servers. A fixed set of iptables rules (`ipvs_iptables.py`) uses ipsets to decide which packets to masquerade or
+drop.
+
+Upstream: syncProxyRules in pkg/proxy/ipvs/proxier.go. Left out: schedulers other than rr, graceful termination of real
+servers.
 """
 
 from __future__ import annotations
@@ -12,10 +14,11 @@ from collections.abc import Sequence
 
 import msgspec
 
-from kubesim.proxy.config import NodeFacts
-from kubesim.proxy.packet import is_in
-from kubesim.proxy.service_port import Endpoint, ServicePort
-from kubesim.proxy.table import Categories
+from kubesim.proxy.config import ProxyNode
+from kubesim.proxy.endpoint import Endpoint
+from kubesim.proxy.packet import in_cidr
+from kubesim.proxy.service_port import ServicePort
+from kubesim.proxy.topology import EndpointCategories
 
 CLUSTER_IP = "KUBE-CLUSTER-IP"
 LOOP_BACK = "KUBE-LOOP-BACK"
@@ -30,11 +33,11 @@ SOURCE_IP = "KUBE-LOAD-BALANCER-SOURCE-IP"
 HEALTH_CHECK = "KUBE-HEALTH-CHECK-NODE-PORT"
 
 
-Closed = tuple[str, str, int]  # Address, protocol and port of a load balancer that the node itself may not reach.
+BlockedAddress = tuple[str, str, int]  # Address, protocol and port of a load balancer that the node may not reach.
 
 
 class VirtualServer(msgspec.Struct, frozen=True):
-    """One address that is balanced."""
+    """An IPVS virtual server: one address and port that is load-balanced."""
 
     address: str
     port: int
@@ -45,11 +48,11 @@ class VirtualServer(msgspec.Struct, frozen=True):
 
     @property
     def name(self) -> str:
-        """TCP 10.96.0.1:443, as ipvsadm begins its lines."""
+        """The protocol and address, such as "TCP 10.96.0.1:443"."""
         return f"{self.protocol} {self.address}:{self.port}"
 
 
-class Member(msgspec.Struct, frozen=True):
+class SetEntry(msgspec.Struct, frozen=True):
     """An entry of an ipset."""
 
     set: str
@@ -57,77 +60,77 @@ class Member(msgspec.Struct, frozen=True):
 
 
 class IpvsPort(msgspec.Struct, frozen=True):
-    """What one port of a Service adds."""
+    """The virtual servers and ipset entries for one Service port."""
 
     servers: list[VirtualServer]
-    members: list[Member]
-    closed: list[Closed]
+    members: list[SetEntry]
+    blocked: list[BlockedAddress]
 
 
-def ipvs_rules_of(port: ServicePort, found: Categories, node: NodeFacts) -> IpvsPort:
-    """All that a port adds on `node`."""
+def ipvs_rules_for_port(port: ServicePort, categories: EndpointCategories, node: ProxyNode) -> IpvsPort:
+    """Generates the IPVS configuration for a Service port on `node`."""
     result = IpvsPort([], [], [])
     protocol = port.protocol.lower()
-    internal = _behind(port, found, local=port.internal_local)
-    _serve(result, port, port.cluster_ip, port.port, internal)
-    result.members.append(Member(CLUSTER_IP, f"{port.cluster_ip},{protocol}:{port.port}"))
-    external = _behind(port, found, local=port.external_local)
+    internal = _real_servers(port, categories, local=port.internal_local)
+    _add_virtual_server(result, port, port.cluster_ip, port.port, internal)
+    result.members.append(SetEntry(CLUSTER_IP, f"{port.cluster_ip},{protocol}:{port.port}"))
+    external = _real_servers(port, categories, local=port.external_local)
     for ip in port.external_ips:
-        _serve(result, port, ip, port.port, external)
+        _add_virtual_server(result, port, ip, port.port, external)
         name = EXTERNAL_IP_LOCAL if port.external_local else EXTERNAL_IP
-        result.members.append(Member(name, f"{ip},{protocol}:{port.port}"))
+        result.members.append(SetEntry(name, f"{ip},{protocol}:{port.port}"))
     for ip in port.load_balancer_ips:
-        _serve(result, port, ip, port.port, external)
-        _balancer(result, port, ip, node)
+        _add_virtual_server(result, port, ip, port.port, external)
+        _add_load_balancer_entries(result, port, ip, node)
     if port.node_port:
-        _serve(result, port, node.address, port.node_port, external, is_bound=False)
+        _add_virtual_server(result, port, node.address, port.node_port, external, is_bound=False)
         name, entry = node_port_member(port.protocol, port.node_port, node.address)
-        result.members.append(Member(f"KUBE-NODE-PORT-{name}", entry))
+        result.members.append(SetEntry(f"KUBE-NODE-PORT-{name}", entry))
         if port.external_local:
-            result.members.append(Member(f"KUBE-NODE-PORT-LOCAL-{name}", entry))
+            result.members.append(SetEntry(f"KUBE-NODE-PORT-LOCAL-{name}", entry))
     if port.health_check_node_port:
-        result.members.append(Member(HEALTH_CHECK, str(port.health_check_node_port)))
-    for endpoint in found.reachable:
+        result.members.append(SetEntry(HEALTH_CHECK, str(port.health_check_node_port)))
+    for endpoint in categories.reachable:
         if endpoint.node == node.name:
             entry = f"{endpoint.ip},{protocol}:{endpoint.port},{endpoint.ip}"
-            result.members.append(Member(LOOP_BACK, entry))
+            result.members.append(SetEntry(LOOP_BACK, entry))
     return result
 
 
-def _behind(port: ServicePort, found: Categories, *, local: bool) -> Sequence[Endpoint]:
-    """The endpoints of one way in. Policy Local falls back to all endpoints, for clients inside of the cluster."""
+def _real_servers(port: ServicePort, categories: EndpointCategories, *, local: bool) -> Sequence[Endpoint]:
+    """The endpoints of a virtual server. Without local ones, only externalTrafficPolicy Local falls back to all."""
     if not local:
-        return found.cluster
-    if found.local or port.internal_local:
-        return found.local
-    return found.cluster
+        return categories.cluster
+    if categories.local or port.internal_local:
+        return categories.local
+    return categories.cluster
 
 
 def node_port_member(protocol: str, number: int, address: str) -> tuple[str, str]:
-    """How a node port is kept: (end of the set's name, entry). A bitmap of ports knows no SCTP."""
+    """The ipset name's suffix and the entry for a node port. SCTP needs a hash set, because bitmaps lack it."""
     return ("SCTP-HASH", f"{address},sctp:{number}") if protocol == "SCTP" else (protocol, str(number))
 
 
-def _serve(
+def _add_virtual_server(
     result: IpvsPort, port: ServicePort, ip: str, number: int, endpoints: Sequence[Endpoint], *, is_bound: bool = True
 ) -> None:
-    """Adds a virtual server; `is_bound`: its address is put on kube-ipvs0."""
+    """Adds a virtual server. With `is_bound`, its address is bound to kube-ipvs0."""
     addresses = tuple(endpoint.address for endpoint in endpoints)
     result.servers.append(VirtualServer(ip, number, port.protocol, port.affinity_seconds, addresses, port.name))
     if is_bound:
-        result.members.append(Member(IPVS_IPS, ip))
+        result.members.append(SetEntry(IPVS_IPS, ip))
 
 
-def _balancer(result: IpvsPort, port: ServicePort, ip: str, node: NodeFacts) -> None:
+def _add_load_balancer_entries(result: IpvsPort, port: ServicePort, ip: str, node: ProxyNode) -> None:
     entry = f"{ip},{port.protocol.lower()}:{port.port}"
-    members = [Member(BALANCER, entry)]
+    members = [SetEntry(BALANCER, entry)]
     if port.external_local:
-        members.append(Member(BALANCER_LOCAL, entry))
+        members.append(SetEntry(BALANCER_LOCAL, entry))
     if port.source_ranges:
-        members.append(Member(BALANCER_FW, entry))
-        members += [Member(SOURCE_CIDR, f"{entry},{source}") for source in port.source_ranges]
-        if any(is_in(node.address, source) for source in port.source_ranges):
-            members.append(Member(SOURCE_IP, f"{entry},{ip}"))
+        members.append(SetEntry(BALANCER_FW, entry))
+        members += [SetEntry(SOURCE_CIDR, f"{entry},{source}") for source in port.source_ranges]
+        if any(in_cidr(node.address, source) for source in port.source_ranges):
+            members.append(SetEntry(SOURCE_IP, f"{entry},{ip}"))
         else:
-            result.closed.append((ip, port.protocol, port.port))
+            result.blocked.append((ip, port.protocol, port.port))
     result.members.extend(members)

@@ -1,7 +1,7 @@
-"""Names without a DNS server: the Services that a node's kube-proxy knows, by their usual names.
+"""Name resolution for clusters without CoreDNS: Service names are looked up in kube-proxy's table.
 
-Used while no CoreDNS answers in a cluster. kube-proxy does not know headless Services, so their endpoints are asked of
-the apiserver. Left out: ExternalName, SRV, reverse names.
+kube-proxy ignores headless Services, so their endpoints are read from the API server. Left out: ExternalName, SRV
+records and reverse lookups.
 """
 
 from __future__ import annotations
@@ -19,24 +19,23 @@ DOMAIN = "cluster.local"
 
 
 class TableResolver:
-    """Answers from the table of rules."""
+    """Resolves Service names from kube-proxy's table."""
 
     def __init__(self, client: Client) -> None:
         self._client = client
 
     async def resolve(self, question: Name, kernel: Kernel) -> Addresses:
-        """NAME, NAME.NAMESPACE, with .svc and .svc.cluster.local."""
+        """Resolves NAME and NAME.NAMESPACE, optionally followed by .svc or .svc.cluster.local."""
         name = question.name.rstrip(".")
         if number_of(name) >= 0:
             return Addresses((name,), name)
         if name == "localhost":
             return Addresses(("127.0.0.1",), name)
         if name.removeprefix("www.") in SITES:
-            return Addresses(
-                (SITES_ADDRESS,), name, records=(Record(name, "A", SITES_ADDRESS),) * (question.type == "A")
-            )
+            site_records = (Record(name, "A", SITES_ADDRESS),) if question.type == "A" else ()
+            return Addresses((SITES_ADDRESS,), name, records=site_records)
         if question.name.endswith(".") and not name.endswith(f".svc.{DOMAIN}"):
-            return Addresses(reason="NXDOMAIN")  # A full name of another domain.
+            return Addresses(reason="NXDOMAIN")  # A fully qualified name in another domain.
         labels = name.removesuffix(f".{DOMAIN}").removesuffix(".svc").split(".")
         if len(labels) <= 2 and question.asks_cluster:
             service, namespace = (*labels, question.namespace)[:2]
@@ -48,7 +47,7 @@ class TableResolver:
                 records: tuple[Record, ...] = (Record(full, "A", address),) if question.type == "A" else ()
                 return Addresses((address,), full, hops=(hop,) if question.trace else (), records=records)
         for parts in ((*labels, question.namespace), labels) if question.asks_cluster else ():
-            if len(parts) in (2, 3) and (addresses := await self._of_headless(*reversed(parts))):
+            if len(parts) in (2, 3) and (addresses := await self._headless_addresses(*reversed(parts))):
                 full = f"{'.'.join(parts)}.svc.{DOMAIN}"
                 hop = Hop("dns", kernel.name, f"{question.name} is {full}: {', '.join(addresses)}")
                 records = tuple(Record(full, "A", each) for each in addresses if question.type == "A")
@@ -56,8 +55,8 @@ class TableResolver:
         hop = Hop("dns", kernel.name, f"{question.name}: no such name (NXDOMAIN)")
         return Addresses(reason="NXDOMAIN", hops=(hop,) if question.trace else ())
 
-    async def _of_headless(self, namespace: str, service: str, host: str = "") -> tuple[str, ...]:
-        """The ready endpoints of a headless Service: all, or the one with a host name."""
+    async def _headless_addresses(self, namespace: str, service: str, host: str = "") -> tuple[str, ...]:
+        """The addresses of a headless Service's ready endpoints: all of them, or the one with this hostname."""
         selector = f"{SERVICE_NAME}={service},service.kubernetes.io/headless"
         try:
             slices = (await self._client.list(ENDPOINT_SLICES, namespace, Options(label_selector=selector))).items

@@ -1,9 +1,10 @@
-"""Which connections the NetworkPolicies of a cluster allow: pure, from Pods and policies.
+"""Decides which connections NetworkPolicies allow, as a pure function of Pods and policies.
 
-A Pod that no policy selects (for a direction) may do everything. One that is selected is isolated: only what some rule
-of some policy that selects it allows gets through. Both ends are checked: egress at the sender, ingress at the
-receiver. Policies are about connections, so answers always come back. The specification is networking.k8s.io/v1
-(k8s.io/api/networking/v1/types.go); a CNI plugin enforces it.
+By default a Pod allows all traffic. Once a policy selects it for a direction, it is isolated in that direction: a
+connection is allowed only if a rule of one of the selecting policies allows it. Both ends are checked, egress at the
+source and ingress at the destination. Reply traffic is always allowed.
+
+Upstream: the specification in k8s.io/api/networking/v1/types.go. In a real cluster the CNI plugin enforces it.
 """
 
 from __future__ import annotations
@@ -15,15 +16,15 @@ import msgspec
 
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
-from kubesim.proxy.packet import is_in
+from kubesim.proxy.packet import in_cidr
 
 INGRESS = "Ingress"
 EGRESS = "Egress"
 Rule = Mapping[str, Any]
 
 
-class Side(msgspec.Struct, frozen=True):
-    """One end of a connection: an address, and the Pod that has it, if one does."""
+class ConnectionEnd(msgspec.Struct, frozen=True):
+    """One end of a connection: an IP address, and the Pod that has it, if any."""
 
     address: str
     pod: Object | None = None
@@ -39,24 +40,24 @@ class Side(msgspec.Struct, frozen=True):
         return (self.pod["metadata"].get("labels") or {}) if self.pod is not None else {}
 
 
-class Attempt(msgspec.Struct, frozen=True):
+class ConnectionAttempt(msgspec.Struct, frozen=True):
     """A connection from `source` to `target`."""
 
-    source: Side
-    target: Side
+    source: ConnectionEnd
+    target: ConnectionEnd
     port: int
     protocol: str
 
 
-def refusal(
+def denial_reason(
     direction: str,
-    attempt: Attempt,
+    attempt: ConnectionAttempt,
     policies: Sequence[Object],
     namespace_labels: Callable[[str], Mapping[str, str]],
 ) -> str:
-    """Why the isolated end does not let this connection through, in words; "" if it does.
+    """Returns why the policies deny the connection in this direction, or "" if they allow it.
 
-    `policies` are those of the isolated end's namespace.
+    `policies` are those in the namespace of the Pod being checked.
     """
     own = attempt.target if direction == INGRESS else attempt.source
     other = attempt.source if direction == INGRESS else attempt.target
@@ -75,31 +76,31 @@ def refusal(
     return f"no {direction.lower()} rule of {names} lets {own.namespace}/{pod} {verb} this connection"
 
 
-def isolates(policy: Object, direction: str, side: Side) -> bool:
+def isolates(policy: Object, direction: str, side: ConnectionEnd) -> bool:
     """Whether a policy selects a Pod for a direction."""
     spec = policy.get("spec") or {}
     types = spec.get("policyTypes") or ([INGRESS, EGRESS] if spec.get("egress") else [INGRESS])
     return direction in types and label_selector(spec.get("podSelector") or {}).matches(side.labels)
 
 
-def _port_allowed(rule: Rule, attempt: Attempt) -> bool:
+def _port_allowed(rule: Rule, attempt: ConnectionAttempt) -> bool:
     ports = rule.get("ports")
     return not ports or any(_is_port(port, attempt) for port in ports)
 
 
-def _is_port(port: Mapping[str, Any], attempt: Attempt) -> bool:
+def _is_port(port: Mapping[str, Any], attempt: ConnectionAttempt) -> bool:
     if (port.get("protocol") or "TCP") != attempt.protocol:
         return False
-    wanted = port.get("port")
-    if wanted is None:
+    number_or_name = port.get("port")
+    if number_or_name is None:
         return True
-    if isinstance(wanted, str) and not wanted.isdigit():
-        return attempt.port in _named(attempt.target, wanted, attempt.protocol)
-    return int(wanted) <= attempt.port <= int(port.get("endPort") or wanted)
+    if isinstance(number_or_name, str) and not number_or_name.isdigit():
+        return attempt.port in _named_ports(attempt.target, number_or_name, attempt.protocol)
+    return int(number_or_name) <= attempt.port <= int(port.get("endPort") or number_or_name)
 
 
-def _named(target: Side, name: str, protocol: str) -> list[int]:
-    """The ports of that name which the containers of the receiver declare."""
+def _named_ports(target: ConnectionEnd, name: str, protocol: str) -> list[int]:
+    """The numbers of the destination Pod's container ports with this name."""
     if target.pod is None:
         return []
     return [
@@ -111,26 +112,33 @@ def _named(target: Side, name: str, protocol: str) -> list[int]:
 
 
 def _peer_allowed(
-    rule: Rule, direction: str, other: Side, own: Side, namespace_labels: Callable[[str], Mapping[str, str]]
+    rule: Rule,
+    direction: str,
+    other: ConnectionEnd,
+    own: ConnectionEnd,
+    namespace_labels: Callable[[str], Mapping[str, str]],
 ) -> bool:
     peers = rule.get("from" if direction == INGRESS else "to")
     return not peers or any(_is_peer(peer, other, own, namespace_labels) for peer in peers)
 
 
 def _is_peer(
-    peer: Mapping[str, Any], other: Side, own: Side, namespace_labels: Callable[[str], Mapping[str, str]]
+    peer: Mapping[str, Any],
+    other: ConnectionEnd,
+    own: ConnectionEnd,
+    namespace_labels: Callable[[str], Mapping[str, str]],
 ) -> bool:
     if (block := peer.get("ipBlock")) is not None:
-        return is_in(other.address, block["cidr"]) and not any(
-            is_in(other.address, cidr) for cidr in block.get("except") or ()
+        return in_cidr(other.address, block["cidr"]) and not any(
+            in_cidr(other.address, cidr) for cidr in block.get("except") or ()
         )
     if other.pod is None:
         return False
-    spaces = peer.get("namespaceSelector")
-    pods = peer.get("podSelector")
-    if spaces is None:
+    namespace_selector = peer.get("namespaceSelector")
+    pod_selector = peer.get("podSelector")
+    if namespace_selector is None:
         if other.namespace != own.namespace:
             return False
-    elif not label_selector(spaces).matches(namespace_labels(other.namespace)):
+    elif not label_selector(namespace_selector).matches(namespace_labels(other.namespace)):
         return False
-    return pods is None or label_selector(pods).matches(other.labels)
+    return pod_selector is None or label_selector(pod_selector).matches(other.labels)

@@ -1,7 +1,7 @@
-"""One new connection as a node's kernel sees it, and what the rules made of it.
+"""Packets, verdicts and the kernel's connection state, shared by all proxy modes.
 
-Only the first packet of a connection meets the rules of kube-proxy: conntrack lets the others follow. So a packet
-here stands for a connection. Addresses are IPv4.
+Only the first packet of a connection is evaluated against kube-proxy's rules, and conntrack applies the result to the
+rest. So one packet here represents a whole connection. All addresses are IPv4.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ ACCEPT = "ACCEPT"
 DROP = "DROP"
 REJECT = "REJECT"
 
-Draw = Callable[[], float]  # From 0 to 1, without 1.
+RandomFloat = Callable[[], float]  # Returns a random number in [0, 1).
 
 
 class Packet(msgspec.Struct, frozen=True):
-    """The first packet of a connection. `from_here`: a process of the node itself sends it (OUTPUT, not PREROUTING)."""
+    """The first packet of a connection. With `from_here` the node itself sends it, so it traverses OUTPUT."""
 
     source: str
     destination: str
@@ -40,16 +40,16 @@ class Hit(msgspec.Struct, frozen=True):
 
 
 class Verdict(NamedTuple):
-    """Where a packet goes: `address`:`port` if it is accepted, which differs from the packet's own after a DNAT."""
+    """The result of evaluating a packet. `address` and `port` are its destination after any DNAT."""
 
     action: str
     address: str
     port: int
-    masquerade: bool = False  # It leaves with the node's own address as its source.
-    service: str = ""  # "namespace/name:port" of the Service whose rules it met.
+    masquerade: bool = False  # The source is rewritten to the node's address (SNAT).
+    service: str = ""  # "namespace/name:port" of the Service whose rules matched.
     hits: tuple[Hit, ...] = ()
-    remember: str = ""  # The list of clients (session affinity) that the source is to be put on.
-    turn: str = ""  # The virtual server (ipvs) whose turn has passed.
+    affinity_list: str = ""  # The session affinity list to add the source to.
+    turn: str = ""  # The IPVS virtual server whose round-robin counter to advance.
 
     @property
     def was_translated(self) -> bool:
@@ -57,37 +57,37 @@ class Verdict(NamedTuple):
         return self.action == ACCEPT and bool(self.service)
 
 
-class Memory:
-    """What a kernel remembers of connections: where clients were sent (`recent` lists), and whose turn it is (ipvs)."""
+class ConnectionState:
+    """The kernel's state across connections: session affinity lists and IPVS round-robin counters."""
 
     def __init__(self) -> None:
         self._seen: dict[tuple[str, str], float] = {}
         self._turns: dict[str, int] = {}
 
     def is_recent(self, name: str, client: str, within_seconds: float, now: float) -> bool:
-        """Whether `client` is on the list `name` since at most `within_seconds`."""
+        """Whether `client` was added to the list `name` within the last `within_seconds`."""
         seen = self._seen.get((name, client))
         return seen is not None and now - seen < within_seconds
 
     def turn(self, name: str) -> int:
-        """How many connections the virtual server `name` has given away."""
+        """The number of connections that the virtual server `name` has scheduled."""
         return self._turns.get(name, 0)
 
     def commit(self, verdict: Verdict, client: str, now: float) -> None:
-        """The packet that got this verdict has passed."""
-        if verdict.remember:
-            self._seen[(verdict.remember, client)] = now
+        """Records the side effects of a verdict."""
+        if verdict.affinity_list:
+            self._seen[(verdict.affinity_list, client)] = now
         if verdict.turn:
             self._turns[verdict.turn] = self.turn(verdict.turn) + 1
 
     def forget(self) -> None:
-        """The machine lost its power."""
+        """Clears all state, as a power-off does."""
         self._seen.clear()
         self._turns.clear()
 
 
 def number_of(address: str) -> int:
-    """An IPv4 address as a number; -1 if it is none."""
+    """Converts an IPv4 address to an integer, or returns -1 if it is invalid."""
     parts = address.split(".")
     if len(parts) != 4 or not all(part.isdigit() and len(part) <= 3 for part in parts):
         return -1
@@ -95,8 +95,8 @@ def number_of(address: str) -> int:
     return -1 if max(a, b, c, d) > 255 else a << 24 | b << 16 | c << 8 | d
 
 
-def is_in(address: str, cidr: str) -> bool:
-    """Whether an address is in a network (10.244.0.0/16), or is that address."""
+def in_cidr(address: str, cidr: str) -> bool:
+    """Whether an address is in a CIDR such as 10.244.0.0/16, or equals a plain address."""
     network, slash, length = cidr.partition("/")
     if not slash or length == "32":
         return address == network

@@ -1,8 +1,8 @@
-"""What a CNI plugin's agent does on every node: lets through what the NetworkPolicies allow, and swallows the rest.
+"""The CNI plugin's node agent, which enforces NetworkPolicies.
 
-One watch for all nodes, as with Services. Pods and namespaces are only watched once there is a policy: a cluster
-without one pays for nothing. Like the agents of Calico or kube-router it enforces within moments; like them it drops,
-so a forbidden connection ends in a time-out. Left out: an agent that is cut off and enforces what it knew.
+All nodes share one watch, as they do for Services. Pods and Namespaces are watched only once a policy exists. Like
+Calico and kube-router, the agent applies changes almost immediately. It drops denied packets, so the connection times
+out. Left out: a disconnected agent that enforces stale policies.
 """
 
 from __future__ import annotations
@@ -14,21 +14,21 @@ from kubesim.api.resources import NAMESPACES, NETWORK_POLICIES, PODS
 from kubesim.api.stored import Stored
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer, Informers
-from kubesim.proxy.network_policy import INGRESS, Attempt, Side, refusal
+from kubesim.proxy.network_policy import INGRESS, ConnectionAttempt, ConnectionEnd, denial_reason
 from kubesim.sim import Simulation
 
 
 def by_address(stored: Stored) -> tuple[str, ...]:
-    """The address of a Pod that lives and has one of its own."""
+    """Indexes a Pod by its IP, unless it has terminated or uses the host network."""
     obj = stored.object
     status = obj.get("status") or {}
-    is_over = status.get("phase") in ("Succeeded", "Failed")
-    address = "" if is_over or (obj.get("spec") or {}).get("hostNetwork") else status.get("podIP", "")
+    is_terminated = status.get("phase") in ("Succeeded", "Failed")
+    address = "" if is_terminated or (obj.get("spec") or {}).get("hostNetwork") else status.get("podIP", "")
     return (address,) if address else ()
 
 
 class PolicyAgent:
-    """The policies of one cluster, applied to connections."""
+    """Applies the NetworkPolicies of a cluster to connections."""
 
     def __init__(self, sim: Simulation, client: Client) -> None:
         self.informers = Informers(sim, client)
@@ -38,18 +38,18 @@ class PolicyAgent:
         self._policies.add_handler(on_add=lambda _: self._watch_all())
 
     async def run(self) -> None:
-        """Watches until cancelled."""
+        """Runs the watches until canceled."""
         await asyncio.sleep(0)
         await self.informers.run()
 
-    def refusal(self, direction: str, source: str, target: str, port: int, protocol: str) -> str:
-        """Why a connection does not get through at the sender (Egress) or the receiver (Ingress); "" if it does."""
+    def denial_reason(self, direction: str, source: str, target: str, port: int, protocol: str) -> str:
+        """Why a connection is denied at the source (Egress) or the destination (Ingress), or "" if it is allowed."""
         if not len(self._policies) or self._pods is None:
             return ""
-        attempt = Attempt(self._side(source), self._side(target), port, protocol)
+        attempt = ConnectionAttempt(self._connection_end(source), self._connection_end(target), port, protocol)
         own = attempt.target if direction == INGRESS else attempt.source
         policies = sorted(self._policies.list(own.namespace), key=lambda stored: stored.name) if own.namespace else []
-        return refusal(direction, attempt, [stored.object for stored in policies], self._labels)
+        return denial_reason(direction, attempt, [stored.object for stored in policies], self._labels)
 
     def _watch_all(self) -> None:
         if self._pods is None:
@@ -57,10 +57,10 @@ class PolicyAgent:
             self._pods.add_index("address", by_address)
             self._namespaces = self.informers.of(NAMESPACES)
 
-    def _side(self, address: str) -> Side:
-        assert self._pods is not None, "asked only once there is a policy"
+    def _connection_end(self, address: str) -> ConnectionEnd:
+        assert self._pods is not None, "called only when a policy exists"
         found = self._pods.by_index("address", address)
-        return Side(address, found[0].object if found else None)
+        return ConnectionEnd(address, found[0].object if found else None)
 
     def _labels(self, namespace: str) -> Mapping[str, str]:
         stored = self._namespaces.get(namespace) if self._namespaces is not None else None

@@ -1,41 +1,41 @@
-"""Where addresses are: which node has which network of Pods, as a CNI plugin (kindnet, flannel host-gw) lays routes.
+"""The routes between nodes, as a CNI plugin such as kindnet or flannel (host-gw) sets them up.
 
-Every node's kernel has a route to every other node's Pod CIDR by that node's address. The real plugins learn them from
-the Nodes; here they are known as soon as the machine is there. Left out: overlays, the plugin's own Pods.
+Every node has a route to every other node's Pod CIDR via that node's address. Real plugins learn the routes from Node
+objects. Here a route exists as soon as the node does. Left out: overlay networks and the plugin's own Pods.
 """
 
 from __future__ import annotations
 
 from kubesim.proxy.packet import number_of
 
-OUTSIDE_ADDRESS = "203.0.113.10"  # Of a client on the internet.
+OUTSIDE_ADDRESS = "203.0.113.10"  # The address of a client on the internet.
 
 
 class Routes:
-    """The machines of a cluster and their networks."""
+    """The addresses and Pod CIDRs of a cluster's nodes."""
 
     def __init__(self) -> None:
         self._address_of: dict[str, str] = {}
         self._node_at: dict[str, str] = {}
-        self._networks: dict[int, dict[int, str]] = {}  # Length of the prefix → its bits → node.
+        self._networks: dict[int, dict[int, str]] = {}  # Prefix length → prefix → node.
         self._cidr_of: dict[str, str] = {}
-        self.apiserver = ("192.0.2.1", 6443)  # Where it listens, as its own Endpoints say.
+        self.apiserver = ("192.0.2.1", 6443)  # The address in the Endpoints of default/kubernetes.
 
     def add(self, node: str, address: str, pod_cidr: str) -> None:
-        """A machine is there."""
+        """Adds a node."""
         self._address_of[node] = address
         self._node_at.setdefault(address, node)
         self.move_pods(node, pod_cidr)
 
     def move_pods(self, node: str, pod_cidr: str) -> None:
-        """The Pods of a machine are in another network from here on."""
+        """Changes the Pod CIDR of a node."""
         self._forget_network(node)
         self._cidr_of[node] = pod_cidr
         length, bits = _prefix(pod_cidr)
         self._networks.setdefault(length, {})[bits] = node
 
     def remove(self, node: str) -> None:
-        """A machine is taken away."""
+        """Removes a node."""
         address = self._address_of.pop(node, "")
         if self._node_at.get(address) == node:
             del self._node_at[address]
@@ -47,19 +47,19 @@ class Routes:
             del self._networks[length][bits]
 
     def nodes(self) -> list[str]:
-        """All machines, in the order in which they came."""
+        """All nodes, in the order in which they were added."""
         return list(self._address_of)
 
     def address_of(self, node: str) -> str:
-        """A machine's own address; "" if there is no such machine."""
+        """The address of a node, or "" if there is no such node."""
         return self._address_of.get(node, "")
 
-    def machine_at(self, address: str) -> str:
+    def node_with_address(self, address: str) -> str:
         """The name of the node with this address; "" if there is none."""
         return self._node_at.get(address, "")
 
     def node_of(self, address: str) -> str:
-        """The machine that packets to this address go to: its own, or that of a Pod of its network; "" if none."""
+        """The node that has this address or whose Pod CIDR contains it, by longest prefix. "" if there is none."""
         if node := self._node_at.get(address):
             return node
         number = number_of(address)

@@ -1,11 +1,11 @@
-"""A port of a Service as kube-proxy sees it: its addresses, its policies and its endpoints.
+"""A Service port as kube-proxy sees it: its addresses and its traffic policies.
 
 Upstream: pkg/proxy/serviceport.go, servicechangetracker.go. Left out: IPv6.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 import msgspec
@@ -30,35 +30,35 @@ class ServicePort(msgspec.Struct, frozen=True, gc=False):
     external_ips: tuple[str, ...] = ()
     load_balancer_ips: tuple[str, ...] = ()
     source_ranges: tuple[str, ...] = ()
-    affinity_seconds: int = 0  # 0: every connection is free to go anywhere.
+    affinity_seconds: int = 0  # 0 means no session affinity.
     internal_local: bool = False
     external_local: bool = False
     health_check_node_port: int = 0
 
     @property
     def name(self) -> str:
-        """namespace/name:port, as rules and logs have it."""
+        """The name in rules and logs: namespace/name:port."""
         port = f":{self.port_name}" if self.port_name else ""
         return f"{self.namespace}/{self.service}{port}"
 
     @property
     def is_externally_accessible(self) -> bool:
-        """Whether there is a way in from outside of the cluster."""
+        """Whether the port has a node port, a load balancer IP or an external IP."""
         return bool(self.node_port or self.load_balancer_ips or self.external_ips)
 
     @property
     def uses_cluster_endpoints(self) -> bool:
-        """Whether endpoints on other nodes are ever used: also with Local policies, by what comes from inside."""
+        """Whether endpoints on other nodes are needed. In-cluster traffic to external addresses uses them too."""
         return not self.internal_local or self.is_externally_accessible
 
     @property
     def uses_local_endpoints(self) -> bool:
-        """Whether a policy asks for endpoints on the same node."""
+        """Whether a Local traffic policy needs the endpoints on the same node."""
         return self.internal_local or (self.external_local and self.is_externally_accessible)
 
 
 def ports_of(service: Object) -> tuple[ServicePort, ...]:
-    """The ports of a Service for which rules are made: none if it has no address of its own."""
+    """The ports of a Service that need rules. Headless and ExternalName Services have none."""
     spec: Object = service["spec"]
     if spec.get("type") == "ExternalName" or spec.get("clusterIP", "") in ("", "None"):
         return ()
@@ -90,7 +90,7 @@ def _ports(service: Object, spec: Object) -> Iterator[ServicePort]:
 
 
 def _load_balancer_ips(service: Object) -> tuple[str, ...]:
-    """The addresses that a load balancer answers at on the nodes' behalf (mode VIP)."""
+    """The load balancer IPs with ipMode VIP, whose traffic reaches the nodes with that IP as its destination."""
     balancer = (service.get("status") or {}).get("loadBalancer") or {}
     return tuple(
         each["ip"] for each in balancer.get("ingress") or () if each.get("ip") and each.get("ipMode", "VIP") == "VIP"
@@ -102,66 +102,3 @@ def _affinity_seconds(spec: Object) -> int:
         return 0
     client = (spec.get("sessionAffinityConfig") or {}).get("clientIP") or {}
     return int(client.get("timeoutSeconds") or AFFINITY_SECONDS)
-
-
-# -- endpoint ------------------------------------------------------------------------------------------
-# One endpoint behind a port of a Service, from its EndpointSlices.
-#
-# Upstream: pkg/proxy/endpoint.go, endpointslicecache.go. Left out: IPv6, names instead of addresses.
-
-PortKey = tuple[str, str]  # Name and protocol of a port.
-NO_HINTS: frozenset[str] = frozenset()
-
-
-class Endpoint(msgspec.Struct, frozen=True, gc=False):
-    """An address and a port, with the conditions and hints of the endpoint."""
-
-    ip: str
-    port: int
-    address: str  # ip:port; rules have it again and again.
-    ready: bool = True
-    serving: bool = True
-    terminating: bool = False
-    node: str = ""
-    zone_hints: frozenset[str] = NO_HINTS
-    node_hints: frozenset[str] = NO_HINTS
-    pod: str = ""  # Its name, for explanations; no rule depends on it.
-
-
-def endpoints_of(slices: Iterable[Object]) -> dict[PortKey, tuple[Endpoint, ...]]:
-    """All endpoints of a Service, by port, each port's sorted as upstream sorts them (as text)."""
-    found: dict[PortKey, dict[str, Endpoint]] = {}
-    for obj in slices:
-        if obj.get("addressType") != "IPv4":
-            continue
-        for entry in obj.get("endpoints") or ():
-            for port in obj.get("ports") or ():
-                if not port.get("port") or not entry.get("addresses"):
-                    continue
-                endpoint = _endpoint(entry, port["port"])
-                by_address = found.setdefault((port.get("name") or "", port.get("protocol") or "TCP"), {})
-                known = by_address.get(endpoint.address)
-                if known is None or not known.ready:  # In two slices for a moment: one that is ready wins.
-                    by_address[endpoint.address] = endpoint
-    return {key: tuple(by_address[each] for each in sorted(by_address)) for key, by_address in found.items()}
-
-
-def _endpoint(entry: Object, port: int) -> Endpoint:
-    conditions = entry.get("conditions") or {}
-    ready = conditions.get("ready")
-    ready = True if ready is None else ready
-    serving = conditions.get("serving")
-    hints = entry.get("hints") or {}
-    ip = entry["addresses"][0]
-    return Endpoint(
-        ip=ip,
-        port=port,
-        address=f"{ip}:{port}",
-        ready=ready,
-        serving=ready if serving is None else serving,
-        terminating=bool(conditions.get("terminating")),
-        node=entry.get("nodeName") or "",
-        zone_hints=frozenset(each["name"] for each in hints["forZones"]) if hints.get("forZones") else NO_HINTS,
-        node_hints=frozenset(each["name"] for each in hints["forNodes"]) if hints.get("forNodes") else NO_HINTS,
-        pod=(entry.get("targetRef") or {}).get("name", ""),
-    )

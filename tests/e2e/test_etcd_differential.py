@@ -27,7 +27,7 @@ from kubesim.etcd import (
     WatchRequest,
 )
 from kubesim.etcd.grpc.client import GrpcClient
-from kubesim.etcd.grpc.served_member import Group, Served
+from kubesim.etcd.grpc.served_member import MemberGroup, ServedMember
 from kubesim.etcd.grpc.server import LOOPBACK, EtcdServer
 from kubesim.sim import Simulation
 from kubesim.sim.wall_timers import run_in_wall_time
@@ -86,7 +86,7 @@ def test_a_real_etcd_and_ours_answer_alike(real_etcd: Any, operations: list[Any]
 
     async def both(sim: Simulation) -> tuple[Any, Any]:
         member = Member(sim)
-        server = EtcdServer(Served(Group(lambda _: member)))
+        server = EtcdServer(ServedMember(MemberGroup(lambda _: member)))
         ours, real = (
             GrpcClient(LOOPBACK, await server.start()),
             GrpcClient(LOOPBACK, real_etcd.port),

@@ -43,14 +43,14 @@ def test_root_may_do_everything_and_a_stranger_nothing() -> None:
 async def test_users_outlive_the_process_with_a_log_and_with_a_snapshot(sim, tmp_path) -> None:
     """Teaches: a change of users is a write like any other."""
     first = Member(sim)
-    first.keep_in(Storage(tmp_path))
+    first.attach_storage(Storage(tmp_path))
     await first.change_auth(AuthState(serial=1, users={"u": User()}))
     with pytest.raises(AuthChangedError):
         await first.change_auth(AuthState(serial=1))
     second = Member(sim)
-    second.keep_in(Storage(tmp_path))
+    second.attach_storage(Storage(tmp_path))
     assert second.machine.auth.users == {"u": User()}
     await second.save()
     third = Member(sim)
-    third.keep_in(Storage(tmp_path))
+    third.attach_storage(Storage(tmp_path))
     assert third.machine.auth.users == {"u": User()}

@@ -105,7 +105,7 @@ def test_a_key_that_is_written_all_the_time_can_lose_its_past_alone(store: MvccS
     assert state(store, 8) == {b"a": b"3", b"b": b"1"}
     assert state(store, 9)[b"beat"] == b"2"
     kept = next(store.history(b"beat", b"", 10))
-    assert store.replaced_by(kept) is None
+    assert store.previous_value(kept) is None
     assert store.thin(b"a", 1, 8) == []  # It was deleted meanwhile, which a watch has to hear.
     store.compact(11)
     assert revisions(store, b"beat") == [11]

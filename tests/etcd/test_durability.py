@@ -36,9 +36,9 @@ async def test_no_acknowledged_write_is_lost(sim: Simulation, tmp_path: Path, fi
             acknowledged[key] = (int(count), int(revision))
         storage = Storage(tmp_path)
         member = Member(sim)
-        member.keep_in(storage)
+        member.attach_storage(storage)
         await member.end()
-        stored = {kv.key.decode(): kv for kv in member.store.living()}
+        stored = {kv.key.decode(): kv for kv in member.store.current_kvs()}
         for key, (count, revision) in acknowledged.items():
             assert stored[key].mod_revision >= revision
             if stored[key].mod_revision == revision:

@@ -28,7 +28,7 @@ def test_a_store_that_follows_another_has_the_same_past(requests: list[Any]) -> 
         with suppress(EtcdError):  # It would write a key twice.
             leader.txn(request)
     for events in told:
-        follower.follow(events)
+        follower.apply_events(events)
     assert follower.revision == leader.revision
     for revision in range(1, leader.revision + 1):
         everything = RangeRequest(b"\0", b"\0", revision=revision)

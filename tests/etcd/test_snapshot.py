@@ -23,13 +23,13 @@ async def restarted(sim: Simulation, folder: Path, old: Member) -> Member:
     await old.save()
     await old.end()
     new = Member(sim)
-    new.keep_in(Storage(folder))
+    new.attach_storage(Storage(folder))
     return new
 
 
 def started(sim: Simulation, folder: Path) -> Member:
     member = Member(sim)
-    member.keep_in(Storage(folder))
+    member.attach_storage(Storage(folder))
     return member
 
 

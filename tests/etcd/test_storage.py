@@ -34,7 +34,7 @@ def files(folder: Path) -> list[str]:
 
 def started(sim: Simulation, folder: Path, **options: bool) -> Member:
     member = Member(sim)
-    member.keep_in(Storage(folder), **options)
+    member.attach_storage(Storage(folder), **options)
     return member
 
 
@@ -70,7 +70,7 @@ async def test_after_a_snapshot_only_what_came_later_is_applied_again(sim: Simul
     assert storage.logged == 1
     assert files(tmp_path) == [".snap", ".wal"]
     again = Member(sim)
-    again.keep_in(storage)
+    again.attach_storage(storage)
     assert await again.range(ALL) == await member.range(ALL)
 
 
@@ -154,7 +154,7 @@ async def test_a_missing_file_is_noticed(sim: Simulation, tmp_path: Path) -> Non
     await member.save()
     await member.put(PutRequest(b"d", b"1"))
     (tmp_path / f"{6:016x}.snap").unlink()
-    with pytest.raises(DamagedError, match="from request 1 on, is missing"):
+    with pytest.raises(DamagedError, match="is missing, starting at request 1"):
         Storage(tmp_path)
     log.write_bytes(old)
     assert Storage(tmp_path).logged == 7
@@ -217,7 +217,7 @@ async def test_names_are_on_the_disk_before_anything_depends_on_them(
 ) -> None:
     """Teaches: after a power cut, a file whose folder was not synced may not be there."""
     synced: list[list[str]] = []
-    monkeypatch.setattr(wal, "sync_folder", lambda folder: synced.append(files(folder)))
+    monkeypatch.setattr(wal, "sync_directory", lambda folder: synced.append(files(folder)))
     member = started(sim, tmp_path, survives_power_loss=True)
     await write_a_little(member)
     assert synced == [[LOG]], "once, before the first answer"

@@ -15,7 +15,7 @@ from kubesim.etcd import (
     WatchRequest,
     WatchResponse,
 )
-from kubesim.etcd.watch import EVENTS_MAX, Watcher, WatchHub
+from kubesim.etcd.watch import EVENTS_MAX, WatchableStore, Watcher
 
 PUT, DELETE = EventType.PUT, EventType.DELETE
 
@@ -32,14 +32,14 @@ def store() -> MvccStore:
 
 
 @pytest.fixture
-def hub(store: MvccStore) -> WatchHub:
-    return WatchHub(store)
+def watchable(store: MvccStore) -> WatchableStore:
+    return WatchableStore(store)
 
 
-def read(hub: WatchHub, watcher: Watcher) -> list[tuple[str, bytes, int]]:
+def read(watchable: WatchableStore, watcher: Watcher) -> list[tuple[str, bytes, int]]:
     """Everything there is, as (type, key, revision)."""
     events: list[Event] = []
-    while (response := hub.take(watcher)) is not None and response.events:
+    while (response := watchable.take(watcher)) is not None and response.events:
         events.extend(response.events)
     return [(event.type.value, event.kv.key, event.kv.mod_revision) for event in events]
 
@@ -49,46 +49,48 @@ def put_many(store: MvccStore, count: int) -> None:
         store.put(PutRequest(b"k", b""))
 
 
-def test_without_a_start_revision_a_watch_begins_after_the_present(store: MvccStore, hub: WatchHub) -> None:
+def test_without_a_start_revision_a_watch_begins_after_the_present(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: start_revision 0."""
-    watcher = hub.open(WatchRequest(b"\0", b"\0"))
-    assert hub.take(watcher) is None
+    watcher = watchable.watch(WatchRequest(b"\0", b"\0"))
+    assert watchable.take(watcher) is None
     store.put(PutRequest(b"a", b"3"))
-    assert hub.take(watcher) == WatchResponse(6, (Event(PUT, KeyValue(b"a", b"3", 6, 6, 1)),))
-    assert hub.take(watcher) is None
+    assert watchable.take(watcher) == WatchResponse(6, (Event(PUT, KeyValue(b"a", b"3", 6, 6, 1)),))
+    assert watchable.take(watcher) is None
 
 
-def test_a_watch_from_the_past_gets_history_and_then_the_present(store: MvccStore, hub: WatchHub) -> None:
+def test_a_watch_from_the_past_gets_history_and_then_the_present(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: list at revision N, watch from N + 1, and nothing is lost in between."""
-    watcher = hub.open(WatchRequest(b"\0", b"\0", start_revision=3))
+    watcher = watchable.watch(WatchRequest(b"\0", b"\0", start_revision=3))
     store.put(PutRequest(b"c", b""))
-    assert read(hub, watcher) == [("PUT", b"a", 3), ("DELETE", b"a", 4), ("PUT", b"b", 5), ("PUT", b"c", 6)]
+    assert read(watchable, watcher) == [("PUT", b"a", 3), ("DELETE", b"a", 4), ("PUT", b"b", 5), ("PUT", b"c", 6)]
 
 
-def test_a_watch_from_the_future_waits_for_that_revision(store: MvccStore, hub: WatchHub) -> None:
+def test_a_watch_from_the_future_waits_for_that_revision(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: what happens before is not reported, nor is progress."""
-    watcher = hub.open(WatchRequest(b"k", start_revision=7))
-    hub.request_progress(watcher)
-    assert hub.take(watcher) is None
+    watcher = watchable.watch(WatchRequest(b"k", start_revision=7))
+    watchable.request_progress(watcher)
+    assert watchable.take(watcher) is None
     put_many(store, 3)
-    assert read(hub, watcher) == [("PUT", b"k", 7), ("PUT", b"k", 8)]
+    assert read(watchable, watcher) == [("PUT", b"k", 7), ("PUT", b"k", 8)]
 
 
-def test_a_watch_of_one_key_or_range_hears_of_nothing_else(store: MvccStore, hub: WatchHub) -> None:
+def test_a_watch_of_one_key_or_range_hears_of_nothing_else(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: selection, in history and in the present."""
-    one = hub.open(WatchRequest(b"a", start_revision=1))
-    some = hub.open(WatchRequest(b"b", b"d", start_revision=1))
+    one = watchable.watch(WatchRequest(b"a", start_revision=1))
+    some = watchable.watch(WatchRequest(b"b", b"d", start_revision=1))
     for key in (b"a", b"b", b"c", b"d"):
         store.put(PutRequest(key, b""))
-    assert read(hub, one) == [("PUT", b"a", 2), ("PUT", b"a", 3), ("DELETE", b"a", 4), ("PUT", b"a", 6)]
-    assert read(hub, some) == [("PUT", b"b", 5), ("PUT", b"b", 7), ("PUT", b"c", 8)]
+    assert read(watchable, one) == [("PUT", b"a", 2), ("PUT", b"a", 3), ("DELETE", b"a", 4), ("PUT", b"a", 6)]
+    assert read(watchable, some) == [("PUT", b"b", 5), ("PUT", b"b", 7), ("PUT", b"c", 8)]
 
 
-def test_a_delete_event_carries_key_and_revision_and_on_request_what_was_there(hub: WatchHub, store: MvccStore) -> None:
+def test_a_delete_event_carries_key_and_revision_and_on_request_what_was_there(
+    watchable: WatchableStore, store: MvccStore
+) -> None:
     """Teaches: why the apiserver asks for prev_kv: to tell its watchers the last state."""
-    watcher = hub.open(WatchRequest(b"b", prev_kv=True))
+    watcher = watchable.watch(WatchRequest(b"b", prev_kv=True))
     store.delete_range(DeleteRangeRequest(b"b"))
-    response = hub.take(watcher)
+    response = watchable.take(watcher)
     assert response is not None
     assert response.events == (Event(DELETE, KeyValue(b"b", b"", 0, 6, 0), KeyValue(b"b", b"1", 5, 5, 1)),)
 
@@ -97,126 +99,128 @@ def test_a_delete_event_carries_key_and_revision_and_on_request_what_was_there(h
 def test_previous_values_are_the_same_live_and_from_history(start: int) -> None:
     """Teaches: prev_kv is absent where a key is created, also when it is created again."""
     store = MvccStore()
-    hub = WatchHub(store)
-    watcher = hub.open(WatchRequest(b"a", b"b", prev_kv=True)) if start == 0 else None
+    watchable = WatchableStore(store)
+    watcher = watchable.watch(WatchRequest(b"a", b"b", prev_kv=True)) if start == 0 else None
     store.put(PutRequest(b"a", b"1"))
     store.put(PutRequest(b"a", b"2"))
     store.delete_range(DeleteRangeRequest(b"a"))
     store.put(PutRequest(b"a", b"3"))
     put, delete = PutRequest(b"a1", b""), DeleteRangeRequest(b"a1")
     store.txn(TxnRequest(success=(TxnRequest(success=(put,)), TxnRequest(success=(delete,)))))
-    watcher = watcher or hub.open(WatchRequest(b"a", b"b", prev_kv=True, start_revision=start))
-    response = hub.take(watcher)
+    watcher = watcher or watchable.watch(WatchRequest(b"a", b"b", prev_kv=True, start_revision=start))
+    response = watchable.take(watcher)
     assert response is not None
     previous = [event.prev_kv and event.prev_kv.value for event in response.events]
     assert previous == [None, b"1", b"2", None, None, None]
 
 
-def test_unwanted_types_are_filtered(store: MvccStore, hub: WatchHub) -> None:
+def test_unwanted_types_are_filtered(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: filters name what is NOT wanted."""
-    no_puts = hub.open(WatchRequest(b"\0", b"\0", start_revision=1, filters=(PUT,)))
-    no_deletes = hub.open(WatchRequest(b"\0", b"\0", start_revision=1, filters=(DELETE,)))
-    nothing = hub.open(WatchRequest(b"\0", b"\0", start_revision=1, filters=(PUT, DELETE)))
-    assert read(hub, no_puts) == [("DELETE", b"a", 4)]
-    assert read(hub, no_deletes) == [("PUT", b"a", 2), ("PUT", b"a", 3), ("PUT", b"b", 5)]
-    assert hub.take(nothing) is None
+    no_puts = watchable.watch(WatchRequest(b"\0", b"\0", start_revision=1, filters=(PUT,)))
+    no_deletes = watchable.watch(WatchRequest(b"\0", b"\0", start_revision=1, filters=(DELETE,)))
+    nothing = watchable.watch(WatchRequest(b"\0", b"\0", start_revision=1, filters=(PUT, DELETE)))
+    assert read(watchable, no_puts) == [("DELETE", b"a", 4)]
+    assert read(watchable, no_deletes) == [("PUT", b"a", 2), ("PUT", b"a", 3), ("PUT", b"b", 5)]
+    assert watchable.take(nothing) is None
 
 
-def test_a_watch_may_begin_at_the_compacted_revision_but_not_below(store: MvccStore, hub: WatchHub) -> None:
+def test_a_watch_may_begin_at_the_compacted_revision_but_not_below(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: the answer of a watch that comes too late says where there is something to read."""
     store.compact(4)
-    assert hub.take(hub.open(WatchRequest(b"a", start_revision=3))) == WatchResponse(5, (), 4, True)
-    assert read(hub, hub.open(WatchRequest(b"a", start_revision=4))) == [("DELETE", b"a", 4)]
+    assert watchable.take(watchable.watch(WatchRequest(b"a", start_revision=3))) == WatchResponse(5, (), 4, True)
+    assert read(watchable, watchable.watch(WatchRequest(b"a", start_revision=4))) == [("DELETE", b"a", 4)]
 
 
-def test_the_previous_value_of_the_oldest_event_may_be_compacted(store: MvccStore, hub: WatchHub) -> None:
+def test_the_previous_value_of_the_oldest_event_may_be_compacted(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: prev_kv is best effort; an event at the compacted revision has none."""
     store.compact(4)
-    response = hub.take(hub.open(WatchRequest(b"a", start_revision=4, prev_kv=True)))
+    response = watchable.take(watchable.watch(WatchRequest(b"a", start_revision=4, prev_kv=True)))
     assert response is not None
     assert response.events[0].prev_kv is None
 
 
-def test_progress_comes_after_the_events_it_covers(store: MvccStore, hub: WatchHub) -> None:
+def test_progress_comes_after_the_events_it_covers(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: a response without events promises that everything up to its revision was reported."""
-    watcher = hub.open(WatchRequest(b"a"))
+    watcher = watchable.watch(WatchRequest(b"a"))
     store.put(PutRequest(b"a", b""))
-    hub.request_progress(watcher)
+    watchable.request_progress(watcher)
     store.put(PutRequest(b"elsewhere", b""))
-    assert read(hub, watcher) == [("PUT", b"a", 6)]
-    hub.request_progress(watcher)
-    assert hub.take(watcher) == WatchResponse(7)
-    assert hub.take(watcher) is None
+    assert read(watchable, watcher) == [("PUT", b"a", 6)]
+    watchable.request_progress(watcher)
+    assert watchable.take(watcher) == WatchResponse(7)
+    assert watchable.take(watcher) is None
 
 
-def test_a_tick_reports_progress_only_to_a_watch_that_heard_nothing(store: MvccStore, hub: WatchHub) -> None:
+def test_a_tick_reports_progress_only_to_a_watch_that_heard_nothing(
+    store: MvccStore, watchable: WatchableStore
+) -> None:
     """Teaches: events are progress enough."""
-    watcher = hub.open(WatchRequest(b"a"))
+    watcher = watchable.watch(WatchRequest(b"a"))
     store.put(PutRequest(b"a", b""))
-    read(hub, watcher)
-    hub.tick(watcher)
-    assert hub.take(watcher) is None
-    hub.tick(watcher)
-    assert hub.take(watcher) == WatchResponse(6)
+    read(watchable, watcher)
+    watchable.tick(watcher)
+    assert watchable.take(watcher) is None
+    watchable.tick(watcher)
+    assert watchable.take(watcher) == WatchResponse(6)
 
 
-def test_a_cancelled_watch_says_so_and_hears_nothing_more(store: MvccStore, hub: WatchHub) -> None:
+def test_a_cancelled_watch_says_so_and_hears_nothing_more(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: what was not read is dropped."""
-    watcher = hub.open(WatchRequest(b"k"))
+    watcher = watchable.watch(WatchRequest(b"k"))
     put_many(store, 1)
-    hub.cancel(watcher)
-    hub.cancel(watcher)
+    watchable.cancel(watcher)
+    watchable.cancel(watcher)
     put_many(store, 1)
-    hub.request_progress(watcher)
-    assert hub.take(watcher) == WatchResponse(7, canceled=True)
+    watchable.request_progress(watcher)
+    assert watchable.take(watcher) == WatchResponse(7, canceled=True)
 
 
-def test_a_range_that_cannot_hold_a_key_is_refused(hub: WatchHub) -> None:
+def test_a_range_that_cannot_hold_a_key_is_refused(watchable: WatchableStore) -> None:
     """Teaches: etcd cancels such a watch at once; no key at all means the first possible one."""
-    refused = hub.take(hub.open(WatchRequest(b"b", b"a")))
+    refused = watchable.take(watchable.watch(WatchRequest(b"b", b"a")))
     assert refused is not None
     assert refused.canceled
-    assert read(hub, hub.open(WatchRequest(b"", b"\0", start_revision=5))) == [("PUT", b"b", 5)]
+    assert read(watchable, watchable.watch(WatchRequest(b"", b"\0", start_revision=5))) == [("PUT", b"b", 5)]
 
 
-def test_a_long_history_comes_in_batches(store: MvccStore, hub: WatchHub) -> None:
+def test_a_long_history_comes_in_batches(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: one response is bounded; its revision says how far it reaches."""
     put_many(store, EVENTS_MAX + 10)
-    watcher = hub.open(WatchRequest(b"k", start_revision=1))
-    first = hub.take(watcher)
+    watcher = watchable.watch(WatchRequest(b"k", start_revision=1))
+    first = watchable.take(watcher)
     assert first is not None
     assert (len(first.events), first.revision) == (EVENTS_MAX, 5 + EVENTS_MAX)
-    second = hub.take(watcher)
+    second = watchable.take(watcher)
     assert second is not None
     assert (len(second.events), second.revision) == (10, store.revision)
 
 
-def test_the_events_of_one_revision_are_never_split(store: MvccStore, hub: WatchHub) -> None:
+def test_the_events_of_one_revision_are_never_split(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: a batch may be too large, but a transaction arrives whole, live and from history."""
-    live = hub.open(WatchRequest(b"k", b"l"))
+    live = watchable.watch(WatchRequest(b"k", b"l"))
     put_many(store, EVENTS_MAX - 1)
     store.txn(TxnRequest(success=(PutRequest(b"k1", b""), PutRequest(b"k2", b""), PutRequest(b"k3", b""))))
     put_many(store, 1)
-    past = hub.open(WatchRequest(b"k", b"l", start_revision=6))
+    past = watchable.watch(WatchRequest(b"k", b"l", start_revision=6))
     for watcher in (live, past):
-        sizes = [len(response.events) for _ in range(2) if (response := hub.take(watcher)) is not None]
+        sizes = [len(response.events) for _ in range(2) if (response := watchable.take(watcher)) is not None]
         assert sizes == [EVENTS_MAX + 2, 1]
 
 
-def test_a_slow_reader_falls_behind_and_catches_up_from_history(store: MvccStore, hub: WatchHub) -> None:
+def test_a_slow_reader_falls_behind_and_catches_up_from_history(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: its buffer is bounded, yet it misses nothing."""
-    watcher = hub.open(WatchRequest(b"k"))
+    watcher = watchable.watch(WatchRequest(b"k"))
     put_many(store, 3 * EVENTS_MAX)
     assert len(watcher.buffer) == EVENTS_MAX
-    assert [revision for _, _, revision in read(hub, watcher)] == list(range(6, 6 + 3 * EVENTS_MAX))
+    assert [revision for _, _, revision in read(watchable, watcher)] == list(range(6, 6 + 3 * EVENTS_MAX))
     put_many(store, 1)
-    assert read(hub, watcher) == [("PUT", b"k", store.revision)]
+    assert read(watchable, watcher) == [("PUT", b"k", store.revision)]
 
 
-def test_a_reader_so_slow_that_history_is_gone_is_cancelled(store: MvccStore, hub: WatchHub) -> None:
+def test_a_reader_so_slow_that_history_is_gone_is_cancelled(store: MvccStore, watchable: WatchableStore) -> None:
     """Teaches: where a watch's 410 Gone comes from; what was buffered still arrives."""
-    watcher = hub.open(WatchRequest(b"k"))
+    watcher = watchable.watch(WatchRequest(b"k"))
     put_many(store, EVENTS_MAX + 10)
     store.compact(store.revision)
-    assert len(read(hub, watcher)) == EVENTS_MAX
-    assert hub.take(watcher) == WatchResponse(store.revision, (), store.revision, True)
+    assert len(read(watchable, watcher)) == EVENTS_MAX
+    assert watchable.take(watcher) == WatchResponse(store.revision, (), store.revision, True)

@@ -19,7 +19,7 @@ SAVE_EVERY = 300
 
 async def main(folder: Path, number: str, bytes_max: int) -> None:
     member = Member(Simulation(int(number)))
-    member.keep_in(Storage(folder))
+    member.attach_storage(Storage(folder))
     if bytes_max:  # A disk that fills up.
         signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
         resource.setrlimit(resource.RLIMIT_FSIZE, (bytes_max, resource.RLIM_INFINITY))

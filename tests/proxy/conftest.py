@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from kubesim.api.stored import Stored
-from kubesim.proxy.config import NodeFacts, ProxyConfig
-from kubesim.proxy.packet import Memory, Packet, Verdict
+from kubesim.proxy.config import ProxyConfig, ProxyNode
+from kubesim.proxy.packet import ConnectionState, Packet, Verdict
 from kubesim.proxy.rules import NodeRules
 from kubesim.proxy.table import Table
 
@@ -40,7 +40,7 @@ def slice_of(*endpoints: Any, port: str = "p80", number: int = 80) -> dict[str, 
 def rules(table: Table, mode: str = "iptables", zone: str = "") -> NodeRules:
     """The rules of the node n1."""
     config = ProxyConfig(mode=mode, cluster_cidr=PODS, service_cidr=SERVICES)
-    return NodeRules(table, NodeFacts("n1", NODE, zone), config)
+    return NodeRules(table, ProxyNode("n1", NODE, zone), config)
 
 
 Send = Callable[..., Verdict]
@@ -49,7 +49,7 @@ Send = Callable[..., Verdict]
 @pytest.fixture
 def send() -> Send:
     """Sends packets to port 80 of an address; what the kernel remembers lasts for one test."""
-    memory = Memory()
+    memory = ConnectionState()
 
     def send_one(
         made: NodeRules, source: str, destination: str, port: int = 80, *, drawn: float = 0.0, now: float = 0.0

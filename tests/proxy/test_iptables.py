@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubesim.proxy.iptables import probability
+from kubesim.proxy.iptables_rule import probability
 from kubesim.proxy.table import Table
 
 from .conftest import rules, service, slice_of

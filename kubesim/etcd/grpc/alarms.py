@@ -1,6 +1,6 @@
-"""Alarms: what forbids writes, or everything, until an administrator disarms it.
+"""Alarms: NOSPACE blocks writes and CORRUPT blocks all KV requests, until an administrator disarms them.
 
-In a simulated cluster a member that has no room is a fault (`fill`), and disarming its alarm ends that.
+In a simulated multi-member cluster, NOSPACE is the `fill` fault, and disarming the alarm ends that fault.
 
 Upstream: server/etcdserver/api/v3alarm.
 """
@@ -14,25 +14,25 @@ from kubesim.etcd.grpc.errors import CORRUPT
 ANY, NO_SPACE, DAMAGED = range(3)
 NAMES = ("NONE", "NOSPACE", "CORRUPT")
 
-Alarm = tuple[int, int]  # The number of the member, and what it says.
+Alarm = tuple[int, int]  # The member's index and the alarm type.
 
 
 class Alarms:
-    """Those of all members, which all of them obey."""
+    """The alarms of all members. An alarm on one member applies to the whole cluster."""
 
     def __init__(self, cluster: Cluster | None = None) -> None:
         self._cluster = cluster
         self._raised: set[Alarm] = set()
 
     def active(self, kind: int = ANY) -> list[Alarm]:
-        """Those that are on."""
+        """The active alarms of a type."""
         full: set[Alarm] = set()
         if self._cluster is not None:
             full = {(n, NO_SPACE) for n, name in enumerate(self._cluster.names) if self._cluster.disks[name].is_full}
         return sorted(alarm for alarm in self._raised | full if kind in (ANY, alarm[1]))
 
     def set(self, alarm: Alarm, *, is_on: bool) -> None:
-        """Raises or disarms one."""
+        """Raises or disarms an alarm."""
         if self._cluster is not None and alarm[1] == NO_SPACE:
             self._cluster.set_alarm(self._cluster.names[alarm[0]], is_on=is_on)
         elif is_on:
@@ -41,7 +41,7 @@ class Alarms:
             self._raised.discard(alarm)
 
     def check(self, *, writes: bool) -> None:
-        """Refuses what is forbidden. `writes`: it needs room."""
+        """Raises an error if an alarm blocks the request. `writes` is true if the request stores new data."""
         kinds = {kind for _, kind in self.active()}
         if DAMAGED in kinds:
             raise CORRUPT

@@ -1,10 +1,10 @@
-"""A store's history as a real etcd keeps it in its database: a record for each change, under its revision.
+"""The store's history in the layout of etcd's backend database: one record per change, keyed by revision.
 
     00000000000000000005 5f 0000000000000000      revision 5, the first change of that transaction
-    …                                     74      ends in a "t" where the key was deleted
+    …                                     74      a final "t" marks a tombstone
 
-So the hash of a store is the number that `etcdctl endpoint hashkv` prints for a real member with the same history.
-Of what was compacted, or came from a snapshot, the order within a transaction is no longer known: names decide it.
+So the store's hash equals the one that `etcdctl endpoint hashkv` prints for a real member with the same history. For
+keys that were compacted or restored from a snapshot, the sub revision is unknown and key order is used.
 
 Upstream: server/storage/mvcc/{revision,hash}.go.
 """
@@ -31,29 +31,30 @@ Record = tuple[bytes, bytes]
 
 
 def records(store: MvccStore, revision: int = 0) -> Iterator[Record]:
-    """Every change that is still known up to a revision (0: the present one), in order."""
+    """Yields a record for every retained change up to `revision`, or up to the latest revision if that is 0."""
     main = sub = 0
     for kv in changes(store, revision):
-        main, sub = kv.mod_revision, sub + 1 if kv.mod_revision == main else 0
+        sub = sub + 1 if kv.mod_revision == main else 0
+        main = kv.mod_revision
         yield record_of(kv, sub)
 
 
 def size_of(store: MvccStore) -> int:
-    """How many bytes of keys and values are kept, old ones too."""
+    """The total size of all keys and values in bytes, including old revisions."""
     return sum(len(kv.key) + len(kv.value) for kv in changes(store))
 
 
 def changes(store: MvccStore, revision: int = 0) -> Iterator[KeyValue]:
-    """What `records` writes down."""
+    """Yields every retained change up to `revision`, in order."""
     revision = revision or store.revision
     if revision > store.revision:
         raise FutureRevisionError
     if revision < store.compacted_revision:
         raise CompactedError
-    living = store.range(RangeRequest(*ALL, revision=revision)).kvs
-    if not living and store.compacted_revision:  # An empty store hashes what the last compaction has left.
-        living = store.range(RangeRequest(*ALL, revision=store.compacted_revision)).kvs
-    old = sorted((kv for kv in living if kv.mod_revision <= store.compacted_revision), key=lambda kv: kv.mod_revision)
+    existing = store.range(RangeRequest(*ALL, revision=revision)).kvs
+    if not existing and store.compacted_revision:  # For an empty store, hash what the last compaction left.
+        existing = store.range(RangeRequest(*ALL, revision=store.compacted_revision)).kvs
+    old = sorted((kv for kv in existing if kv.mod_revision <= store.compacted_revision), key=lambda kv: kv.mod_revision)
     for kv in chain(old, store.history(*ALL, store.compacted_revision + 1)):
         if kv.mod_revision > revision:
             return
@@ -61,7 +62,7 @@ def changes(store: MvccStore, revision: int = 0) -> Iterator[KeyValue]:
 
 
 def record_of(kv: KeyValue, sub: int) -> Record:
-    """A change, as it is stored."""
+    """Encodes a change as a database record."""
     name = REVISION.pack(kv.mod_revision, SEPARATOR, sub)
     if kv.version:
         return name, key_value(kv).SerializeToString()
@@ -69,7 +70,7 @@ def record_of(kv: KeyValue, sub: int) -> Record:
 
 
 def hash_of(stored: Iterable[Record]) -> int:
-    """The CRC-32 (Castagnoli) that members compare with each other."""
+    """The CRC-32C that members compare to detect corruption."""
     crc = crc32c(KEYS)
     for name, value in stored:
         crc = crc32c(value, crc32c(name, crc))
@@ -77,15 +78,15 @@ def hash_of(stored: Iterable[Record]) -> int:
 
 
 def crc32c(content: bytes, crc: int = 0) -> int:
-    """Goes on with a checksum."""
+    """Updates a CRC-32C (Castagnoli) checksum."""
     crc ^= 0xFFFFFFFF
     for byte in content:
         crc = TABLE[(crc ^ byte) & 0xFF] ^ (crc >> 8)
     return crc ^ 0xFFFFFFFF
 
 
-def table() -> tuple[int, ...]:
-    """What each byte does to a checksum."""
+def make_crc_table() -> tuple[int, ...]:
+    """Computes the lookup table for `crc32c`."""
     found = []
     for byte in range(256):
         for _ in range(8):
@@ -94,4 +95,4 @@ def table() -> tuple[int, ...]:
     return tuple(found)
 
 
-TABLE = table()
+TABLE = make_crc_table()

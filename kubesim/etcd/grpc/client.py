@@ -1,4 +1,4 @@
-"""A client of any etcd over gRPC: what the rest of kubesim knows as an `EtcdClient`.
+"""An `EtcdClient` that connects to any etcd over gRPC.
 
 Upstream: client/v3.
 """
@@ -17,8 +17,8 @@ from grpclib.exceptions import GRPCError, StreamTerminatedError
 from kubesim.etcd import errors
 from kubesim.etcd.client import EtcdClient, Watch
 from kubesim.etcd.errors import EtcdError, LeaseNotFoundError, RequestTimedOutError
-from kubesim.etcd.grpc import client_convert as asked
-from kubesim.etcd.grpc.errors import refusal
+from kubesim.etcd.grpc import client_convert
+from kubesim.etcd.grpc.errors import error_class
 from kubesim.etcd.grpc.messages import METHODS, pb
 from kubesim.etcd.messages import (
     DeleteRangeRequest,
@@ -35,23 +35,23 @@ from kubesim.etcd.messages import (
 )
 
 ROUTES = {method.name: method for method in METHODS}
-REFUSALS = {
+ERROR_CLASSES = {
     kind.message: kind for kind in vars(errors).values() if isinstance(kind, type) and issubclass(kind, EtcdError)
 }
 
 
 class GrpcClient(EtcdClient):
-    """A client of the etcd at `host` and `port`; with a `context` over TLS. `close` it."""
+    """A client of the etcd at `host` and `port`. It uses TLS if `context` is given. Call `close` when done."""
 
     def __init__(self, host: str, port: int, context: ssl.SSLContext | None = None) -> None:
         self._channel = Channel(host, port, ssl=context)
 
     def close(self) -> None:
-        """Hangs up."""
+        """Closes the connection."""
         self._channel.close()
 
     async def call(self, name: str, request: Any) -> Any:
-        """Calls a method that has one request and one answer."""
+        """Calls a unary method."""
         method = ROUTES[name]
         try:
             return await UnaryUnaryMethod(self._channel, method.route, method.request, method.response)(request)
@@ -61,48 +61,48 @@ class GrpcClient(EtcdClient):
             raise RequestTimedOutError from error
 
     async def range(self, request: RangeRequest) -> RangeResponse:
-        """Reads."""
-        response = asked.response_of(await self.call("Range", asked.message_of(request)))
-        assert isinstance(response, RangeResponse), "the answer fits the request"
+        """Reads a key or a range of keys."""
+        response = client_convert.response_of(await self.call("Range", client_convert.message_of(request)))
+        assert isinstance(response, RangeResponse)
         return response
 
     async def put(self, request: PutRequest) -> PutResponse:
         """Writes one key."""
-        response = asked.response_of(await self.call("Put", asked.message_of(request)))
-        assert isinstance(response, PutResponse), "the answer fits the request"
+        response = client_convert.response_of(await self.call("Put", client_convert.message_of(request)))
+        assert isinstance(response, PutResponse)
         return response
 
     async def delete_range(self, request: DeleteRangeRequest) -> DeleteRangeResponse:
-        """Deletes keys."""
-        response = asked.response_of(await self.call("DeleteRange", asked.message_of(request)))
-        assert isinstance(response, DeleteRangeResponse), "the answer fits the request"
+        """Deletes a key or a range of keys."""
+        response = client_convert.response_of(await self.call("DeleteRange", client_convert.message_of(request)))
+        assert isinstance(response, DeleteRangeResponse)
         return response
 
     async def txn(self, request: TxnRequest) -> TxnResponse:
-        """Compares, then acts, as one revision."""
-        response = asked.response_of(await self.call("Txn", asked.message_of(request)))
-        assert isinstance(response, TxnResponse), "the answer fits the request"
+        """Runs a transaction atomically."""
+        response = client_convert.response_of(await self.call("Txn", client_convert.message_of(request)))
+        assert isinstance(response, TxnResponse)
         return response
 
     async def compact(self, revision: int) -> None:
-        """Forgets what was overwritten at or before `revision`."""
+        """Discards all values that were overwritten at or before `revision`."""
         await self.call("Compact", pb.CompactionRequest(revision=revision))
 
     def watch(self, request: WatchRequest) -> GrpcWatch:
-        """Begins a watch."""
+        """Starts a watch."""
         return GrpcWatch(self._channel, request)
 
     async def lease_grant(self, ttl_seconds: int, lease_id: int = 0) -> int:
-        """A new lease; returns its id."""
+        """Creates a lease and returns its ID."""
         granted: int = (await self.call("LeaseGrant", pb.LeaseGrantRequest(TTL=ttl_seconds, ID=lease_id))).ID
         return granted
 
     async def lease_revoke(self, lease_id: int) -> None:
-        """Ends a lease now and deletes its keys."""
+        """Revokes a lease and deletes its keys."""
         await self.call("LeaseRevoke", pb.LeaseRevokeRequest(ID=lease_id))
 
     async def lease_keep_alive(self, lease_id: int) -> int:
-        """Starts the lease's time anew; returns its TTL in seconds."""
+        """Renews a lease and returns its TTL in seconds."""
         method = ROUTES["LeaseKeepAlive"]
         keep_alive = StreamStreamMethod(self._channel, method.route, method.request, method.response)
         (response,) = await keep_alive([pb.LeaseKeepAliveRequest(ID=lease_id)])
@@ -112,12 +112,12 @@ class GrpcClient(EtcdClient):
         return ttl_seconds
 
     async def lease_time_to_live(self, lease_id: int, *, keys: bool = False) -> LeaseTimeToLiveResponse:
-        """What is left of a lease."""
+        """Returns the remaining TTL of a lease."""
         lease = await self.call("LeaseTimeToLive", pb.LeaseTimeToLiveRequest(ID=lease_id, keys=keys))
         return LeaseTimeToLiveResponse(lease.ID, lease.TTL, lease.grantedTTL, tuple(lease.keys))
 
     async def snapshot(self) -> bytes:
-        """The whole database, and its SHA-256."""
+        """Downloads the whole database, followed by its SHA-256."""
         method = ROUTES["Snapshot"]
         stream = UnaryStreamMethod(self._channel, method.route, method.request, method.response)
         try:
@@ -129,60 +129,60 @@ class GrpcClient(EtcdClient):
 
 
 class GrpcWatch(Watch):
-    """One watch, on a stream of its own."""
+    """A watch with a separate gRPC stream."""
 
     def __init__(self, channel: Channel, request: WatchRequest) -> None:
         self._channel = channel
         self._request = request
-        self._told: asyncio.Queue[WatchResponse] = asyncio.Queue()
-        self._asked: asyncio.Queue[Any] = asyncio.Queue()
+        self._responses: asyncio.Queue[WatchResponse] = asyncio.Queue()
+        self._requests: asyncio.Queue[Any] = asyncio.Queue()
         self._created: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._reading = asyncio.get_running_loop().create_task(self._read(), name="etcd-watch")
+        self._reader = asyncio.get_running_loop().create_task(self._read(), name="etcd-watch")
 
     async def created(self) -> None:
-        """Returns once the server has begun the watch."""
+        """Waits until the server has created the watch."""
         await self._created
 
     async def next(self) -> WatchResponse:
         """Waits for and returns the next batch of events."""
-        return await self._told.get()
+        return await self._responses.get()
 
     async def push_to(self, receive: Callable[[WatchResponse], None]) -> None:
-        """There is no short cut over a network: the reader goes on with `next`."""
+        """Returns immediately: a remote watch has no fast path, so the reader continues with `next`."""
 
     def request_progress(self) -> None:
         """Asks for a response without events that says up to which revision this watch is complete."""
-        self._asked.put_nowait(pb.WatchRequest(progress_request=pb.WatchProgressRequest()))
+        self._requests.put_nowait(pb.WatchRequest(progress_request=pb.WatchProgressRequest()))
 
     def cancel(self) -> None:
-        """Ends the watch; a waiting `next` returns `canceled=True`."""
-        self._reading.cancel()
-        self._told.put_nowait(WatchResponse(0, canceled=True))
+        """Cancels the watch. A pending `next` returns `canceled=True`."""
+        self._reader.cancel()
+        self._responses.put_nowait(WatchResponse(0, canceled=True))
 
     async def _read(self) -> None:
         method = ROUTES["Watch"]
         watch = StreamStreamMethod(self._channel, method.route, method.request, method.response)
         with suppress(GRPCError, StreamTerminatedError, OSError):
             async with watch.open() as stream:
-                await stream.send_message(asked.creation_of(self._request))
-                asking = asyncio.get_running_loop().create_task(self._ask(stream))
+                await stream.send_message(client_convert.watch_request_of(self._request))
+                sender = asyncio.get_running_loop().create_task(self._send_requests(stream))
                 try:
                     async for message in stream:
                         if message.created and not self._created.done():
                             self._created.set_result(None)
                         if not message.created or message.canceled:
-                            self._told.put_nowait(asked.watched(message))
+                            self._responses.put_nowait(client_convert.watch_response_of(message))
                 finally:
-                    asking.cancel()
-        self._told.put_nowait(WatchResponse(0, canceled=True))  # The connection is gone.
+                    sender.cancel()
+        self._responses.put_nowait(WatchResponse(0, canceled=True))  # The connection is closed.
 
-    async def _ask(self, stream: Any) -> None:
+    async def _send_requests(self, stream: Any) -> None:
         while True:
-            await stream.send_message(await self._asked.get())
+            await stream.send_message(await self._requests.get())
 
 
 def error_of(error: GRPCError) -> EtcdError:
-    """The refusal of the same words."""
+    """Converts a gRPC error to the EtcdError with the same message."""
     message = error.message or ""
-    kind = REFUSALS.get(message) or refusal(error.status.value, message, by="")
+    kind = ERROR_CLASSES.get(message) or error_class(error.status.value, message, prefix="")
     return kind()

@@ -1,4 +1,4 @@
-"""What a client of etcd sends and gets back: the counterpart of `kubesim.etcd.grpc.convert`."""
+"""The client's conversions: requests to protobuf, and responses from protobuf. `convert.py` has the reverse."""
 
 from __future__ import annotations
 
@@ -34,21 +34,33 @@ OPERATIONS: dict[type, str] = {
 
 
 def message_of(request: Operation) -> Any:
-    """A request as it is sent."""
+    """Converts a request to protobuf."""
     if isinstance(request, RangeRequest):
         options = request.options or RangeOptions()
         return pb.RangeRequest(
-            key=request.key, range_end=request.range_end, limit=request.limit, revision=request.revision,
-            serializable=request.serializable, keys_only=request.keys_only, count_only=request.count_only,
-            sort_order=SORT_ORDERS.index(options.sort_order), sort_target=SORT_TARGETS.index(options.sort_target),
-            min_mod_revision=options.min_mod_revision, max_mod_revision=options.max_mod_revision,
-            min_create_revision=options.min_create_revision, max_create_revision=options.max_create_revision,
-        )  # fmt: skip
+            key=request.key,
+            range_end=request.range_end,
+            limit=request.limit,
+            revision=request.revision,
+            serializable=request.serializable,
+            keys_only=request.keys_only,
+            count_only=request.count_only,
+            sort_order=SORT_ORDERS.index(options.sort_order),
+            sort_target=SORT_TARGETS.index(options.sort_target),
+            min_mod_revision=options.min_mod_revision,
+            max_mod_revision=options.max_mod_revision,
+            min_create_revision=options.min_create_revision,
+            max_create_revision=options.max_create_revision,
+        )
     if isinstance(request, PutRequest):
         return pb.PutRequest(
-            key=request.key, value=request.value, lease=request.lease, prev_kv=request.prev_kv,
-            ignore_value=request.ignore_value, ignore_lease=request.ignore_lease,
-        )  # fmt: skip
+            key=request.key,
+            value=request.value,
+            lease=request.lease,
+            prev_kv=request.prev_kv,
+            ignore_value=request.ignore_value,
+            ignore_lease=request.ignore_lease,
+        )
     if isinstance(request, DeleteRangeRequest):
         return pb.DeleteRangeRequest(key=request.key, range_end=request.range_end, prev_kv=request.prev_kv)
     return pb.TxnRequest(
@@ -59,24 +71,31 @@ def message_of(request: Operation) -> Any:
 
 
 def condition_of(compare: Compare) -> Any:
-    """A condition as it is sent."""
+    """Converts a transaction's condition to protobuf."""
     return pb.Compare(
-        key=compare.key, range_end=compare.range_end, target=COMPARE_TARGETS.index(compare.target),
-        result=COMPARE_RESULTS.index(compare.result), **{OPERANDS[compare.target]: compare.operand},
-    )  # fmt: skip
+        key=compare.key,
+        range_end=compare.range_end,
+        target=COMPARE_TARGETS.index(compare.target),
+        result=COMPARE_RESULTS.index(compare.result),
+        **{OPERANDS[compare.target]: compare.operand},
+    )
 
 
-def creation_of(request: WatchRequest) -> Any:
-    """The beginning of a watch as it is sent."""
+def watch_request_of(request: WatchRequest) -> Any:
+    """Converts a watch request to protobuf."""
     create = pb.WatchCreateRequest(
-        key=request.key, range_end=request.range_end, start_revision=request.start_revision, prev_kv=request.prev_kv,
-        progress_notify=request.progress_notify, filters=[EVENT_TYPES.index(kind) for kind in request.filters],
-    )  # fmt: skip
+        key=request.key,
+        range_end=request.range_end,
+        start_revision=request.start_revision,
+        prev_kv=request.prev_kv,
+        progress_notify=request.progress_notify,
+        filters=[EVENT_TYPES.index(kind) for kind in request.filters],
+    )
     return pb.WatchRequest(create_request=create)
 
 
 def response_of(message: Any) -> Response:
-    """An answer that came."""
+    """Converts a response from protobuf."""
     revision = message.header.revision
     if isinstance(message, pb.RangeResponse):
         return RangeResponse(revision, tuple([key_value(kv) for kv in message.kvs]), message.more, message.count)
@@ -88,20 +107,20 @@ def response_of(message: Any) -> Response:
     return TxnResponse(revision, message.succeeded, tuple(steps))
 
 
-def watched(message: Any) -> WatchResponse:
-    """A WatchResponse that came."""
+def watch_response_of(message: Any) -> WatchResponse:
+    """Converts a watch response from protobuf."""
     events = tuple([event(change) for change in message.events])
     return WatchResponse(message.header.revision, events, message.compact_revision, message.canceled)
 
 
 def event(message: Any) -> Event:
-    """One change."""
+    """Converts an event from protobuf."""
     before = key_value(message.prev_kv) if message.HasField("prev_kv") else None
     return Event(EVENT_TYPES[message.type], key_value(message.kv), before)
 
 
 def key_value(message: Any) -> KeyValue:
-    """One key."""
+    """Converts a KeyValue from protobuf."""
     return KeyValue(
         message.key, message.value, message.create_revision, message.mod_revision, message.version, message.lease
     )

@@ -1,4 +1,4 @@
-"""Between the messages of gRPC and the requests and answers of the store (`kubesim.etcd.messages`)."""
+"""The server's conversions between protobuf messages and the store's types (`kubesim.etcd.messages`)."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from kubesim.etcd.messages import (
     WatchRequest,
 )
 
-# Enums count from 0 on the wire, in the order in which the store's own are written.
+# On the wire, enum values are numbered from 0 in the order in which the store declares them.
 EVENT_TYPES = tuple(EventType)
 SORT_ORDERS = tuple(SortOrder)
 SORT_TARGETS = tuple(SortTarget)
@@ -49,32 +49,41 @@ NO_OPTIONS = RangeOptions()
 
 
 def range_request(message: Any) -> RangeRequest:
-    """A read."""
+    """Converts a range request from protobuf."""
     options = RangeOptions(
-        SORT_ORDERS[message.sort_order], SORT_TARGETS[message.sort_target],
-        message.min_mod_revision, message.max_mod_revision, message.min_create_revision, message.max_create_revision,
-    )  # fmt: skip
+        SORT_ORDERS[message.sort_order],
+        SORT_TARGETS[message.sort_target],
+        message.min_mod_revision,
+        message.max_mod_revision,
+        message.min_create_revision,
+        message.max_create_revision,
+    )
     return RangeRequest(
-        message.key, message.range_end, message.limit, message.revision, message.count_only, message.keys_only,
+        message.key,
+        message.range_end,
+        message.limit,
+        message.revision,
+        message.count_only,
+        message.keys_only,
         message.serializable,
         None if options == NO_OPTIONS else options,
-    )  # fmt: skip
+    )
 
 
 def put_request(message: Any) -> PutRequest:
-    """A write."""
+    """Converts a put request from protobuf."""
     return PutRequest(
         message.key, message.value, message.lease, message.prev_kv, message.ignore_value, message.ignore_lease
     )
 
 
 def delete_range_request(message: Any) -> DeleteRangeRequest:
-    """A deletion."""
+    """Converts a delete request from protobuf."""
     return DeleteRangeRequest(message.key, message.range_end, message.prev_kv)
 
 
 def txn_request(message: Any) -> TxnRequest:
-    """A transaction; KeyNotFoundError, as upstream, if one of its operations is empty."""
+    """Converts a transaction from protobuf. As upstream, an empty operation raises KeyNotFoundError."""
     return TxnRequest(
         tuple([compare(condition) for condition in message.compare]),
         tuple([operation(step) for step in message.success]),
@@ -83,7 +92,7 @@ def txn_request(message: Any) -> TxnRequest:
 
 
 def operation(message: Any) -> Operation:
-    """One operation of a transaction."""
+    """Converts one operation of a transaction from protobuf."""
     name = message.WhichOneof("union")
     if name is None:
         raise KeyNotFoundError
@@ -91,18 +100,22 @@ def operation(message: Any) -> Operation:
 
 
 def compare(message: Any) -> Compare:
-    """One condition of a transaction."""
+    """Converts one condition of a transaction from protobuf."""
     target = COMPARE_TARGETS[message.target]
     operand = getattr(message, OPERANDS[target])
     return Compare(message.key, target, COMPARE_RESULTS[message.result], operand, message.range_end)
 
 
 def watch_request(message: Any) -> WatchRequest:
-    """The beginning of a watch."""
+    """Converts a watch request from protobuf."""
     return WatchRequest(
-        message.key, message.range_end, message.start_revision, message.prev_kv, message.progress_notify,
+        message.key,
+        message.range_end,
+        message.start_revision,
+        message.prev_kv,
+        message.progress_notify,
         tuple([EVENT_TYPES[kind] for kind in message.filters]),
-    )  # fmt: skip
+    )
 
 
 OPERATIONS: dict[str, Callable[[Any], Operation]] = {
@@ -113,30 +126,34 @@ OPERATIONS: dict[str, Callable[[Any], Operation]] = {
 }
 
 
-# -- answers ------------------------------------------------------------------------------------------
+# -- responses ------------------------------------------------------------------------------------------
 
 
 def key_value(kv: KeyValue) -> Any:
-    """One key."""
+    """Converts a KeyValue to protobuf."""
     return pb.KeyValue(
-        key=kv.key, value=kv.value, create_revision=kv.create_revision, mod_revision=kv.mod_revision,
-        version=kv.version, lease=kv.lease,
-    )  # fmt: skip
+        key=kv.key,
+        value=kv.value,
+        create_revision=kv.create_revision,
+        mod_revision=kv.mod_revision,
+        version=kv.version,
+        lease=kv.lease,
+    )
 
 
 def key_values(kvs: Iterable[KeyValue]) -> list[Any]:
-    """Several keys."""
+    """Converts KeyValues to protobuf."""
     return [key_value(kv) for kv in kvs]
 
 
 def event(change: Event) -> Any:
-    """One change that a watch saw."""
+    """Converts a watch event to protobuf."""
     before = None if change.prev_kv is None else key_value(change.prev_kv)
     return pb.Event(type=EVENT_TYPES.index(change.type), kv=key_value(change.kv), prev_kv=before)
 
 
-def answer(response: RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse) -> Any:
-    """The answer to an operation; of its header only the revision."""
+def response_message(response: RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse) -> Any:
+    """Converts a response to protobuf. The header contains only the revision."""
     header = pb.ResponseHeader(revision=response.revision)
     if isinstance(response, RangeResponse):
         return pb.RangeResponse(header=header, kvs=key_values(response.kvs), more=response.more, count=response.count)
@@ -145,11 +162,11 @@ def answer(response: RangeResponse | PutResponse | DeleteRangeResponse | TxnResp
         return pb.PutResponse(header=header, prev_kv=before)
     if isinstance(response, DeleteRangeResponse):
         return pb.DeleteRangeResponse(header=header, deleted=response.deleted, prev_kvs=key_values(response.prev_kvs))
-    steps = [pb.ResponseOp(**{ANSWERS[type(step)]: answer(step)}) for step in response.responses]
+    steps = [pb.ResponseOp(**{RESPONSE_FIELDS[type(step)]: response_message(step)}) for step in response.responses]
     return pb.TxnResponse(header=header, succeeded=response.succeeded, responses=steps)
 
 
-ANSWERS: dict[type, str] = {
+RESPONSE_FIELDS: dict[type, str] = {
     RangeResponse: "response_range",
     PutResponse: "response_put",
     DeleteRangeResponse: "response_delete_range",

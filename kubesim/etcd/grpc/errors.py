@@ -1,4 +1,6 @@
-"""What etcd refuses besides the store: `raise NOT_LEADER`. Codes are gRPC's, words are etcd's.
+"""The errors of the services around the store, with gRPC's codes and etcd's messages.
+
+Each constant is an exception class: `raise NOT_LEADER`.
 
 Upstream: api/v3rpc/rpctypes/error.go.
 """
@@ -18,37 +20,39 @@ DATA_LOSS = 15
 UNAUTHENTICATED = 16
 
 
-def refusal(code: int, message: str, *, by: str = "etcdserver: ") -> type[EtcdError]:
-    """A kind of error."""
-    return type("RefusedError", (EtcdError,), {"code": code, "message": by + message, "__doc__": message})
+def error_class(code: int, message: str, *, prefix: str = "etcdserver: ") -> type[EtcdError]:
+    """Creates an EtcdError subclass with this code and message."""
+    return type("RefusedError", (EtcdError,), {"code": code, "message": prefix + message, "__doc__": message})
 
 
-MEMBER_NOT_FOUND = refusal(NOT_FOUND, "member not found")
-MEMBER_NOT_LEARNER = refusal(FAILED_PRECONDITION, "can only promote a learner member")
-LAST_MEMBER = refusal(FAILED_PRECONDITION, "re-configuration failed due to not enough started members")
-FIXED_MEMBERS = refusal(UNIMPLEMENTED, "the members of kubesim's etcd are chosen when it starts")
-NOT_LEADING = refusal(FAILED_PRECONDITION, "not leader")
-BAD_TRANSFEREE = refusal(FAILED_PRECONDITION, "bad leader transferee")
-CORRUPT = refusal(DATA_LOSS, "corrupt cluster")
+MEMBER_NOT_FOUND = error_class(NOT_FOUND, "member not found")
+MEMBER_NOT_LEARNER = error_class(FAILED_PRECONDITION, "can only promote a learner member")
+LAST_MEMBER = error_class(FAILED_PRECONDITION, "re-configuration failed due to not enough started members")
+FIXED_MEMBERS = error_class(UNIMPLEMENTED, "the membership of kubesim's etcd is fixed at startup")
+NOT_LEADING = error_class(FAILED_PRECONDITION, "not leader")
+BAD_TRANSFEREE = error_class(FAILED_PRECONDITION, "bad leader transferee")
+CORRUPT = error_class(DATA_LOSS, "corrupt cluster")
 
-ROOT_USER_NOT_EXIST = refusal(FAILED_PRECONDITION, "root user does not exist")
-ROOT_ROLE_NOT_EXIST = refusal(FAILED_PRECONDITION, "root user does not have root role")
-USER_EXISTS = refusal(FAILED_PRECONDITION, "user name already exists")
-USER_EMPTY = refusal(INVALID_ARGUMENT, "user name is empty")
-USER_NOT_FOUND = refusal(FAILED_PRECONDITION, "user name not found")
-ROLE_EXISTS = refusal(FAILED_PRECONDITION, "role name already exists")
-ROLE_NOT_FOUND = refusal(FAILED_PRECONDITION, "role name not found")
-ROLE_EMPTY = refusal(INVALID_ARGUMENT, "role name is empty")
-ROLE_NOT_GRANTED = refusal(FAILED_PRECONDITION, "role is not granted to the user")
-PERMISSION = refusal(PERMISSION_DENIED, "permission denied")
-PERMISSION_NOT_GIVEN = refusal(INVALID_ARGUMENT, "permission not given")
-PERMISSION_NOT_GRANTED = refusal(FAILED_PRECONDITION, "permission is not granted to the role")
-AUTH_FAILED = refusal(INVALID_ARGUMENT, "authentication failed, invalid user ID or password")
-NO_PASSWORD_USER = refusal(UNKNOWN, "authentication failed, password was given for no password user", by="auth: ")
-AUTH_NOT_ENABLED = refusal(FAILED_PRECONDITION, "authentication is not enabled")
-INVALID_TOKEN = refusal(UNAUTHENTICATED, "invalid auth token")
-INVALID_AUTH_MANAGEMENT = refusal(INVALID_ARGUMENT, "invalid auth management")
+ROOT_USER_NOT_EXIST = error_class(FAILED_PRECONDITION, "root user does not exist")
+ROOT_ROLE_NOT_EXIST = error_class(FAILED_PRECONDITION, "root user does not have root role")
+USER_EXISTS = error_class(FAILED_PRECONDITION, "user name already exists")
+USER_EMPTY = error_class(INVALID_ARGUMENT, "user name is empty")
+USER_NOT_FOUND = error_class(FAILED_PRECONDITION, "user name not found")
+ROLE_EXISTS = error_class(FAILED_PRECONDITION, "role name already exists")
+ROLE_NOT_FOUND = error_class(FAILED_PRECONDITION, "role name not found")
+ROLE_EMPTY = error_class(INVALID_ARGUMENT, "role name is empty")
+ROLE_NOT_GRANTED = error_class(FAILED_PRECONDITION, "role is not granted to the user")
+PERMISSION = error_class(PERMISSION_DENIED, "permission denied")
+PERMISSION_NOT_GIVEN = error_class(INVALID_ARGUMENT, "permission not given")
+PERMISSION_NOT_GRANTED = error_class(FAILED_PRECONDITION, "permission is not granted to the role")
+AUTH_FAILED = error_class(INVALID_ARGUMENT, "authentication failed, invalid user ID or password")
+NO_PASSWORD_USER = error_class(
+    UNKNOWN, "authentication failed, password was given for no password user", prefix="auth: "
+)
+AUTH_NOT_ENABLED = error_class(FAILED_PRECONDITION, "authentication is not enabled")
+INVALID_TOKEN = error_class(UNAUTHENTICATED, "invalid auth token")
+INVALID_AUTH_MANAGEMENT = error_class(INVALID_ARGUMENT, "invalid auth management")
 
-NO_LEADER = refusal(UNKNOWN, "no leader", by="election: ")
-NOT_LEADER = refusal(UNKNOWN, "not leader", by="election: ")
-MISSING_LEADER = refusal(UNKNOWN, '"leader" field must be provided', by="")
+NO_LEADER = error_class(UNKNOWN, "no leader", prefix="election: ")
+NOT_LEADER = error_class(UNKNOWN, "not leader", prefix="election: ")
+MISSING_LEADER = error_class(UNKNOWN, '"leader" field must be provided', prefix="")

@@ -1,7 +1,10 @@
-"""The services as gRPC serves them: one task a call, with grpclib for the framing.
+"""Serves the services over gRPC, with one task per call and grpclib for the framing.
 
-Deadlines stay with the client, which resets the stream when its patience ends, and there are no pings: both would be
-counted in the loop's time, which in a simulated cluster is not the client's.
+A unary method is `async def put(self, request) -> response`. A streaming method is `async def watch(self, requests,
+send)`. Both raise `EtcdError` to fail. The JSON gateway calls the same methods.
+
+The server enforces no deadlines and sends no pings, because both would use the loop's virtual time and not the
+client's. A client resets the stream itself when its deadline expires.
 """
 
 from __future__ import annotations
@@ -22,7 +25,7 @@ from grpclib.server import Handler
 from h2.config import H2Configuration
 
 from kubesim.etcd.errors import EtcdError
-from kubesim.etcd.grpc.errors import UNIMPLEMENTED, refusal
+from kubesim.etcd.grpc.errors import UNIMPLEMENTED, error_class
 from kubesim.etcd.grpc.messages import METHODS, Method
 
 NO_PINGS = Configuration(_keepalive_time=None).__for_server__()
@@ -32,40 +35,40 @@ CARDINALITIES = {kind.value: kind for kind in Cardinality}
 Functions = Mapping[str, Callable[..., Any]]  # By the route of their method.
 
 
-class Calls(Handler):  # type: ignore[misc]  # grpclib is not always there when types are checked.
+class CallHandler(Handler):  # type: ignore[misc]  # grpclib may be missing during type checks.
     """The calls of one connection."""
 
     def accept(self, stream: Any, headers: Any, release_stream: Any) -> None:
-        """Begins a call."""
+        """Starts a call, without its deadline."""
         super().accept(stream, [pair for pair in headers if pair[0] != "grpc-timeout"], release_stream)
 
 
 class GrpcProtocols:
-    """Makes the protocol of each connection."""
+    """The protocol factory for HTTP/2 connections."""
 
     def __init__(self, functions: Functions) -> None:
         self._routes = {
-            method.route: route(method, functions.get(method.route) or not_there(method)) for method in METHODS
+            method.route: route(method, functions.get(method.route) or unimplemented(method)) for method in METHODS
         }
         self._codec = ProtoCodec()
 
     def __call__(self) -> H2Protocol:
-        """For a new connection."""
-        calls = Calls(self._routes, self._codec, None, _DispatchServerEvents())
+        """Creates the protocol for a new connection."""
+        calls = CallHandler(self._routes, self._codec, None, _DispatchServerEvents())
         return H2Protocol(calls, NO_PINGS, SERVER_SIDE)
 
 
-def not_there(method: Method) -> Callable[..., Any]:
-    """Stands for a method that is left out."""
+def unimplemented(method: Method) -> Callable[..., Any]:
+    """Returns a handler that fails with Unimplemented."""
 
     async def refuse(*_: Any) -> None:
-        raise refusal(UNIMPLEMENTED, f"kubesim has no {method.name}", by="")
+        raise error_class(UNIMPLEMENTED, f"kubesim does not implement {method.name}", prefix="")
 
     return refuse
 
 
 def route(method: Method, function: Callable[..., Any]) -> Route:
-    """What grpclib calls for a method."""
+    """Wraps a service method as a grpclib handler."""
 
     async def call(stream: Any) -> None:
         CALLER.set(caller_of(stream))
@@ -90,27 +93,22 @@ def caller_of(stream: Any) -> Caller:
     return Caller(str(token), names[0] if names else "")
 
 
-# How a method of a service looks, whether gRPC calls it or the JSON gateway.
-#
-# One request and one answer: `async def put(self, request) -> answer`. With a stream on either side: `async def
-# watch(self, requests, send)`, which ends when it has nothing more to say. A refusal is an `EtcdError`.
-
 Send = Callable[[Any], Awaitable[None]]
 
 WORD = re.compile(r"(?<=[a-z])(?=[A-Z])")
 
 
 class Caller(NamedTuple):
-    """Who calls, as far as the transport knows: the token of `Authenticate`, and the name in a client certificate."""
+    """The caller's credentials: the token from `Authenticate`, and the common name of its client certificate."""
 
     token: str = ""
     common_name: str = ""
 
 
-NOT_KNOWN = Caller()
-CALLER: ContextVar[Caller] = ContextVar("caller", default=NOT_KNOWN)
+ANONYMOUS = Caller()
+CALLER: ContextVar[Caller] = ContextVar("caller", default=ANONYMOUS)
 
 
 def function_name(method: str) -> str:
-    """`lease_grant` of LeaseGrant."""
+    """Converts a method name to snake case: LeaseGrant becomes `lease_grant`."""
     return WORD.sub("_", method).lower()

@@ -1,6 +1,9 @@
-"""The client port of an etcd: gRPC, and for everything that is not HTTP/2 the JSON gateway, on one socket.
+"""etcd's client port: gRPC and the JSON gateway on one socket.
 
-Upstream: server/embed/serve.go, which tells the two apart in the same way.
+An HTTP/2 connection starts with a fixed preface, so the first bytes select the protocol. HTTP/2 goes to gRPC, and
+everything else to the gateway.
+
+Upstream: server/embed/serve.go, which multiplexes them in the same way.
 """
 
 from __future__ import annotations
@@ -11,12 +14,15 @@ from collections.abc import Callable
 
 from kubesim.etcd.grpc.auth import Auth
 from kubesim.etcd.grpc.concurrency import Election, Lock
-from kubesim.etcd.grpc.gateway import Gateway, Metrics
+from kubesim.etcd.grpc.gateway import Gateway
 from kubesim.etcd.grpc.grpc_protocol import GrpcProtocols, function_name
-from kubesim.etcd.grpc.kv import KV, Lease
-from kubesim.etcd.grpc.maintenance import Cluster, Maintenance
+from kubesim.etcd.grpc.kv import KV
+from kubesim.etcd.grpc.lease import Lease
+from kubesim.etcd.grpc.maintenance import Maintenance
+from kubesim.etcd.grpc.membership import Cluster
 from kubesim.etcd.grpc.messages import METHODS
-from kubesim.etcd.grpc.served_member import Served
+from kubesim.etcd.grpc.metrics import Metrics
+from kubesim.etcd.grpc.served_member import ServedMember
 from kubesim.etcd.grpc.watch import Watch
 from kubesim.sim.tasks import next_turn
 
@@ -36,11 +42,11 @@ SERVICES: dict[str, type] = {
 class EtcdServer:
     """Serves one member to clients."""
 
-    def __init__(self, served: Served) -> None:
+    def __init__(self, served: ServedMember) -> None:
         metrics = Metrics(served)
         services = {name: make(served) for name, make in SERVICES.items()}
         self._functions = {
-            method.route: metrics.counted(method, function)
+            method.route: metrics.count_calls(method, function)
             for method in METHODS
             if (function := getattr(services.get(method.service), function_name(method.name), None)) is not None
         }
@@ -50,35 +56,31 @@ class EtcdServer:
         self._connections: dict[asyncio.BaseTransport, None] = {}
 
     async def start(self, host: str = LOOPBACK, port: int = 0, context: ssl.SSLContext | None = None) -> int:
-        """Listens; returns the port (0 asks for any). OSError if that is not possible."""
+        """Starts listening and returns the port. Port 0 selects a free one. Raises OSError on failure."""
         loop = asyncio.get_running_loop()
         self._server = await loop.create_server(self._connect, host, port, ssl=context)
         bound: int = self._server.sockets[0].getsockname()[1]
         return bound
 
     async def stop(self) -> None:
-        """Stops listening and hangs up."""
+        """Stops listening and closes all connections."""
         if self._server is not None:
             self._server.close()
         for transport in list(self._connections):
             transport.close()
-        await next_turn()  # Now they know that they are closed, and their calls end.
+        await next_turn()  # Let the connections see that they are closed and end their calls.
 
-    def _connect(self) -> Fork:
-        return Fork(self._grpc, self._gateway, self._connections)
+    def _connect(self) -> ProtocolSwitch:
+        return ProtocolSwitch(self._grpc, self._gateway, self._connections)
 
-
-# One port for two protocols: HTTP/2 goes to gRPC, everything else to the JSON gateway.
-#
-# An HTTP/2 connection begins with a preface that no other request can begin with, so the first bytes decide.
 
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
 MakeProtocol = Callable[[], asyncio.Protocol]
 
 
-class Fork(asyncio.Protocol):
-    """A connection whose protocol is not known yet. `connections` are those that are open."""
+class ProtocolSwitch(asyncio.Protocol):
+    """Detects a connection's protocol and then delegates to it. `connections` tracks the open connections."""
 
     def __init__(
         self, http2: MakeProtocol, http1: MakeProtocol, connections: dict[asyncio.BaseTransport, None]
@@ -86,48 +88,48 @@ class Fork(asyncio.Protocol):
         self._http2 = http2
         self._http1 = http1
         self._connections = connections
-        self._said = b""
+        self._buffer = b""
         self._transport: asyncio.Transport | None = None
-        self._chosen: asyncio.Protocol | None = None
+        self._protocol: asyncio.Protocol | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """A client is there."""
+        """Registers the new connection."""
         assert isinstance(transport, asyncio.Transport), "a connection, not datagrams"
         self._transport = transport
         self._connections[transport] = None
 
     def data_received(self, data: bytes) -> None:
-        """Chooses as soon as that is possible, and hands over."""
-        if self._chosen is not None:
-            self._chosen.data_received(data)
+        """Buffers data until the protocol is known, then forwards it."""
+        if self._protocol is not None:
+            self._protocol.data_received(data)
             return
-        self._said += data
-        begin = PREFACE[: len(self._said)]
-        if self._said.startswith(begin) and len(begin) < len(PREFACE):
+        self._buffer += data
+        begin = PREFACE[: len(self._buffer)]
+        if self._buffer.startswith(begin) and len(begin) < len(PREFACE):
             return
         assert self._transport is not None, "there is a connection"
-        self._chosen = (self._http2 if self._said.startswith(PREFACE) else self._http1)()
-        self._chosen.connection_made(self._transport)
-        self._chosen.data_received(self._said)
-        self._said = b""
+        self._protocol = (self._http2 if self._buffer.startswith(PREFACE) else self._http1)()
+        self._protocol.connection_made(self._transport)
+        self._protocol.data_received(self._buffer)
+        self._buffer = b""
 
     def eof_received(self) -> bool | None:
-        """The client says no more."""
-        return None if self._chosen is None else self._chosen.eof_received()
+        """Forwards the end of the client's data."""
+        return None if self._protocol is None else self._protocol.eof_received()
 
     def pause_writing(self) -> None:
-        """The client reads slowly."""
-        if self._chosen is not None:
-            self._chosen.pause_writing()
+        """Forwards backpressure from a slow client."""
+        if self._protocol is not None:
+            self._protocol.pause_writing()
 
     def resume_writing(self) -> None:
-        """The client has caught up."""
-        if self._chosen is not None:
-            self._chosen.resume_writing()
+        """Forwards the end of backpressure."""
+        if self._protocol is not None:
+            self._protocol.resume_writing()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """The connection is gone."""
+        """Unregisters the closed connection."""
         assert self._transport is not None, "there was a connection"
         self._connections.pop(self._transport, None)
-        if self._chosen is not None:
-            self._chosen.connection_lost(exc)
+        if self._protocol is not None:
+            self._protocol.connection_lost(exc)

@@ -1,7 +1,7 @@
-"""The service Watch: many watches on one stream, told apart by their ids.
+"""The Watch service: many watches on one stream, identified by their watch IDs.
 
-Each watch has a task that reads it and sends what comes. A client that reads slowly holds up only the sending; the
-store then keeps the revision that the watch has reached, not its events.
+Each watch has a task that reads its events and sends them. A slow client blocks only that task: the watcher becomes
+unsynced and later catches up from the history.
 
 Upstream: server/etcdserver/api/v3rpc/watch.go.
 """
@@ -15,10 +15,10 @@ from typing import Any
 
 from kubesim.etcd.errors import EtcdError, StoppedError
 from kubesim.etcd.grpc import convert
-from kubesim.etcd.grpc.errors import PERMISSION, UNAVAILABLE, refusal
+from kubesim.etcd.grpc.errors import PERMISSION, UNAVAILABLE, error_class
 from kubesim.etcd.grpc.grpc_protocol import Send
 from kubesim.etcd.grpc.messages import pb
-from kubesim.etcd.grpc.served_member import WITHOUT_LEADER, Served
+from kubesim.etcd.grpc.served_member import WITHOUT_LEADER, ServedMember
 from kubesim.etcd.member import MemberWatch
 from kubesim.etcd.messages import WatchResponse
 from kubesim.etcd.tree_index import FROM_KEY
@@ -32,9 +32,9 @@ DUPLICATE_ID = "mvcc: duplicate watch ID provided on the WatchStream"
 
 
 class Watch:
-    """Watches."""
+    """The Watch service."""
 
-    def __init__(self, served: Served) -> None:
+    def __init__(self, served: ServedMember) -> None:
         self._served = served
 
     async def watch(self, requests: AsyncIterator[Any], send: Send) -> None:
@@ -42,11 +42,11 @@ class Watch:
         async with Tasks("watch-stream") as tasks:
             stream = WatchStream(self._served, send, tasks)
             try:
-                async with stream.patience:
+                async with stream.deadline:
                     async for request in requests:
-                        await stream.take(request)
+                        await stream.handle(request)
             except TimeoutError:
-                raise refusal(UNAVAILABLE, WITHOUT_LEADER, by="") from None
+                raise error_class(UNAVAILABLE, WITHOUT_LEADER, prefix="") from None
             finally:
                 stream.close()
 
@@ -54,17 +54,17 @@ class Watch:
 class WatchStream:
     """The watches of one stream."""
 
-    def __init__(self, served: Served, send: Send, tasks: Tasks) -> None:
+    def __init__(self, served: ServedMember, send: Send, tasks: Tasks) -> None:
         self._served = served
         self._send = send
         self._tasks = tasks
-        self._sending = asyncio.Lock()  # A message is sent in pieces, and two must not mix.
+        self._sending = asyncio.Lock()  # Messages are sent in chunks, which must not interleave.
         self._watches: dict[int, MemberWatch] = {}
         self._next_id = 0
-        self.patience = asyncio.timeout(None)  # Runs out when the member has lost its leader: the whole stream ends.
+        self.deadline = asyncio.timeout(None)  # Expires when the member loses its leader, which ends the stream.
 
-    async def take(self, request: Any) -> None:
-        """Does what the client asks for."""
+    async def handle(self, request: Any) -> None:
+        """Handles a create, cancel or progress request."""
         kind = request.WhichOneof("union")
         if kind == "create_request":
             await self._create(request.create_request)
@@ -74,13 +74,13 @@ class WatchStream:
             await self._respond(pb.WatchResponse(header=self._served.header(), watch_id=NO_WATCH))
 
     def close(self) -> None:
-        """The stream has ended, and so do its watches."""
+        """Cancels all watches of the stream."""
         for watch in self._watches.values():
             watch.cancel()
 
     async def _create(self, request: Any) -> None:
         header = self._served.header()
-        if reason := self._refusal(request):
+        if reason := self._rejection_reason(request):
             response = pb.WatchResponse(
                 header=header, watch_id=NO_WATCH, created=True, canceled=True, cancel_reason=reason
             )
@@ -89,10 +89,10 @@ class WatchStream:
         watch_id = request.watch_id or self._free_id()
         watch = self._watches[watch_id] = self._served.member.watch(convert.watch_request(request))
         await self._respond(pb.WatchResponse(header=header, watch_id=watch_id, created=True))
-        self._tasks.spawn(self._follow(watch, watch_id, request.fragment), str(watch_id))
+        self._tasks.spawn(self._send_responses(watch, watch_id, request.fragment), str(watch_id))
 
-    def _refusal(self, request: Any) -> str:
-        """Why a watch cannot begin; "" if it can."""
+    def _rejection_reason(self, request: Any) -> str:
+        """The reason to reject a watch, or "" if it is valid."""
         try:
             self._served.access.check_read(request.key or FROM_KEY, request.range_end)
         except EtcdError:
@@ -113,15 +113,15 @@ class WatchStream:
         self._next_id += 1
         return self._next_id - 1
 
-    async def _follow(self, watch: MemberWatch, watch_id: int, is_fragmented: bool) -> None:
-        """Sends what a watch sees until it ends."""
+    async def _send_responses(self, watch: MemberWatch, watch_id: int, is_fragmented: bool) -> None:
+        """Sends a watch's responses until it ends."""
         while watch_id in self._watches:
             response = await watch.next()
             if watch_id not in self._watches:
-                return  # The client has cancelled it and has its answer.
+                return  # The client has canceled the watch, and the confirmation was already sent.
             if response.canceled and not response.compact_revision and not self._served.leader_id:
-                with suppress(RuntimeError):  # The stream is ending already.
-                    self.patience.reschedule(0)
+                with suppress(RuntimeError):  # The stream is already ending.
+                    self.deadline.reschedule(0)
                 return
             message = self._message(response, watch_id)
             for part in fragments(message) if is_fragmented else (message,):
@@ -130,13 +130,16 @@ class WatchStream:
                 self._watches.pop(watch_id, None)
 
     def _message(self, response: WatchResponse, watch_id: int) -> Any:
-        is_over = response.canceled and not response.compact_revision  # The member's process has ended.
-        reason = StoppedError.message if is_over else ""
+        is_stopped = response.canceled and not response.compact_revision  # The member's process has ended.
+        reason = StoppedError.message if is_stopped else ""
         return pb.WatchResponse(
-            header=self._served.header(response.revision), watch_id=watch_id, canceled=response.canceled,
-            compact_revision=response.compact_revision, cancel_reason=reason,
+            header=self._served.header(response.revision),
+            watch_id=watch_id,
+            canceled=response.canceled,
+            compact_revision=response.compact_revision,
+            cancel_reason=reason,
             events=[convert.event(event) for event in response.events],
-        )  # fmt: skip
+        )
 
     async def _respond(self, message: Any) -> None:
         async with self._sending:
@@ -144,7 +147,7 @@ class WatchStream:
 
 
 def fragments(message: Any, bytes_max: int = REQUEST_BYTES_MAX) -> list[Any]:
-    """A response cut between its events, so that each part is small; all but the last say that more follows."""
+    """Splits a large response between events. All parts except the last are marked as fragments."""
     if len(message.events) < 2 or message.ByteSize() < bytes_max:
         return [message]
     parts: list[Any] = []

@@ -1,13 +1,13 @@
-"""The members of a cluster, and how they change without two leaders at once.
+"""Cluster membership, and how it changes without allowing two leaders in one term.
 
-One voter at a time is simple: the old and the new majority overlap. For more than one the cluster passes
-through a *joint* configuration, in which a decision needs a majority of the old voters and one of the new.
-A learner gets the log and does not vote: a new member catches up as a learner before it counts.
+Adding or removing one voter is safe, because every old quorum overlaps every new one. For larger changes the cluster
+passes through a *joint* configuration, in which a decision needs a majority of both the old and the new voters. A
+*learner* receives the log but does not vote, so a new member can catch up before it counts toward the quorum.
 
-As in etcd a change takes effect when its entry is applied, not when it is appended, and the next one may only
-be proposed after that.
+As in etcd, a change takes effect when its entry is applied, not when it is appended. The next change may be proposed
+only after that.
 
-Paper: 6; thesis: 4.1 (one at a time), 4.2.1 (learners), 4.3 (joint consensus). Upstream: confchange/.
+Paper: 6; thesis: 4.1 (single changes), 4.2.1 (learners), 4.3 (joint consensus). Upstream: confchange/.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from kubesim.etcd.raft.errors import ConfChangeError
 
 
 class ConfState(msgspec.Struct, frozen=True):
-    """The members at one point of the log. Each tuple is sorted.
+    """The membership at one point in the log. Each tuple is sorted.
 
-    `voters_outgoing` are the old voters of a joint configuration, else empty. `learners_next` become learners
-    when it ends: until then they still vote among the old ones. `auto_leave`: the leader ends it by itself.
+    `voters_outgoing` holds the old voters of a joint configuration. `learners_next` holds old voters that become
+    learners when it ends. With `auto_leave`, the leader ends the joint configuration automatically.
     """
 
     voters: tuple[int, ...] = ()
@@ -35,17 +35,17 @@ class ConfState(msgspec.Struct, frozen=True):
 
     @property
     def joint(self) -> bool:
-        """Whether two majorities decide."""
+        """Whether this is a joint configuration."""
         return bool(self.voters_outgoing)
 
     @property
     def members(self) -> tuple[int, ...]:
-        """All that get the log, in order."""
+        """All voters and learners, sorted."""
         return tuple(sorted({*self.voters, *self.voters_outgoing, *self.learners}))
 
 
 class ConfChangeType(StrEnum):
-    """What happens to one member."""
+    """The type of change to one member."""
 
     ADD_NODE = "ConfChangeAddNode"
     ADD_LEARNER_NODE = "ConfChangeAddLearnerNode"
@@ -53,10 +53,10 @@ class ConfChangeType(StrEnum):
 
 
 class ConfChangeTransition(StrEnum):
-    """Whether to go through a joint configuration: AUTO only if more than one voter changes.
+    """Whether to use a joint configuration. AUTO uses one only if more than one voter changes.
 
-    The leader ends a joint configuration by itself, except after JOINT_EXPLICIT: then an empty ConfChange has to be
-    proposed.
+    The leader leaves a joint configuration automatically, except with JOINT_EXPLICIT, where the caller must propose an
+    empty ConfChange.
     """
 
     AUTO = "auto"
@@ -72,9 +72,9 @@ class ConfChangeSingle(msgspec.Struct, frozen=True):
 
 
 class ConfChange(msgspec.Struct, frozen=True):
-    """A change of the members, the data of its entry. Without `changes` it ends a joint configuration.
+    """A membership change, stored as the data of a log entry. Without `changes` it leaves a joint configuration.
 
-    `context` is the proposer's, for instance the address of a new member.
+    `context` is opaque data of the proposer, such as the address of a new member.
     """
 
     changes: tuple[ConfChangeSingle, ...] = ()
@@ -82,12 +82,12 @@ class ConfChange(msgspec.Struct, frozen=True):
     context: object = None
 
 
-def changed(conf: ConfState, change: ConfChange) -> ConfState:
-    """The configuration after `change`; raises ConfChangeError if it cannot follow `conf`."""
+def next_conf_state(conf: ConfState, change: ConfChange) -> ConfState:
+    """Returns the configuration after `change`. Raises ConfChangeError if the change is not valid for `conf`."""
     if not change.changes:
         return leave_joint(conf)
     if conf.joint:
-        raise ConfChangeError("the members are changing already: that change has to end first")
+        raise ConfChangeError("the configuration is already joint: the current change must finish first")
     after = _apply(conf, change.changes)
     if not after.voters:
         raise ConfChangeError("the last voter cannot be removed")
@@ -97,7 +97,7 @@ def changed(conf: ConfState, change: ConfChange) -> ConfState:
 
 
 def enter_joint(conf: ConfState, after: ConfState, *, auto_leave: bool) -> ConfState:
-    """From C(old) to C(old,new): the new voters decide together with the old ones."""
+    """From C(old) to C(old,new), in which decisions need a majority of both sets of voters."""
     return ConfState(
         voters=after.voters,
         voters_outgoing=conf.voters,
@@ -110,7 +110,7 @@ def enter_joint(conf: ConfState, after: ConfState, *, auto_leave: bool) -> ConfS
 def leave_joint(conf: ConfState) -> ConfState:
     """From C(old,new) to C(new)."""
     if not conf.joint:
-        raise ConfChangeError("the change of members is empty and no joint configuration is there to leave")
+        raise ConfChangeError("the change is empty, but there is no joint configuration to leave")
     return ConfState(voters=conf.voters, learners=_sorted({*conf.learners, *conf.learners_next}))
 
 
@@ -119,7 +119,7 @@ def _apply(conf: ConfState, changes: Iterable[ConfChangeSingle]) -> ConfState:
     learners = set(conf.learners)
     for change in changes:
         if change.node_id <= 0:
-            raise ConfChangeError(f"a member's id is a positive number, not {change.node_id}")
+            raise ConfChangeError(f"a member ID must be positive, not {change.node_id}")
         voters.discard(change.node_id)
         learners.discard(change.node_id)
         if change.type is ConfChangeType.ADD_NODE:

@@ -1,100 +1,103 @@
-"""How a leader is found.
+"""Leader election.
 
-A member that does not hear of a leader asks all voters for their vote. Each has one vote in a term and gives it
-to the first that asks and whose log holds at least what its own holds. So there is at most one leader in a term,
-and it has every committed entry.
+A follower that receives nothing from a leader for an election timeout becomes a candidate and requests votes. Each
+voter has one vote per term, and grants it to the first candidate whose log is at least as up to date as its own. So
+there is at most one leader per term, and that leader has every committed entry.
 
-Two rules keep a member that was cut off from deposing a healthy leader. *Pre-vote*: a candidate first asks whether it
-would win, and begins a new term only then. *Leader lease of votes*: a member that heard its leader within the election
-timeout ignores requests for votes, unless the leader itself asked for the election.
+Two rules stop a partitioned member from disrupting a healthy leader. *Pre-vote*: a member first checks that it could
+win, and only then increments its term. *Leader lease*: a member that has heard from its leader within the election
+timeout ignores vote requests, except during a leadership transfer.
 
 Paper: 5.1 (terms), 5.2, 5.4.1; thesis: 4.2.3 (lease), 9.6 (pre-vote). Upstream: raft.go, Step, hup, campaign.
 """
 
 from __future__ import annotations
 
-from kubesim.etcd.raft.leader import lead
+from kubesim.etcd.raft.leader import become_leader
 from kubesim.etcd.raft.messages import NONE, EntryType, Message, MessageType
-from kubesim.etcd.raft.progress import VoteResult, count_votes, joint_result
+from kubesim.etcd.raft.quorum import VoteResult, joint_result, vote_result
 from kubesim.etcd.raft.state import Role, State
 
-CAMPAIGN_TRANSFER = "CampaignTransfer"  # The context of votes that the leader itself asked for.
+CAMPAIGN_TRANSFER = "CampaignTransfer"  # The context of vote requests during a leadership transfer.
 VOTE_REQUESTS = (MessageType.VOTE, MessageType.PRE_VOTE)
 FROM_LEADER = (MessageType.APP, MessageType.HEARTBEAT, MessageType.SNAP)
 
 
 def tick(state: State) -> None:
-    """Time passes without a leader's word."""
+    """Advances the election timer, and starts an election when it expires."""
     state.election_elapsed += 1
     if state.election_elapsed >= state.election_timeout and state.promotable:
         campaign(state)
 
 
 def campaign(state: State, *, transfer: bool = False) -> None:
-    """Stands for election, if it may. Without a pre-vote in a transfer: the present leader asked for it."""
+    """Starts an election if this member is eligible. A leadership transfer skips the pre-vote."""
     if state.role is Role.LEADER or not state.promotable or _has_unapplied_conf_change(state):
         return
     if state.config.pre_vote and not transfer:
         state.become_pre_candidate()
-        _ask_for_votes(state, MessageType.PRE_VOTE, state.term + 1)
+        _request_votes(state, MessageType.PRE_VOTE, state.term + 1)
     else:
-        _stand(state, transfer=transfer)
+        _start_election(state, transfer=transfer)
 
 
-def _stand(state: State, *, transfer: bool = False) -> None:
+def _start_election(state: State, *, transfer: bool = False) -> None:
     state.become_candidate()
-    _ask_for_votes(state, MessageType.VOTE, state.term, CAMPAIGN_TRANSFER if transfer else None)
+    _request_votes(state, MessageType.VOTE, state.term, CAMPAIGN_TRANSFER if transfer else None)
 
 
-def _ask_for_votes(state: State, request: MessageType, term: int, context: str | None = None) -> None:
-    """Asks all voters. Its own vote is a promise too, and counts once it is persisted.
+def _request_votes(state: State, request: MessageType, term: int, context: str | None = None) -> None:
+    """Requests the votes of all voters. The candidate's own vote counts only once it is persisted.
 
-    So is the request: it says how long the log is. A candidate that loses part of it in a crash could otherwise
-    stand again in the same term and win with votes that were meant for the longer log.
+    The requests also wait for the disk, because they state the length of the log. Otherwise a candidate that loses
+    entries in a crash could campaign again in the same term, and win with votes granted to the longer log.
     """
     log = state.log
     conf = state.conf_state
     for voter in sorted({*conf.voters, *conf.voters_outgoing}):
         if voter == state.id:
-            _answer(state, request, voter, term, granted=True)
+            _respond_to_vote(state, request, voter, term, granted=True)
         else:
-            state.promises.append(
+            state.messages_after_append.append(
                 Message(request, voter, state.id, term, log.last_index, log.last_term, context=context)
             )
 
 
-def _answer(state: State, request: MessageType, to: int, term: int, *, granted: bool) -> None:
-    """Yes or no, and up to which entry this member knows the log to be committed."""
-    answer = MessageType.VOTE_RESP if request is MessageType.VOTE else MessageType.PRE_VOTE_RESP
+def _respond_to_vote(state: State, request: MessageType, to: int, term: int, *, granted: bool) -> None:
+    """Grants or rejects a vote. The response also carries this member's commit index."""
+    response = MessageType.VOTE_RESP if request is MessageType.VOTE else MessageType.PRE_VOTE_RESP
     committed = state.log.committed
-    state.promises.append(Message(answer, to, state.id, term, committed, state.log.term(committed), reject=not granted))
+    state.messages_after_append.append(
+        Message(response, to, state.id, term, committed, state.log.term(committed), reject=not granted)
+    )
 
 
 def handle_vote_request(state: State, message: Message) -> None:
-    """Votes if it has not voted for another in this term and the candidate's log is up to date.
+    """Grants the vote if this member has not voted for another candidate and the candidate's log is up to date.
 
-    A yes carries the term that was asked for, a no the own one, from which the candidate may learn.
+    A grant carries the requested term. A rejection carries the local term, so that a stale candidate can update its
+    own.
     """
     pre_vote = message.type is MessageType.PRE_VOTE
-    free = (
+    can_vote = (
         state.vote == message.from_
         or (state.vote == NONE and state.leader == NONE)
         or (pre_vote and message.term > state.term)
     )
-    if not free or not state.log.is_up_to_date(message.index, message.log_term):
-        _answer(state, message.type, message.from_, state.term, granted=False)
+    if not can_vote or not state.log.is_up_to_date(message.index, message.log_term):
+        _respond_to_vote(state, message.type, message.from_, state.term, granted=False)
         return
     if not pre_vote:
         state.vote = message.from_
         state.election_elapsed = 0
-    _answer(state, message.type, message.from_, message.term, granted=True)
+    _respond_to_vote(state, message.type, message.from_, message.term, granted=True)
 
 
 def handle_vote_response(state: State, message: Message) -> None:
-    """Counts a vote, if it is one of the election that is going on.
+    """Counts a vote of the current election.
 
-    A refusal may come from a member that was removed and whose log is longer than all others. It can neither lead nor
-    vote for a shorter log. So each answer says what is committed: with the removal, its vote is no longer needed.
+    A rejection may come from a removed member that has the longest log. It can neither lead nor vote for a shorter log.
+    So each response carries the commit index: once the candidate commits the removal, it no longer needs that vote.
     """
     if state.log.term(message.index) == message.log_term:
         state.log.commit_to(message.index)
@@ -103,52 +106,52 @@ def handle_vote_response(state: State, message: Message) -> None:
         return
     state.votes.setdefault(message.from_, not message.reject)
     conf = state.conf_state
-    result = joint_result((count_votes(conf.voters, state.votes), count_votes(conf.voters_outgoing, state.votes)))
+    result = joint_result((vote_result(conf.voters, state.votes), vote_result(conf.voters_outgoing, state.votes)))
     if result is VoteResult.LOST:
         state.become_follower(state.term, NONE)
     elif result is VoteResult.WON and pre_vote:
-        _stand(state)
+        _start_election(state)
     elif result is VoteResult.WON:
-        lead(state)
+        become_leader(state)
 
 
-def settle_term(state: State, message: Message) -> bool:
-    """Compares a message's term with the own one (paper, 5.1); False if the message has no more to say."""
+def handle_term_mismatch(state: State, message: Message) -> bool:
+    """Handles a message from another term (paper, 5.1). Returns False if the message must be ignored."""
     if message.term < state.term:
-        _answer_late(state, message)
+        _respond_to_stale(state, message)
         return False
     if message.type in VOTE_REQUESTS and message.context != CAMPAIGN_TRANSFER and _in_lease(state):
         return False
-    asks_without_obligation = message.type is MessageType.PRE_VOTE or (
+    keeps_term = message.type is MessageType.PRE_VOTE or (
         message.type is MessageType.PRE_VOTE_RESP and not message.reject
     )
-    if not asks_without_obligation:
+    if not keeps_term:  # A pre-vote carries a term that has not started yet.
         state.become_follower(message.term, message.from_ if message.type in FROM_LEADER else NONE)
     return True
 
 
-def _answer_late(state: State, message: Message) -> None:
-    """Answers a leader or candidate of an earlier term with the present one; other old messages are ignored.
+def _respond_to_stale(state: State, message: Message) -> None:
+    """Sends the current term to a stale leader or candidate. Other stale messages are ignored.
 
-    What is committed here is in the log of every later leader, so this much can be acknowledged in any term.
+    Committed entries are in the log of every later leader, so it is safe to acknowledge them in any term.
     """
     if message.type in VOTE_REQUESTS:
-        _answer(state, message.type, message.from_, state.term, granted=False)
+        _respond_to_vote(state, message.type, message.from_, state.term, granted=False)
     elif message.type in FROM_LEADER:
         committed = state.log.committed
-        state.promises.append(
+        state.messages_after_append.append(
             Message(MessageType.APP_RESP, message.from_, state.id, state.term, committed, commit=committed)
         )
 
 
 def _in_lease(state: State) -> bool:
-    """Whether a leader was heard so lately that it must still lead."""
-    heard = state.leader != NONE and state.election_elapsed < state.config.election_tick
-    return state.config.check_quorum and heard
+    """Whether this member has heard from a leader within the election timeout."""
+    has_recent_leader = state.leader != NONE and state.election_elapsed < state.config.election_tick
+    return state.config.check_quorum and has_recent_leader
 
 
 def _has_unapplied_conf_change(state: State) -> bool:
-    """Whether the voters that this member knows may not be the present ones."""
+    """Whether a membership change is committed but not applied, so that the known voters may be out of date."""
     log = state.log
     unapplied = log.entries[log.applied - log.offset : log.committed - log.offset]
     return any(entry.type is EntryType.CONF_CHANGE for entry in unapplied)

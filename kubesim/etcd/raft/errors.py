@@ -1,12 +1,11 @@
-"""What Raft refuses. Each refusal is definite: no member has appended an entry for the request.
+"""The errors of Raft. Each is definite: no member has appended an entry for the request.
 
 RaftError
-├── ProposalDroppedError      no leader is known, or the leader is handing over: try again after an election
-├── ConfChangeError           the change of membership is not possible now, or never: the message says why
-└── NotVoterError             leadership cannot go to this member
+├── ProposalDroppedError      there is no leader, or a leadership transfer is in progress: retry later
+├── ConfChangeError           the membership change is invalid, or another one is in progress
+└── NotVoterError             the target of a leadership transfer is not a voter
 
-A proposal that was accepted can still be lost with its leader. Only its entry among the committed ones
-proves that it took effect.
+An accepted proposal can still be lost if the leader fails. It has taken effect only once its entry is committed.
 
 Upstream: ErrProposalDropped in raft.go.
 """
@@ -15,15 +14,15 @@ from __future__ import annotations
 
 
 class RaftError(Exception):
-    """Raft refused a request. No log has changed."""
+    """Raft rejected a request. No log has changed."""
 
 
 class ProposalDroppedError(RaftError):
-    """There is no leader to take the proposal or the read."""
+    """No leader can accept the proposal or the read."""
 
 
 class ConfChangeError(RaftError):
-    """The members cannot change in this way."""
+    """The membership change is not possible."""
 
 
 class NotVoterError(RaftError):

@@ -1,15 +1,15 @@
-"""What members say to each other, and what each of them has to keep.
+"""Raft messages, log entries and persistent state.
 
-The names are those of etcd's raft. The paper has two remote procedure calls and a third for snapshots; here
-each call is a message and each answer another one, so that either can be late, lost or doubled:
+The names follow etcd's raft library. The paper defines three RPCs. Here each request and each response is a separate
+message, which may be delayed, lost or duplicated:
 
     paper             here
-    AppendEntries     MsgApp, MsgAppResp; without entries and with its own answer MsgHeartbeat
-    RequestVote       MsgVote, MsgVoteResp; first asked without obligation by MsgPreVote
-    InstallSnapshot   MsgSnap, answered by MsgAppResp
+    AppendEntries     MsgApp and MsgAppResp; MsgHeartbeat and MsgHeartbeatResp when there are no entries
+    RequestVote       MsgVote and MsgVoteResp, preceded by MsgPreVote and MsgPreVoteResp
+    InstallSnapshot   MsgSnap and MsgAppResp
 
-All are immutable and handed on by reference. Data of entries and snapshots is opaque: bytes or any immutable
-object. It must not refer back to the entry that holds it: these structs are invisible to Python's cycle collector.
+All structs are immutable and passed by reference. The data of entries and snapshots is opaque: bytes or any immutable
+object. It must not refer back to its entry, because these structs are hidden from the garbage collector.
 
 Paper: figures 2 and 13. Upstream: raftpb/raft.proto.
 """
@@ -22,21 +22,20 @@ import msgspec
 
 from kubesim.etcd.raft.confchange import ConfState
 
-NONE = 0  # The id of no member: no vote was cast, or no leader is known.
+NONE = 0  # No member: no vote has been cast, or no leader is known.
 
 
 class EntryType(StrEnum):
-    """Whether an entry is for the state machine or changes the members."""
+    """Whether an entry is a state machine command or a membership change."""
 
     NORMAL = "EntryNormal"
     CONF_CHANGE = "EntryConfChange"
 
 
 class Entry(msgspec.Struct, frozen=True, gc=False):
-    """One place in the log. Term and index name it: two entries that agree in both are the same entry.
+    """A log entry. Two entries with the same term and index are identical.
 
-    `data` None is the entry with which a leader begins its term: there is nothing to apply. `size` counts
-    towards the size of a message.
+    `data` is None in the no-op entry with which a leader starts its term. `size` counts toward the message size limit.
     """
 
     term: int
@@ -47,7 +46,7 @@ class Entry(msgspec.Struct, frozen=True, gc=False):
 
 
 class HardState(msgspec.Struct, frozen=True, gc=False):
-    """What a member must remember over a restart: its term, its vote in that term, and what is committed."""
+    """The state that a member must persist across restarts: its term, its vote in that term and its commit index."""
 
     term: int = 0
     vote: int = NONE
@@ -55,7 +54,7 @@ class HardState(msgspec.Struct, frozen=True, gc=False):
 
 
 class Snapshot(msgspec.Struct, frozen=True, gc=False):
-    """The state machine after the entry `index`, in place of all entries up to it."""
+    """The state machine after the entry at `index`. It replaces all entries up to that index."""
 
     index: int = 0
     term: int = 0
@@ -64,7 +63,7 @@ class Snapshot(msgspec.Struct, frozen=True, gc=False):
 
 
 class MessageType(StrEnum):
-    """What a message is."""
+    """The type of a Raft message."""
 
     APP = "MsgApp"
     APP_RESP = "MsgAppResp"
@@ -76,7 +75,7 @@ class MessageType(StrEnum):
     PRE_VOTE = "MsgPreVote"
     PRE_VOTE_RESP = "MsgPreVoteResp"
     TIMEOUT_NOW = "MsgTimeoutNow"
-    # Requests of a follower's clients, handed on to the leader. They belong to no term.
+    # Client requests that a follower forwards to the leader, and the response to a read. They have no term.
     PROP = "MsgProp"
     READ_INDEX = "MsgReadIndex"
     READ_INDEX_RESP = "MsgReadIndexResp"
@@ -84,12 +83,12 @@ class MessageType(StrEnum):
 
 
 class Message(msgspec.Struct, frozen=True, gc=False):
-    """One message. Which fields count depends on `type`.
+    """A message between members. Which fields are used depends on `type`.
 
-    `index` and `log_term` name an entry: the one before `entries`, the last of a candidate, the last that an
-    answer acknowledges or refuses. `reject_hint` with `log_term` is where the follower's log could agree.
-    `commit` is the sender's commit index, or what of it the receiver may commit. `context` marks reads, and
-    the election that a leader asked for.
+    `index` and `log_term` identify an entry: the one before `entries`, a candidate's last one, or the last one that a
+    response acknowledges or rejects. In a rejection, `reject_hint` and `log_term` identify where the logs may match.
+    `commit` is the sender's commit index, or the part of it that the receiver may commit. `context` identifies a read
+    or a leadership transfer.
     """
 
     type: MessageType

@@ -1,8 +1,8 @@
-"""What a leader knows of each follower, how fast it sends, and what a majority of them has.
+"""The leader's view of each follower's log, and flow control for sending to it.
 
-    PROBE      where the logs agree is unknown: one message, then wait for its answer
-    REPLICATE  it is known: entries are sent as they come, without waiting, up to a limit of messages in flight
-    SNAPSHOT   the follower needs entries that are compacted: a snapshot was sent, and no more until it answers
+    PROBE      the last matching index is unknown: send one message and wait for the response
+    REPLICATE  the logs match: pipeline new entries, up to a limit of messages in flight
+    SNAPSHOT   the follower needs compacted entries: a snapshot was sent, and replication is paused
 
 Paper: `nextIndex[]` and `matchIndex[]` in figure 2; thesis: 10.2.1 (pipelining). Upstream: tracker/.
 """
@@ -10,12 +10,11 @@ Paper: `nextIndex[]` and `matchIndex[]` in figure 2; thesis: 10.2.1 (pipelining)
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Mapping, Sequence
 from enum import StrEnum
 
 
 class ProgressState(StrEnum):
-    """How the leader sends to a follower."""
+    """How the leader replicates to a follower."""
 
     PROBE = "StateProbe"
     REPLICATE = "StateReplicate"
@@ -23,12 +22,14 @@ class ProgressState(StrEnum):
 
 
 class Progress:
-    """One follower, as its leader sees it. Always match < next.
+    """The replication progress of one follower. Invariant: match < next.
 
-    `match`: the logs agree up to here. `next`: the first entry to send next; what is between is on its way.
-    `commit`: the commit index that the follower reported; `commit_sent`: the one that it was sent.
-    `inflights`: the last index of each message with entries that is not acknowledged yet.
-    `recent_active`: it answered since the last check of the quorum.
+    `match`: the highest index known to be replicated.
+    `next`: the index of the next entry to send. The entries in between are in flight.
+    `commit`: the commit index that the follower has reported.
+    `commit_sent`: the last commit index that was sent to it.
+    `inflights`: the last index of each unacknowledged message with entries.
+    `recent_active`: whether it has responded since the last quorum check.
     """
 
     __slots__ = (
@@ -49,30 +50,30 @@ class Progress:
         self.commit = 0
         self.commit_sent = 0
         self.state = ProgressState.PROBE
-        self.paused = False  # In PROBE: a message is on its way, wait for the answer to it or to a heartbeat.
+        self.paused = False  # In PROBE: waiting for the response to an append or to a heartbeat.
         self.inflights: deque[int] = deque()
         self.inflights_max = inflights_max
         self.recent_active = recent_active
 
     @property
     def full(self) -> bool:
-        """Whether as many messages are in flight as may be."""
+        """Whether the limit of messages in flight has been reached."""
         return len(self.inflights) >= self.inflights_max
 
     def become_probe(self) -> None:
-        """Something was lost or refused: finds out again where the logs agree."""
+        """Starts probing for the last matching index, after a message was lost or rejected."""
         self._become(ProgressState.PROBE, self.match + 1)
 
     def become_replicate(self) -> None:
-        """The logs agree up to `match`: from now on without waiting."""
+        """Starts pipelining entries after `match`."""
         self._become(ProgressState.REPLICATE, self.match + 1)
 
     def become_snapshot(self, index: int) -> None:
-        """A snapshot that ends at `index` is on its way."""
+        """Records that a snapshot up to `index` was sent."""
         self._become(ProgressState.SNAPSHOT, index + 1)
 
-    def sent(self, last_index: int, commit: int) -> None:
-        """A message with the entries from `next` to `last_index` (none if smaller) is on its way."""
+    def sent_entries(self, last_index: int, commit: int) -> None:
+        """Records that the entries from `next` to `last_index` were sent. There may be none."""
         self.commit_sent = commit
         if self.state is ProgressState.PROBE:
             self.paused = True
@@ -80,8 +81,8 @@ class Progress:
             self.next = last_index + 1
             self.inflights.append(last_index)
 
-    def acknowledge(self, index: int) -> bool:
-        """The follower has everything up to `index`; False if that is old news."""
+    def maybe_update(self, index: int) -> bool:
+        """Records an acknowledgement of all entries up to `index`. Returns False if it is stale."""
         inflights = self.inflights
         while inflights and inflights[0] <= index:
             inflights.popleft()
@@ -92,18 +93,18 @@ class Progress:
             self.next = index + 1
         return True
 
-    def refuse(self, refused: int, possible_match: int) -> bool:
-        """The follower has no entry like the leader's at `refused`; they may agree at `possible_match`.
+    def maybe_decr_to(self, rejected: int, possible_match: int) -> bool:
+        """Decreases `next` after the follower rejected the entry at `rejected`. The logs may match at `possible_match`.
 
-        False if the answer is old: it belongs to a message before the one that is waited for.
+        Returns False if the rejection is stale, because it belongs to an earlier message.
         """
         if self.state is ProgressState.REPLICATE:
-            if refused <= self.match:
+            if rejected <= self.match:
                 return False
             self.become_probe()
-        elif self.state is ProgressState.SNAPSHOT or refused != self.next - 1:
+        elif self.state is ProgressState.SNAPSHOT or rejected != self.next - 1:
             return False
-        self.next = max(min(refused, possible_match + 1), self.match + 1)
+        self.next = max(min(rejected, possible_match + 1), self.match + 1)
         self.paused = False
         return True
 
@@ -113,48 +114,3 @@ class Progress:
         self.paused = False
         self.inflights.clear()
         self.commit_sent = self.commit
-
-
-# -- quorum --------------------------------------------------------------------------------------------
-# Majorities: the arithmetic behind every decision of Raft.
-#
-# Two majorities of the same voters always share a member. That member has seen both decisions, so they cannot
-# contradict each other. While the voters change there are two sets of them, and a decision needs a majority of
-# each ("joint consensus").
-#
-# Paper: 5.2 (votes), 5.3 and 5.4.2 (commitment), 6 (joint consensus). Upstream: quorum/.
-
-INFINITY = 2**63
-
-
-class VoteResult(StrEnum):
-    """How an election stands."""
-
-    PENDING = "pending"
-    WON = "won"
-    LOST = "lost"
-
-
-def reached_by_majority(indexes: Sequence[int]) -> int:
-    """The highest index that a majority has reached, given how far each voter is. Without voters no limit."""
-    if not indexes:
-        return INFINITY
-    return sorted(indexes)[(len(indexes) - 1) // 2]
-
-
-def count_votes(voters: Sequence[int], votes: Mapping[int, bool]) -> VoteResult:
-    """How an election among `voters` stands after `votes`. Without voters it is won."""
-    majority = len(voters) // 2 + 1 if voters else 0
-    granted = sum(votes.get(voter, False) for voter in voters)
-    if granted >= majority:
-        return VoteResult.WON
-    missing = sum(voter not in votes for voter in voters)
-    return VoteResult.PENDING if granted + missing >= majority else VoteResult.LOST
-
-
-def joint_result(results: Iterable[VoteResult]) -> VoteResult:
-    """Won if both majorities are won, lost as soon as one is lost."""
-    found = set(results)
-    if VoteResult.LOST in found:
-        return VoteResult.LOST
-    return VoteResult.PENDING if VoteResult.PENDING in found else VoteResult.WON

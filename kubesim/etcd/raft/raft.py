@@ -1,21 +1,21 @@
-"""One member of a Raft cluster, as its driver uses it.
+"""The API of one Raft member, for the code that drives it.
 
-The driver calls `step`, `tick`, `propose` or `read_index`. Then `ready()` returns what has to be sent, persisted and
-applied, and `advance()` confirms that it is done. This package does no I/O and reads no clock:
+The driver calls `step`, `tick`, `propose` or `read_index`. Then `ready()` returns what must be sent, persisted and
+applied, and `advance()` confirms that this is done. This package does no I/O and reads no clock:
 
     while (ready := raft.ready()) is not None:
         send(ready.messages)
         disk.save(ready.snapshot, ready.entries, ready.hard_state)
-        send(ready.promises)
+        send(ready.messages_after_append)
         state_machine.apply(ready.snapshot, ready.committed_entries)
         raft.advance()
 
-Left out: proposals and appends in separate threads, reads that trust the clock, reports of the transport (what
-was lost shows by the next heartbeat).
+Left out: asynchronous storage writes, lease-based reads, and failure reports from the transport (the next heartbeat
+detects lost messages).
 
-Every member puts a change of members into force when it applies the entry. A leader that is no longer a voter goes on
-for a moment: it does not count itself and hands over to one that is (`leader.resume`). Stop a removed member only when
-it does not lead.
+A membership change takes effect on each member when it applies the entry. A leader that is no longer a voter stops
+counting itself and transfers leadership to a voter (`leader.resume`). Do not stop a removed member while it is still
+the leader.
 
 Paper: figure 2, "Rules for Servers", and 6; thesis: 4.2.2 (removing the leader). Upstream: rawnode.go, node.go, and
 applyConfChange in raft.go.
@@ -25,14 +25,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 
-import msgspec
-
 from kubesim.etcd.raft import election, follower, leader
-from kubesim.etcd.raft.confchange import ConfChange, ConfState, changed
+from kubesim.etcd.raft.confchange import ConfChange, next_conf_state
 from kubesim.etcd.raft.errors import ProposalDroppedError
 from kubesim.etcd.raft.messages import NONE, Entry, EntryType, HardState, Message, MessageType, Snapshot
-from kubesim.etcd.raft.replication import broadcast_append, maybe_commit
-from kubesim.etcd.raft.state import Config, ReadState, Role, State
+from kubesim.etcd.raft.ready import Ready, SoftState
+from kubesim.etcd.raft.replication import bcast_append, maybe_commit
+from kubesim.etcd.raft.state import Config, Role, State
 
 Handler = Callable[[State, Message], None]
 
@@ -43,7 +42,7 @@ EVERY_ROLE: Mapping[MessageType, Handler] = {
 }
 FOLLOWING: Mapping[MessageType, Handler] = {
     **EVERY_ROLE,
-    MessageType.APP: follower.handle_append,
+    MessageType.APP: follower.handle_append_entries,
     MessageType.HEARTBEAT: follower.handle_heartbeat,
     MessageType.SNAP: follower.handle_snapshot,
     MessageType.TIMEOUT_NOW: follower.handle_timeout_now,
@@ -73,12 +72,12 @@ HANDLERS: Mapping[Role, Mapping[MessageType, Handler]] = {
 
 
 class Raft(State):
-    """A member that starts, or starts again from what its driver persisted.
+    """A Raft member, either new or restarted from the state that its driver persisted.
 
-    All members of a new cluster begin with the same `Snapshot(conf_state=ConfState(voters=(1, 2, 3)))`, and so
-    does one that joins later: it finds the others in the log. `applied` is the last entry that a persistent state
-    machine already has; without one it is built anew from the snapshot. The only voter of a cluster elects itself
-    at once.
+    All members of a new cluster start from the same `Snapshot(conf_state=ConfState(voters=(1, 2, 3)))`. So does a
+    member that joins later, which learns of later changes from the log. `applied` is the last entry already in a
+    persistent state machine; by default the state machine is rebuilt from the snapshot. A single voter elects itself
+    immediately.
     """
 
     def __init__(
@@ -94,55 +93,53 @@ class Raft(State):
         self._hard_state = HardState(self.term, self.vote, self.log.committed)
         self._soft_state = SoftState(NONE, Role.FOLLOWER, self.conf_state)
         self._ready: Ready | None = None
-        self._own_promises: list[Message] = []  # Promises to itself: kept as soon as the disk has the Ready.
+        self._messages_to_self: list[Message] = []  # Addressed to this member, and stepped once the Ready is persisted.
         self.log.commit_to(applied)
         self._apply(self.log.entries[: max(applied - self.log.offset, 0)])
-        self._lead_if_alone()
+        self._campaign_if_single_voter()
 
     def step(self, message: Message) -> None:
-        """Takes a message of another member. One that is late, doubled or from a stranger does no harm."""
-        if message.term != self.term and message.term != 0 and not election.settle_term(self, message):
+        """Handles a message. Delayed and duplicated messages, and those from unknown members, are harmless."""
+        if message.term != self.term and message.term != 0 and not election.handle_term_mismatch(self, message):
             return
         handler = HANDLERS[self.role].get(message.type)
         if handler is not None:
             handler(self, message)
 
     def tick(self) -> None:
-        """The unit of time has passed, for instance 100 ms."""
+        """Advances the logical clock by one tick, which is 100 ms in etcd."""
         if self.role is Role.LEADER:
             leader.tick(self)
         else:
             election.tick(self)
 
     def campaign(self) -> None:
-        """Stands for election now instead of after the timeout."""
+        """Starts an election without waiting for the election timeout."""
         election.campaign(self)
 
     def propose(self, data: object, size: int = 0) -> None:
-        """Proposes `data` as the next entry of the log; a follower forwards it to the leader.
+        """Proposes `data` as the next log entry. A follower forwards it to the leader.
 
-        Raises ProposalDroppedError if it is certain that no entry was appended. Without an error it can still be
-        lost: only its committed entry proves that it took effect. `size` is that of `data` in bytes, for the limit
-        of a message; the size of a bytes object is known.
+        Raises ProposalDroppedError if it is certain that no entry was appended. An accepted proposal can still be lost
+        until its entry is committed. `size` is the size of `data` in bytes, and is not needed for a bytes object.
         """
-        assert data is not None, "an entry without data is how a leader begins its term"
+        assert data is not None, "None is reserved for the no-op entry of a new leader"
         self._propose(Entry(0, 0, data, size=len(data) if isinstance(data, bytes) else size))
 
     def propose_conf_change(self, change: ConfChange) -> None:
-        """Proposes other members. A leader raises ConfChangeError if the change is not possible."""
+        """Proposes a membership change. A leader raises ConfChangeError if the change is not possible."""
         self._propose(Entry(0, 0, change, EntryType.CONF_CHANGE))
 
     def read_index(self, context: object) -> None:
-        """Asks which index has to be applied before a read may be answered here: a ReadState with `context` says it.
+        """Starts a linearizable read. A later Ready has a ReadState with `context` and the index to wait for.
 
-        Raises ProposalDroppedError if no leader is known. The answer may be lost with a message or the leader:
-        ask again.
+        Raises ProposalDroppedError if no leader is known. The request may be lost, so the caller must retry.
         """
         self._require_leader()
         self.step(Message(MessageType.READ_INDEX, self.leader, self.id, context=context))
 
     def transfer_leader(self, to: int) -> None:
-        """Transfers leadership to `to`. Until then, at most for an election timeout, proposals are refused."""
+        """Transfers leadership to `to`. Proposals are rejected during the transfer, for at most an election timeout."""
         self._require_leader()
         if self.role is Role.LEADER:
             leader.transfer(self, to)
@@ -150,7 +147,7 @@ class Raft(State):
             self.step(Message(MessageType.TRANSFER_LEADER, self.leader, self.id, context=to))
 
     def ready(self) -> Ready | None:
-        """What to do now, in the order that `Ready` states, or None. Call `advance` before the next one."""
+        """Returns the next batch of work, or None. Call `advance` before calling this again."""
         assert self._ready is None, "the last Ready is not done: call advance()"
         log = self.log
         snapshot = self.snapshot_to_install
@@ -158,7 +155,7 @@ class Raft(State):
         soft_state = self._current_soft_state()
         if not (
             self.messages
-            or self.promises
+            or self.messages_after_append
             or self.read_states
             or snapshot is not None
             or log.applied < log.committed
@@ -174,39 +171,39 @@ class Raft(State):
             entries=entries,
             hard_state=None if hard_state is known else hard_state,
             must_sync=bool(entries or snapshot or hard_state.term != known.term or hard_state.vote != known.vote),
-            promises=[message for message in self.promises if message.to != self.id],
+            messages_after_append=[message for message in self.messages_after_append if message.to != self.id],
             committed_entries=log.entries[log.applied - log.offset : log.committed - log.offset],
             read_states=self.read_states,
             soft_state=None if soft_state is self._soft_state else soft_state,
         )
-        self._own_promises = [message for message in self.promises if message.to == self.id]
+        self._messages_to_self = [message for message in self.messages_after_append if message.to == self.id]
         self._hard_state = hard_state
         self._soft_state = soft_state
         self.messages = []
-        self.promises = []
+        self.messages_after_append = []
         self.read_states = []
         return ready
 
     def advance(self) -> None:
-        """The last Ready is persisted, sent and applied."""
+        """Confirms that the last Ready has been persisted, sent and applied."""
         ready = self._ready
         self._ready = None
-        assert ready is not None, "there is no Ready that could be done"
+        assert ready is not None, "there is no Ready to confirm"
         self.log.stable_to(ready.entries)
         if self.snapshot_to_install is ready.snapshot:
             self.snapshot_to_install = None
         self._apply(ready.committed_entries)
-        for message in self._own_promises:
+        for message in self._messages_to_self:
             self.step(message)
         if self.role is Role.LEADER:
             leader.resume(self)
         elif self.leader == NONE:
-            self._lead_if_alone()
+            self._campaign_if_single_voter()
 
     def create_snapshot(self, data: object) -> Snapshot:
-        """Keeps `data`, the state machine after the entry `log.applied`, for followers that are far behind.
+        """Stores `data`, the state machine at `log.applied`, as the snapshot for followers that are far behind.
 
-        Persist what it returns, then call `compact`.
+        Persist the result, then call `compact`.
         """
         assert self._ready is None, "call advance() first: the state machine may not be at log.applied"
         assert self.snapshot_to_install is None, "there is a snapshot to install first"
@@ -215,7 +212,7 @@ class Raft(State):
         return self.log.snapshot
 
     def compact(self, index: int) -> None:
-        """Forgets the entries up to `index`, for which a snapshot stands. A few are worth keeping for the slow."""
+        """Discards the entries up to `index`, which a snapshot must cover."""
         self.log.compact(index)
 
     def _propose(self, entry: Entry) -> None:
@@ -227,18 +224,18 @@ class Raft(State):
 
     def _require_leader(self) -> None:
         if self.leader == NONE:
-            raise ProposalDroppedError(f"member {self.id} knows no leader")
+            raise ProposalDroppedError(f"member {self.id} has no leader")
 
     def _apply(self, entries: Sequence[Entry]) -> None:
-        """The state machine has these entries; changes of members are applied here."""
+        """Advances the applied index over these entries, and applies the membership changes among them."""
         for entry in entries:
             if entry.index > self.log.applied:
                 self.log.applied = entry.index
                 if entry.type is EntryType.CONF_CHANGE:
                     apply_conf_change(self, entry)
 
-    def _lead_if_alone(self) -> None:
-        """The only voter has no leader to wait for, so a cluster of one needs no ticks."""
+    def _campaign_if_single_voter(self) -> None:
+        """Elects a single voter immediately, so that a cluster of one needs no ticks."""
         if self.role is Role.FOLLOWER and self.conf_state.voters == (self.id,) and not self.conf_state.joint:
             self.campaign()
 
@@ -258,62 +255,18 @@ class Raft(State):
 
 
 def apply_conf_change(state: State, entry: Entry) -> None:
-    """From now on the members are those after the change in `entry`."""
+    """Switches to the configuration that results from the change in `entry`."""
     assert isinstance(entry.data, ConfChange)
-    conf = state.conf_state = changed(state.conf_state, entry.data)
+    conf = state.conf_state = next_conf_state(state.conf_state, entry.data)
     if state.role is not Role.LEADER:
         return
-    if state.transferee not in conf.voters:
-        state.transferee = NONE
+    if state.lead_transferee not in conf.voters:
+        state.lead_transferee = NONE
     for member in [member for member in state.progress if member not in conf.members]:
         del state.progress[member]
     for member in conf.members:
         if member not in state.progress:
             state.progress[member] = state.new_progress()
-            state.progress[member].recent_active = True  # It had no chance to answer yet.
+            state.progress[member].recent_active = True  # It has had no chance to respond yet.
     maybe_commit(state)
-    broadcast_append(state)
-
-
-# -- ready ---------------------------------------------------------------------------------------------
-# What a driver has to do for its member, and in which order.
-#
-#     1. send `messages`                                   (a slow disk need not hold them up)
-#     2. persist `snapshot`, `entries` and `hard_state`    (a snapshot replaces the whole log, an entry the one at its
-#                                                           index and all after it)
-#     3. send `promises`                                   (votes, requests for votes, acknowledgements)
-#     4. install `snapshot`, apply `committed_entries`, answer `read_states`
-#     5. call `advance()`
-#
-# A member that sends a promise before the disk has what it says can break its word after a crash: it votes
-# twice in a term, or loses an entry that a leader has counted. Steps 1 and 2 may overlap; messages may be stepped
-# meanwhile.
-#
-# Paper: figure 2 ("updated on stable storage before responding to RPCs"); thesis: 10.2.1. Upstream: rawnode.go.
-
-
-class SoftState(msgspec.Struct, frozen=True, gc=False):
-    """The leader that this member knows (or NONE), its own role and all members. Not persisted."""
-
-    leader: int
-    role: Role
-    conf_state: ConfState
-
-
-class Ready(msgspec.Struct, frozen=True, gc=False):
-    """One round of work. A field that is None or empty needs none.
-
-    `must_sync` is False if only the commit index changed. That may wait for the next write that is synced, and has
-    to be on the disk with it: changes of members rely on that. `soft_state` is there when it changed: reads that
-    wait for an old leader have to be asked again. An entry whose data is None has no meaning for the state machine.
-    """
-
-    messages: Sequence[Message]
-    snapshot: Snapshot | None
-    entries: Sequence[Entry]
-    hard_state: HardState | None
-    must_sync: bool
-    promises: Sequence[Message]
-    committed_entries: Sequence[Entry]
-    read_states: Sequence[ReadState]
-    soft_state: SoftState | None
+    bcast_append(state)

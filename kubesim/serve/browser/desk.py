@@ -19,7 +19,7 @@ from kubesim.containers.sockets import Sockets
 from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.kubectl.shell import Console, StudentShell
 from kubesim.kubectl.shell.student import HOME
-from kubesim.proxy.network import OUTSIDE
+from kubesim.proxy.outside import OUTSIDE
 from kubesim.serve.browser.generated_values import AdaptingKubectl, GeneratedValues
 from kubesim.serve.browser.journal import Attempt
 from kubesim.serve.service.control.nodes import machine_named

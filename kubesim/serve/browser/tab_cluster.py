@@ -100,7 +100,7 @@ class TabCluster:
     def digest(self) -> str:
         """Of every key, value and revision in etcd."""
         store = self.cluster.etcd.store
-        return sha256(msgspec.msgpack.encode((store.revision, store.living()))).hexdigest()
+        return sha256(msgspec.msgpack.encode((store.revision, store.current_kvs()))).hexdigest()
 
     def snapshot(self) -> Snapshot:
         """What a restart needs."""

@@ -7,7 +7,7 @@ at. So it is served to this machine only, and only if the user asks for it.
 from __future__ import annotations
 
 from kubesim.etcd.balancer import Balancer, Etcd
-from kubesim.etcd.grpc.served_member import Group, Peer, Served
+from kubesim.etcd.grpc.served_member import MemberGroup, Peer, ServedMember
 from kubesim.etcd.grpc.server import LOOPBACK, EtcdServer
 from kubesim.etcd.member import Member
 from kubesim.serve.service.errors import ServiceError
@@ -27,9 +27,9 @@ class EtcdPorts:
         peers = [
             Peer(name, f"http://{name}:2380", f"http://{LOOPBACK}:{port + number}") for number, name in enumerate(names)
         ]
-        group = Group(self._member, peers, etcd.cluster if isinstance(etcd, Balancer) else None)
+        group = MemberGroup(self._member, peers, etcd.cluster if isinstance(etcd, Balancer) else None)
         for number in range(len(peers)):
-            server = EtcdServer(Served(group, number))
+            server = EtcdServer(ServedMember(group, number))
             try:
                 await server.start(LOOPBACK, port + number)
             except (OSError, OverflowError):

@@ -51,13 +51,15 @@ class State:
         if self._first_release is not None:
             assert isinstance(etcd, Member), "the first release knew no other"
             restore(etcd.machine, self._first_release)
-        etcd.keep_in(self._storage, survives_power_loss=survives_power_loss)
+        etcd.attach_storage(self._storage, survives_power_loss=survives_power_loss)
         if self._first_release is not None:
             await etcd.save()
 
     async def keep_log_short(self, etcd: Etcd) -> None:
         """Replaces the log by a snapshot whenever it has grown long, until cancelled."""
-        await self._storage.keep_short(etcd.save, lambda error: self._log.write("snapshot_failed", error=str(error)))
+        await self._storage.snapshot_when_log_is_large(
+            etcd.save, lambda error: self._log.write("snapshot_failed", error=str(error))
+        )
 
     async def end(self, cluster: SimCluster) -> None:
         """Leaves a snapshot, so that the next start is quick. If there is no room for it, the log says the same."""

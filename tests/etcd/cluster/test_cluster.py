@@ -24,7 +24,7 @@ async def test_a_healthy_cluster_answers_in_no_time_and_then_rests(sim: Simulati
     assert sim.clock.now() == 0
     assert [replica.store.revision for replica in etcd.cluster.replicas.values()] == [2, 2, 2]
     await asyncio.sleep(1)
-    assert etcd.cluster.is_at_rest()
+    assert etcd.cluster.is_quiesced()
     assert sim.loop._timers == []
 
 
@@ -124,10 +124,10 @@ async def test_a_member_that_missed_much_gets_a_snapshot(sim: Simulation, monkey
     sim.faults.restart("etcd/etcd-2")
     await asyncio.sleep(3)
     late = etcd.cluster.replicas["etcd-2"]
-    assert late.store.living() == etcd.store.living()
+    assert late.store.current_kvs() == etcd.store.current_kvs()
     assert late.store.compacted_revision > 0
     await etcd.put(PutRequest(b"a", b"last"))
-    assert late.store.living()[0].value == b"last"
+    assert late.store.current_kvs()[0].value == b"last"
 
 
 async def test_a_cluster_that_a_user_keeps_survives_the_process(
@@ -136,7 +136,7 @@ async def test_a_cluster_that_a_user_keeps_survives_the_process(
     """Teaches: what the members agree on is kept on a real disk before anybody hears of it; a full one stops them."""
     etcd = started(sim)
     await next_turn()
-    etcd.keep_in(Storage(tmp_path))
+    etcd.attach_storage(Storage(tmp_path))
     await etcd.put(PutRequest(b"a", b"1"))
     await etcd.save()
     await etcd.put(PutRequest(b"a", b"2"))
@@ -153,7 +153,7 @@ async def test_a_cluster_that_a_user_keeps_survives_the_process(
         assert (await etcd.range(RangeRequest(b"a", serializable=True))).kvs[0].value == b"2"
     await asyncio.sleep(2)
     again = started(Simulation(9))
-    again.keep_in(Storage(tmp_path))
+    again.attach_storage(Storage(tmp_path))
     found = await again.range(A)
     assert found.kvs == (await etcd.range(A)).kvs
     assert found.kvs[0].value == b"3", "it had been agreed on, and took effect when there was room"
@@ -188,7 +188,7 @@ async def test_a_member_with_a_damaged_log_stays_away_until_it_gets_a_new_disk(s
     sim.faults.restart("etcd/etcd-2")
     await asyncio.sleep(5)
     assert etcd.cluster.replicas["etcd-2"].raft.conf_state.voters == (1, 2, 4)
-    assert etcd.cluster.replicas["etcd-2"].store.living() == etcd.store.living()
+    assert etcd.cluster.replicas["etcd-2"].store.current_kvs() == etcd.store.current_kvs()
 
 
 async def test_one_full_database_stops_whatever_needs_room(sim: Simulation) -> None:

@@ -11,7 +11,8 @@ import pytest
 
 from kubesim.etcd.balancer import BalancedWatch
 from kubesim.etcd.raft import Ready
-from kubesim.etcd.replica import Replica, ReplicaDisk
+from kubesim.etcd.replica import Replica
+from kubesim.etcd.replica_disk import ReplicaDisk
 from kubesim.sim import Simulation
 from kubesim.sim import run as simulate
 from tests.etcd.cluster.trouble import run
@@ -51,13 +52,13 @@ def reads_alone(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def skips_one(monkeypatch: pytest.MonkeyPatch) -> None:
     """A watch that moves to another member begins one revision too late."""
-    note = BalancedWatch._note
+    note = BalancedWatch._record_revision
 
     def note_too_much(self, response) -> None:
         note(self, response)
         self._next_revision += 1
 
-    monkeypatch.setattr(BalancedWatch, "_note", note_too_much)
+    monkeypatch.setattr(BalancedWatch, "_record_revision", note_too_much)
 
 
 @pytest.mark.parametrize("plant", [forgetful, reads_alone, skips_one])

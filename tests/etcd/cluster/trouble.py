@@ -122,7 +122,7 @@ class Trouble:
         await self.etcd.put(PutRequest(b"last", b""))
         await asyncio.sleep(60)
         assert len({replica.store.revision for replica in cluster.replicas.values()}) == 1
-        assert cluster.is_at_rest(), "a healthy cluster needs no ticks"
+        assert cluster.is_quiesced(), "a healthy cluster needs no ticks"
 
 
 async def run(seed: int, sim: Simulation, members: int = 3) -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from kubesim.etcd import Member
 from kubesim.etcd.grpc.client import GrpcClient
-from kubesim.etcd.grpc.served_member import Group, Served
+from kubesim.etcd.grpc.served_member import MemberGroup, ServedMember
 from kubesim.etcd.grpc.server import LOOPBACK, EtcdServer
 from kubesim.sim import Simulation
 
@@ -23,7 +23,7 @@ async def serving(
 ) -> AsyncIterator[GrpcClient]:
     sim.loop.pace(1.0)  # On virtual time nothing would wait for a socket.
     member = Member(sim)
-    server = EtcdServer(Served(Group(lambda _: member)))
+    server = EtcdServer(ServedMember(MemberGroup(lambda _: member)))
     port = await server.start(context=ours)
     client = GrpcClient(LOOPBACK, port, theirs)
     client.port = port

@@ -31,5 +31,5 @@ def test_a_large_bucket_has_branches_over_branches() -> None:
 )
 def test_other_bytes_are_no_database(content: bytes) -> None:
     """Teaches: a file that was cut short is refused, not read as far as it goes."""
-    with pytest.raises(database.NoDatabaseError):
+    with pytest.raises(database.InvalidDatabaseError):
         database.read(content)

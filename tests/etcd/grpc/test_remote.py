@@ -72,7 +72,7 @@ async def test_another_member_is_asked_when_one_is_gone(serve, sim, unused_ports
         with pytest.raises(RequestTimedOutError):
             await member.put(PutRequest(b"a", b"1"))
         await member.put(PutRequest(b"a", b"2"))
-        member._leave(member._clients[0])
+        member._fail_over(member._clients[0])
         assert (await member.range(RangeRequest(b"a"))).kvs[0].value == b"2"
         await member.end()
 

@@ -16,7 +16,7 @@ from kubesim.etcd.raft import (
     ReadState,
     Ready,
     Snapshot,
-    quiesced,
+    is_quiesced,
 )
 from tests.etcd.raft.checker import Checker
 
@@ -86,7 +86,7 @@ class Member:
             return
         self.disk.save(ready)
         self.cluster.checker.persisted(self.raft, ready)
-        self.cluster.send(ready.promises)
+        self.cluster.send(ready.messages_after_append)
         if ready.snapshot is not None:
             assert isinstance(ready.snapshot.data, tuple)
             self.applied = list(ready.snapshot.data)
@@ -194,8 +194,8 @@ class Cluster:
     def heal(self) -> None:
         self.cut.clear()
 
-    def quiesced(self) -> bool:
+    def is_quiesced(self) -> bool:
         """Whether the present members need no ticks."""
         leader = self.leader
         members = {leader, *self[leader].conf_state.members} if leader else self.members
-        return not self.messages and quiesced(self[member] for member in members)
+        return not self.messages and is_quiesced(self[member] for member in members)

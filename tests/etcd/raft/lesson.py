@@ -203,7 +203,7 @@ class Lesson:
 
     def do_quiesced(self) -> Iterator[str]:
         """`quiesced`: whether the cluster needs ticks."""
-        yield "yes: no member needs a tick" if self.cluster.quiesced() else "no: go on ticking"
+        yield "yes: no member needs a tick" if self.cluster.is_quiesced() else "no: go on ticking"
 
     def news(self, *members: str) -> Iterator[str]:
         """Lets members do their work, then tells what any of them has become, applied or found out."""

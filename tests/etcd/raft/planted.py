@@ -7,8 +7,10 @@ from collections.abc import Callable
 import pytest
 
 from kubesim.etcd.raft import HardState, Message, MessageType, Raft, Role, confchange, replication
-from kubesim.etcd.raft.progress import reached_by_majority
-from kubesim.etcd.raft.state import RaftLog, ReadOnly, State
+from kubesim.etcd.raft.log import RaftLog
+from kubesim.etcd.raft.quorum import committed_index
+from kubesim.etcd.raft.read_only import ReadOnly
+from kubesim.etcd.raft.state import State
 from tests.etcd.raft.cluster import Member
 
 Plant = Callable[[pytest.MonkeyPatch], None]
@@ -28,7 +30,7 @@ def votes_twice_in_a_term(patch: pytest.MonkeyPatch) -> None:
 def commits_an_old_term_by_counting(patch: pytest.MonkeyPatch) -> None:
     def count_only(state: State) -> bool:
         voters = state.conf_state.voters, state.conf_state.voters_outgoing
-        index = min(reached_by_majority([state.progress[voter].match for voter in some]) for some in voters)
+        index = min(committed_index([state.progress[voter].match for voter in some]) for some in voters)
         news = index > state.log.committed
         state.log.commit_to(index)
         return news
@@ -52,7 +54,7 @@ def answers_before_it_has_persisted(patch: pytest.MonkeyPatch) -> None:
     def hasty(member: Member) -> bool:
         found = begin(member)
         if found and member.work is not None:
-            member.cluster.send(member.work.promises)
+            member.cluster.send(member.work.messages_after_append)
         return found
 
     patch.setattr(Member, "begin", hasty)
@@ -63,8 +65,8 @@ def votes_for_a_shorter_log(patch: pytest.MonkeyPatch) -> None:
 
 
 def reads_without_asking_a_majority(patch: pytest.MonkeyPatch) -> None:
-    confirmed = ReadOnly.confirmed
-    patch.setattr(ReadOnly, "confirmed", lambda reads, *_: confirmed(reads, ()))
+    advance = ReadOnly.advance
+    patch.setattr(ReadOnly, "advance", lambda reads, *_: advance(reads, ()))
 
 
 def changes_two_voters_at_once(patch: pytest.MonkeyPatch) -> None:

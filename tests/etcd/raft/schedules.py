@@ -94,14 +94,14 @@ class Schedule:
             if member.down:
                 member.start()
         cluster.settle()
-        self._tick_until(lambda: cluster.leader != 0 and cluster.quiesced())
+        self._tick_until(lambda: cluster.leader != 0 and cluster.is_quiesced())
         self._propose_at(cluster.leader, "the last")
         cluster.settle()
         applied = cluster.members[cluster.leader].applied
         assert applied[-1] == "the last"
         for member in cluster[cluster.leader].conf_state.members:
             assert cluster.members[member].applied == applied, f"member {member} has another state"
-        assert cluster.quiesced()
+        assert cluster.is_quiesced()
 
     def _tick_until(self, condition: Callable[[], bool]) -> None:
         for _ in range(200):

@@ -33,7 +33,7 @@ def answers(raft: Raft) -> list[Message]:
     """What the member says to others, after it has persisted what it has to."""
     found: list[Message] = []
     while (ready := raft.ready()) is not None:
-        found += [*ready.messages, *ready.promises]
+        found += [*ready.messages, *ready.messages_after_append]
         raft.advance()
     return found
 
@@ -124,7 +124,7 @@ def test_5_2_election_timeouts_are_drawn_from_a_fixed_interval():
     raft = Raft(Config(1, Random(1).randrange, election_tick=10), THREE)
     drawn = set()
     for _ in range(500):
-        raft.draw_election_timeout()
+        raft.reset_randomized_election_timeout()
         drawn.add(raft.election_timeout)
     assert drawn == set(range(10, 20))
 
@@ -270,7 +270,7 @@ def test_figure_2_a_vote_leaves_after_it_is_persisted():
     ready = raft.ready()
     assert ready is not None
     assert (ready.messages, ready.hard_state, ready.must_sync) == ([], HardState(1, 2), True)
-    assert [answer.type for answer in ready.promises] == [MessageType.VOTE_RESP]
+    assert [answer.type for answer in ready.messages_after_append] == [MessageType.VOTE_RESP]
 
 
 def test_t3_10_a_leader_stops_taking_proposals_while_it_hands_over():

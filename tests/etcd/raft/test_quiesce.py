@@ -42,7 +42,7 @@ class HealthyCluster(Schedule):
             self.cluster.deliver(self.random.choice(sorted(links.values())))
 
     def tick_if_needed(self, _: int = 0) -> None:
-        if self.checker.ticking and not self.cluster.quiesced():
+        if self.checker.ticking and not self.cluster.is_quiesced():
             self.tick(0)
         else:
             self.checker.ticking = False
@@ -88,6 +88,6 @@ def test_a_healthy_cluster_finishes_everything_without_a_tick_too_many(seed):
         if not cluster.checker.ticking:
             break
         cluster.tick_if_needed()
-    assert cluster.cluster.quiesced()
+    assert cluster.cluster.is_quiesced()
     members = cluster.cluster[cluster.cluster.leader].conf_state.members
     assert len({tuple(cluster.cluster.members[member].applied) for member in members}) == 1

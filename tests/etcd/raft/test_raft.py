@@ -27,7 +27,7 @@ from kubesim.etcd.raft import (
     Snapshot,
 )
 from kubesim.etcd.raft.confchange import changed
-from kubesim.etcd.raft.progress import VoteResult, count_votes, reached_by_majority
+from kubesim.etcd.raft.quorum import VoteResult, committed_index, vote_result
 from tests.etcd.raft.cluster import Cluster
 
 ADD, LEARNER, REMOVE = ConfChangeType.ADD_NODE, ConfChangeType.ADD_LEARNER_NODE, ConfChangeType.REMOVE_NODE
@@ -54,7 +54,7 @@ def test_a_cluster_of_one_needs_no_ticks():
     cluster.members[1].crash()
     cluster.members[1].start()
     cluster.settle()
-    assert (cluster.members[1].applied, cluster.leader, cluster.quiesced()) == (["x"], 1, True)
+    assert (cluster.members[1].applied, cluster.leader, cluster.is_quiesced()) == (["x"], 1, True)
 
 
 def test_without_a_leader_every_request_is_refused_and_changes_nothing():
@@ -66,7 +66,7 @@ def test_without_a_leader_every_request_is_refused_and_changes_nothing():
         lambda: raft.read_index("read"),
         lambda: raft.transfer_leader(2),
     ):
-        with pytest.raises(ProposalDroppedError, match=r"^member 1 knows no leader$"):
+        with pytest.raises(ProposalDroppedError, match=r"^member 1 has no leader$"):
             request()
     assert (raft.ready(), raft.log.last_index) == (None, 0)
 
@@ -96,7 +96,7 @@ def test_a_read_does_not_wait_for_a_member_that_was_removed():
         cluster.deliver()
     cluster.messages.clear()
     assert [read.index for read in cluster.members[1].reads] == [1]
-    assert cluster.quiesced()
+    assert cluster.is_quiesced()
 
 
 def test_a_healthy_cluster_says_nothing_between_proposals(cluster):
@@ -105,10 +105,10 @@ def test_a_healthy_cluster_says_nothing_between_proposals(cluster):
     cluster.members[1].run()
     count = 0
     while cluster.messages:
-        assert not cluster.quiesced()
+        assert not cluster.is_quiesced()
         cluster.deliver()
         count += 1
-    assert (count, cluster.quiesced()) == (8, True)
+    assert (count, cluster.is_quiesced()) == (8, True)
 
 
 def test_a_message_stays_within_its_size_and_the_follower_within_its_limit():
@@ -124,7 +124,7 @@ def test_a_message_stays_within_its_size_and_the_follower_within_its_limit():
             assert sum(message.to == member and bool(message.entries) for message in cluster.messages) <= 3
         assert all(len(message.entries) <= 2 for message in cluster.messages)
         cluster.deliver()
-    assert cluster.quiesced()
+    assert cluster.is_quiesced()
 
 
 def test_a_lost_snapshot_is_sent_again(cluster):
@@ -186,7 +186,7 @@ def test_a_member_that_could_not_work_is_refused(config):
         (ConfState((1,)), change((REMOVE, 1)), "the last voter cannot be removed"),
         (ConfState((1,)), change(), "no joint configuration"),
         (ConfState((1,)), change((ADD, 0)), "a positive number, not 0"),
-        (ConfState((1, 2), (1, 3)), change((ADD, 4)), "the members are changing already"),
+        (ConfState((1, 2), (1, 3)), change((ADD, 4)), "the configuration is already joint"),
     ],
 )
 def test_an_impossible_change_of_members_is_refused_with_its_reason(conf, wanted, message):
@@ -198,7 +198,7 @@ def test_an_impossible_change_of_members_is_refused_with_its_reason(conf, wanted
 def test_a_second_change_of_members_waits_for_the_first(cluster):
     """Teaches: only between neighbouring configurations majorities surely overlap."""
     cluster[1].propose_conf_change(change((ADD, 4)))
-    with pytest.raises(ConfChangeError, match="an earlier change may still be on its way, up to entry 2"):
+    with pytest.raises(ConfChangeError, match="an earlier change may still be pending, up to entry 2"):
         cluster[1].propose_conf_change(change((ADD, 5)))
 
 
@@ -235,7 +235,7 @@ def test_a_leader_that_is_removed_hands_over():
 def test_an_index_is_reached_by_a_majority_if_more_than_half_are_there(indexes):
     """Teaches: the definition, counted out."""
     reached = [index for index in range(10) if 2 * sum(other >= index for other in indexes) > len(indexes)]
-    assert reached_by_majority(indexes) == max(reached)
+    assert committed_index(indexes) == max(reached)
 
 
 def test_an_election_is_decided_when_the_missing_votes_cannot_change_it():
@@ -243,4 +243,4 @@ def test_an_election_is_decided_when_the_missing_votes_cannot_change_it():
     for votes in product((True, False, None), repeat=3):
         cast = {voter: vote for voter, vote in enumerate(votes) if vote is not None}
         expected = VoteResult.WON if votes.count(True) > 1 else VoteResult.LOST if votes.count(False) > 1 else None
-        assert count_votes((0, 1, 2), cast) is (expected or VoteResult.PENDING)
+        assert vote_result((0, 1, 2), cast) is (expected or VoteResult.PENDING)

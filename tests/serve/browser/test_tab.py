@@ -43,12 +43,12 @@ def test_a_lesson_is_taken_over_with_the_very_objects_of_its_film(visit: Visit) 
     filmed = []
 
     def look_later(cluster: SimCluster) -> None:
-        look = lambda: filmed.append(cluster.etcd.store.living())  # noqa: E731
+        look = lambda: filmed.append(cluster.etcd.store.current_kvs())  # noqa: E731
         cluster.on_booted.append(lambda: cluster.sim.loop.call_later(107.25, look))
 
     run(lambda: run_scenario(load_scenario(file_of("lesson/node-failure")), lambda _: None, on_cluster=look_later))
     page = visit("lesson/node-failure", seconds=107.25)
-    assert [page.tab.running.cluster.etcd.store.living()] == filmed
+    assert [page.tab.running.cluster.etcd.store.current_kvs()] == filmed
     assert page.ask("do/lesson")["lines"]
 
 

@@ -99,10 +99,10 @@ async def test_the_limits_hold_while_time_stands_still(
     limit = 10_000_000
     monkeypatch.setattr(storage, "LOG_BYTES_MAX", 1_000_000)
     cluster, disk = SimCluster(1, etcd_members=members), storage.Storage(tmp_path)
-    cluster.etcd.keep_in(disk)
+    cluster.etcd.attach_storage(disk)
     async with cluster, Tasks("test") as tasks:
         tasks.spawn(keep_history_short(cluster, limit), "history")
-        tasks.spawn(disk.keep_short(cluster.etcd.save, pytest.fail), "log")
+        tasks.spawn(disk.snapshot_when_log_is_large(cluster.etcd.save, pytest.fail), "log")
         await cluster.client.create(CONFIG_MAPS, {"metadata": {"name": "big", "namespace": "default"}})
         began = cluster.sim.clock.now_ns()
         tracemalloc.start()

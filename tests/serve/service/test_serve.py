@@ -48,11 +48,11 @@ async def test_progress_is_told_at_every_tenth_of_the_nodes() -> None:
 async def test_a_restored_cluster_is_led_again_when_it_serves(tmp_path: Path) -> None:
     """Teaches: a leader that is gone holds its Lease for 15 seconds; a restart waits that long in virtual time."""
     first = SimCluster(2, seed=7, epoch=wall_now())
-    first.etcd.keep_in(Storage(tmp_path))
+    first.etcd.attach_storage(Storage(tmp_path))
     async with booted(first):
         revision = first.etcd.store.revision
     cluster = SimCluster(2, seed=9, epoch=wall_now())
-    cluster.etcd.keep_in(Storage(tmp_path))
+    cluster.etcd.attach_storage(Storage(tmp_path))
     async with booted(cluster, goes_on=True):
         leases = {stored.key: stored.object["spec"] for stored in cluster.all(LEASES)}
         for name in ("kube-system/kube-controller-manager", "kube-system/kube-scheduler"):
