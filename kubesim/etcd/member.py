@@ -302,7 +302,7 @@ class MemberWatch(Watch):
         return response
 
     def request_progress(self) -> None:
-        """Asks for a response without events that says up to which revision this watch is complete."""
+        """Requests a progress notification: a response without events that reports the watch's revision."""
         self._watchable.request_progress(self._watcher)
 
     def cancel(self) -> None:

@@ -179,5 +179,5 @@ def test_a_change_of_one_service_leaves_the_rules_of_others() -> None:
     after = table.get("a/db")
     assert before is not None
     assert after is not None
-    assert len(before.made) > 0
-    assert not after.made
+    assert len(before.cache) > 0
+    assert not after.cache

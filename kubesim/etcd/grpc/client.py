@@ -151,7 +151,7 @@ class GrpcWatch(Watch):
         """Returns immediately: a remote watch has no fast path, so the reader continues with `next`."""
 
     def request_progress(self) -> None:
-        """Asks for a response without events that says up to which revision this watch is complete."""
+        """Requests a progress notification: a response without events that reports the watch's revision."""
         self._requests.put_nowait(pb.WatchRequest(progress_request=pb.WatchProgressRequest()))
 
     def cancel(self) -> None:

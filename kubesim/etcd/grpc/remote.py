@@ -208,5 +208,5 @@ class RemoteWatch(MemberWatch):
         self._remote = member
 
     def request_progress(self) -> None:
-        """Asks for a response without events that says up to which revision this watch is complete."""
+        """Requests a progress notification: a response without events that reports the watch's revision."""
         self._remote.when_caught_up(super().request_progress)

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubesim.etcd.grpc import database
+from kubesim.etcd.grpc import bolt
 
 RECORDS = st.dictionaries(st.binary(min_size=1, max_size=20), st.binary(max_size=6000), max_size=40)
 
@@ -15,21 +15,19 @@ RECORDS = st.dictionaries(st.binary(min_size=1, max_size=20), st.binary(max_size
 def test_what_was_written_is_read(buckets: dict[bytes, dict[bytes, bytes]]) -> None:
     """Teaches: pages of any fill, and values larger than a page."""
     expected = {name: sorted(records.items()) for name, records in buckets.items()}
-    content = database.write(expected)
-    assert database.read(content) == expected
-    assert len(content) % database.PAGE_BYTES == 0
+    content = bolt.write(expected)
+    assert bolt.read(content) == expected
+    assert len(content) % bolt.PAGE_BYTES == 0
 
 
 def test_a_large_bucket_has_branches_over_branches() -> None:
     """Teaches: a tree grows at its root."""
     records = [(b"%0200d" % number, b"") for number in range(2000)]
-    assert database.read(database.write({b"key": records})) == {b"key": records}
+    assert bolt.read(bolt.write({b"key": records})) == {b"key": records}
 
 
-@pytest.mark.parametrize(
-    "content", [b"", b"x" * 9000, database.write({b"key": [(b"a", b"1")]})[: 3 * database.PAGE_BYTES]]
-)
+@pytest.mark.parametrize("content", [b"", b"x" * 9000, bolt.write({b"key": [(b"a", b"1")]})[: 3 * bolt.PAGE_BYTES]])
 def test_other_bytes_are_no_database(content: bytes) -> None:
     """Teaches: a file that was cut short is refused, not read as far as it goes."""
-    with pytest.raises(database.InvalidDatabaseError):
-        database.read(content)
+    with pytest.raises(bolt.InvalidDatabaseError):
+        bolt.read(content)

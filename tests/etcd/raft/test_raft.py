@@ -26,7 +26,7 @@ from kubesim.etcd.raft import (
     Role,
     Snapshot,
 )
-from kubesim.etcd.raft.confchange import changed
+from kubesim.etcd.raft.confchange import next_conf_state
 from kubesim.etcd.raft.quorum import VoteResult, committed_index, vote_result
 from tests.etcd.raft.cluster import Cluster
 
@@ -185,14 +185,14 @@ def test_a_member_that_could_not_work_is_refused(config):
     [
         (ConfState((1,)), change((REMOVE, 1)), "the last voter cannot be removed"),
         (ConfState((1,)), change(), "no joint configuration"),
-        (ConfState((1,)), change((ADD, 0)), "a positive number, not 0"),
+        (ConfState((1,)), change((ADD, 0)), "must be positive, not 0"),
         (ConfState((1, 2), (1, 3)), change((ADD, 4)), "the configuration is already joint"),
     ],
 )
 def test_an_impossible_change_of_members_is_refused_with_its_reason(conf, wanted, message):
     """Teaches: it never gets into the log, where no member could apply it."""
     with pytest.raises(ConfChangeError, match=message):
-        changed(conf, wanted)
+        next_conf_state(conf, wanted)
 
 
 def test_a_second_change_of_members_waits_for_the_first(cluster):
@@ -204,9 +204,9 @@ def test_a_second_change_of_members_waits_for_the_first(cluster):
 
 def test_a_voter_that_becomes_a_learner_votes_until_the_joint_configuration_ends():
     """Teaches: a member cannot be a voter and a learner at once."""
-    joint = changed(ConfState((1, 2, 3)), change((LEARNER, 3), (ADD, 4)))
+    joint = next_conf_state(ConfState((1, 2, 3)), change((LEARNER, 3), (ADD, 4)))
     assert joint == ConfState((1, 2, 4), (1, 2, 3), (), (3,), auto_leave=True)
-    assert changed(joint, change()) == ConfState((1, 2, 4), learners=(3,))
+    assert next_conf_state(joint, change()) == ConfState((1, 2, 4), learners=(3,))
 
 
 def test_an_explicit_joint_configuration_lasts_until_it_is_ended():
