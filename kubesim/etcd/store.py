@@ -169,7 +169,8 @@ class MvccStore:
             kvs = kvs[:limit] if limit > 0 else kvs
         elif not request.range_end:
             kv = latest.get(key)
-            kvs, count = ([], 0) if kv is None else ([kv], 1)
+            kvs = [] if kv is None else [kv]
+            count = len(kvs)
         else:
             keys = self._index.keys(key, request.range_end)
             count = len(keys)

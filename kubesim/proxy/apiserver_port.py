@@ -84,7 +84,9 @@ async def handle_request(call: HttpCall, apiserver: Transport, signer: TokenSign
 def request_of(call: HttpCall, path: str, token: str) -> Request:
     """Converts an HTTP call such as `GET /api/v1/namespaces/default/pods/web` to an API request."""
     parts = path.strip("/").split("/")
-    version, rest = (parts[1:2], parts[2:]) if parts[0] == "api" else (parts[1:3], parts[3:])
+    prefix_length = 2 if parts[0] == "api" else 3  # /api/VERSION or /apis/GROUP/VERSION
+    version = parts[1:prefix_length]
+    rest = parts[prefix_length:]
     namespace = rest[1] if rest[:1] == ["namespaces"] and len(rest) > 2 else ""
     plural, name, subresource = ([*(rest[2:] if namespace else rest), "", "", ""])[:3]
     resource = BY_PLURAL.get(("/".join(version), plural))

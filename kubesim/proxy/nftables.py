@@ -180,7 +180,9 @@ def _external_chain(port: ServicePort, cidr: str, service: str, local: str, *, h
         ]
     else:
         chain = [NftRule("mark", comment="masquerade")]
-    return [*chain, NftRule("goto", local if port.external_local else service)] if has_endpoints else chain
+    if has_endpoints:
+        chain.append(NftRule("goto", local if port.external_local else service))
+    return chain
 
 
 def _firewall(port: ServicePort, node: ProxyNode) -> NftRule:
