@@ -67,11 +67,11 @@ async def test_a_change_inside_a_container_does_not_count(tmp_path: Path, copies
     """Teaches: the check names the goal, leaves the cluster alone, and runs again only after a user's change."""
     async with repaired(tmp_path, [IS_AVAILABLE, HAS_NOTE], WEB, WRITE_BY_HAND, checkDurability=True) as attempt:
         cluster = attempt.cluster
-        before = (cluster.sim.clock.now_ns(), cluster.etcd.store.living())
+        before = (cluster.sim.clock.now_ns(), cluster.etcd.store.current_kvs())
         [missed] = await attempt.missed()
         assert (missed.say, missed.temporary) == ("Goal 1", True)
         assert "not in a copy in which the Pods that have a controller were replaced and 6 minutes" in missed.seen
-        assert (cluster.sim.clock.now_ns(), cluster.etcd.store.living()) == before
+        assert (cluster.sim.clock.now_ns(), cluster.etcd.store.current_kvs()) == before
 
         await cluster.run_for(60)
         assert (await attempt.missed(), len(copies)) == ([missed], 1)
