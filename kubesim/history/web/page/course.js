@@ -1,9 +1,9 @@
-// The path: courses with their chapters, and all lessons and exercises by topic, with what is done ticked.
+// The library: courses with their chapters, and all lessons and exercises by topic. Completed steps are ticked.
 
 import { make, mark } from "./dom.js";
 import { inline } from "./prose.js";
 
-const LEVELS = ["", "easy", "middle", "hard"];
+const LEVELS = ["", "easy", "medium", "hard"];
 
 // Fills `place`. Choosing a step replaces the cluster, unless that is the user's own.
 export async function showPath(place, ask) {
@@ -11,17 +11,17 @@ export async function showPath(place, ask) {
   const note = make("p", { role: "status", class: "note" }), list = make("div", { class: "chapters" });
   const say = (text) => note.replaceChildren(...inline(text));
   const go = (name, step) => {
-    if (canGo) return ask("do/course/go", { course: name, step: step.id }).then(() => say(`“${step.title}” is being prepared …`), (error) => say(error.message));
+    if (canGo) return ask("do/course/go", { course: name, step: step.id }).then(() => say(`Preparing “${step.title}” …`), (error) => say(error.message));
     const command = { lesson: `run ${step.name}`, exercise: `exercise start ${step.name}` }[step.kind] ?? `course start ${name || courses[0].name}`;
     note.scrollIntoView({ block: "center" });
-    return say(`This cluster is your own, and stays as it is. In a terminal: \`kubesim ${command}\``);
+    return say(`This is your own cluster, so it is not replaced. Run this in a terminal: \`kubesim ${command}\``);
   };
   const item = (name, step) => make("li", {}, make("button", { type: "button", "aria-current": step.id === loaded && "step", onclick: () => go(name, step) },
     mark(step.done ? "met" : "open"), make("span", {}, step.done ? make("span", { class: "heard" }, "Done: ") : "", step.title), make("small", {}, [step.kind, LEVELS[step.level]].filter(Boolean).join(", "))));
   const views = [...courses, { name: "", title: "By topic", chapters: topics.map(({ title, items }) => ({ title, steps: items })) }];
   const open = (view) => {
     tabs.forEach((tab, number) => tab.setAttribute("aria-pressed", views[number] === view));
-    say([view.about, canGo && "Each step begins with a fresh cluster, in place of this one."].filter(Boolean).join(" "));
+    say([view.about, canGo && "Each step replaces this cluster with a new one."].filter(Boolean).join(" "));
     list.replaceChildren(...view.chapters.map(({ title, minutes, about, steps }) => make("section", {},
       make("h3", {}, title, minutes ? make("small", {}, ` ${minutes} min`) : ""), about ? make("small", {}, ...inline(about)) : "", make("ul", {}, ...steps.map((step) => item(view.name, step))))));
   };
@@ -36,7 +36,7 @@ export async function nextButton(ask) {
   const after = (steps) => { const place = steps.findIndex((step) => step.id === loaded); return place < 0 ? undefined : steps.slice(place + 1); };
   const inCourse = after(courses.find((each) => each.name === course)?.chapters.flatMap((chapter) => chapter.steps) ?? []);
   const next = inCourse ? inCourse[0] : after(topics.flatMap((topic) => topic.items))?.find((step) => !step.done);
-  if (inCourse && !next) return make("b", {}, "That was the last step of this course.");
+  if (inCourse && !next) return make("b", {}, "You have reached the end of this course.");
   if (!next || !canGo) return "";
   const go = async () => {
     button.disabled = true;

@@ -1,4 +1,4 @@
-// Courses and topics. Every step is a link, so the dashboard's questions about them are answered without any Python.
+// Courses and topics. Every step is a link, so the library works without loading Python.
 
 import { $ } from "../dom.js";
 import { fetched, link, listed, note } from "./link.js";
@@ -25,13 +25,13 @@ export function go({ course, step }) {
   leave();
   const steps = stepsOf(named(course || link.course));
   location.assign(addressOf(step || (steps.find((each) => !each.done) ?? steps[0]).id, course || link.course));
-  return new Promise(() => {}); // This page is over.
+  return new Promise(() => {}); // The browser is leaving this page.
 }
 
 const addressOf = (step, course) => `?${step.replace("/", "=")}${course ? `&course=${encodeURIComponent(course)}` : ""}`;
 const leave = () => link.kind === "lesson" && item && note("done", link.step);
 
-// In a course, the way on from a film.
+// In a course, links a recorded lesson to the next step.
 export function leadOn() {
   const { course, next } = look();
   if (course) Object.assign($("onward"), { hidden: false, href: next ? addressOf(next.id, course) : $("library").href, onclick: leave });
@@ -40,7 +40,7 @@ export function leadOn() {
 export async function showLibrary() {
   const { showPath } = await import("../course.js");
   entitle("Courses, lessons and exercises");
-  Object.assign($("library"), { href: "./", textContent: "An empty cluster" });
+  Object.assign($("library"), { href: "./", textContent: "Empty cluster" });
   offer(["text"]);
   await showPath($("sheet"), async (path, body) => (path === "do/course/go" ? go(body) : look()));
 }
