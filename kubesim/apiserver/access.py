@@ -1,14 +1,14 @@
-"""Access: who sent the request (authentication), and may they do this (authorization)?
+"""Authentication (who sent the request?) and authorization (is that user allowed to do this?).
 
-**Authentication.** The real server asks one authenticator after another (client certificate, bearer token, …) until one
-knows the caller. A certificate's common name is the user and its organisations are the groups. A request without a
-credential comes from `system:anonymous`; one with an unknown token is refused with 401.
+**Authentication.** The real server tries its authenticators in order (client certificate, bearer token, …) until one
+identifies the caller. A certificate's common name is the user name, and its organizations are the groups. A request
+without a credential comes from `system:anonymous`; one with an unknown token is rejected with 401.
 
-**Authorization.** The first authorizer with an answer counts: members of system:masters may do everything, kubelets
-what concerns their node (auth/node.py), and everyone what Roles and bindings allow (auth/rbac.py). What none allows is
-forbidden. Decisions are cached per user until a role or binding changes.
+**Authorization.** A request is allowed if any authorizer allows it, and is otherwise rejected with 403. Members of
+system:masters may do everything, a kubelet may access the objects related to its node (auth/node.py), and every user
+may do what RBAC allows (auth/rbac.py). Permissions are cached per user until a role or binding changes.
 
-Every later step, from decoding to storage, gets a `RequestContext`.
+Every later step, from decoding to storage, receives the request and its user as a `RequestContext`.
 
 Left out: OpenID Connect, ABAC, webhooks, authorization by selectors.
 Upstream: k8s.io/apiserver/pkg/{authentication,authorization}, pkg/kubeapiserver/authorizer.
@@ -25,18 +25,27 @@ from kubesim.api.errors import UnauthorizedError
 from kubesim.api.resources import NODES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import BearerToken, Credential, Identity, Request
-from kubesim.apiserver.auth.attributes import Attributes, Decision, attributes_of, name_of, namespace_of, refusal
-from kubesim.apiserver.auth.node import LATEST, NodeAuthorizer, NodePods
+from kubesim.apiserver.auth.attributes import (
+    Attributes,
+    Decision,
+    attributes_of,
+    forbidden_error,
+    name_of,
+    namespace_of,
+)
+from kubesim.apiserver.auth.node import LookupLatest, NodeAuthorizer
+from kubesim.apiserver.auth.node_pods import NodePods
 from kubesim.apiserver.auth.policy import bootstrap_objects
-from kubesim.apiserver.auth.rbac import Grants, RbacIndex, Rule, rules_of
+from kubesim.apiserver.auth.policy_rule import Rule, rules_of
+from kubesim.apiserver.auth.rbac import Grants, RbacIndex
 from kubesim.apiserver.auth.users import ANONYMOUS, CREDENTIAL_ID, MASTERS, User, node_name, with_standard_groups
 from kubesim.sim import Simulation
 
-USERS_MAX = 4096  # A cache of more users is emptied.
+USERS_MAX = 4096  # The per-user caches are cleared when they reach this size.
 
 
 class TokenAuthenticator(Protocol):
-    """Checks the tokens of service accounts."""
+    """Authenticates ServiceAccount tokens."""
 
     def authenticate(self, text: str, audiences: tuple[str, ...] = ()) -> tuple[User, tuple[str, ...]]:
         """The token's user, and the audiences for which it is valid; UnauthorizedError if it is not valid."""
@@ -44,10 +53,10 @@ class TokenAuthenticator(Protocol):
 
 
 class Authenticator:
-    """Finds the user of a credential.
+    """Identifies the user of a credential.
 
-    `tokens` maps static bearer tokens to their users. `service_accounts` checks all other tokens, at every request,
-    since they can expire.
+    `tokens` maps static bearer tokens to users. `service_accounts` checks all other tokens; those results are not
+    cached, because the tokens can expire.
     """
 
     def __init__(
@@ -58,7 +67,7 @@ class Authenticator:
         self._users: dict[Credential, User] = {None: ANONYMOUS}  # A cache, by credential.
 
     def authenticate(self, credential: Credential) -> User:
-        """The user behind `credential`; UnauthorizedError for an unknown token."""
+        """Returns the user of `credential`. Raises UnauthorizedError for an unknown token."""
         user = self._users.get(credential)
         if user is None:
             if isinstance(credential, BearerToken) and self._service_accounts and credential.token not in self._tokens:
@@ -69,11 +78,11 @@ class Authenticator:
         return user
 
     def review(self, token: BearerToken, audiences: tuple[str, ...]) -> tuple[User, tuple[str, ...]]:
-        """The token's user, and the audiences for which it is valid: the answer to a TokenReview."""
+        """Implements TokenReview: returns the token's user and the audiences for which the token is valid."""
         if self._service_accounts is None or token.token in self._tokens:
             return self.authenticate(token), audiences
-        user, good_for = self._service_accounts.authenticate(token.token, audiences)
-        return with_standard_groups(user), good_for
+        user, valid_audiences = self._service_accounts.authenticate(token.token, audiences)
+        return with_standard_groups(user), valid_audiences
 
     def _identify(self, credential: Credential) -> User:
         assert credential is not None, "`_users` has the user of no credential"
@@ -89,55 +98,57 @@ class Authenticator:
 
 
 class Authorizer:
-    """Decides by an index of roles; by default it holds the bootstrap policy only.
+    """Authorizes requests with the Node authorizer and RBAC.
 
-    The node authorizer looks up objects with `latest`.
+    The default `index` contains only the bootstrap policy. The Node authorizer looks up objects with `latest`.
     """
 
-    def __init__(self, index: RbacIndex | None = None, latest: LATEST | None = None) -> None:
+    def __init__(self, index: RbacIndex | None = None, latest: LookupLatest | None = None) -> None:
         self.index = index or RbacIndex(bootstrap_objects())
-        self._generation = -1
+        self._generation = -1  # The generation of `index` for which the two caches below are valid.
         self._grants: dict[User, Grants] = {}
-        self._nodes: dict[User, str] = {}
+        self._nodes: dict[User, str] = {}  # The node name of each kubelet user; "" for other users.
         self.node_pods = NodePods()
-        self._node_authorizer = NodeAuthorizer(node_rules(), latest or _nothing, self.node_pods)
+        self._node_authorizer = NodeAuthorizer(system_node_rules(), latest or _no_object, self.node_pods)
 
     def authorize(self, user: User, request: Request) -> None:
-        """ForbiddenError, in upstream's words, if the user may not do what it asks."""
+        """Raises ForbiddenError if the user is not allowed to send the request."""
         if MASTERS in user.groups:
             return
         grants = self.grants(user)
-        why = ""
+        node_reason = ""
         if node := self._nodes[user]:
-            found = self._node_authorizer.refusal(node, request)
-            if found is None:
+            denial = self._node_authorizer.denial_reason(node, request)
+            if denial is None:
                 return
-            why = found
+            node_reason = denial
         resource = request.resource
+        # A cached lookup allows the request. Only a denied request needs `decide`, for the error message.
         names = grants.names(request.verb, resource.group, resource.plural, request.subresource, namespace_of(request))
         if names is None or (names and name_of(request) in names):
             return
         attributes = attributes_of(request)
-        reasons = [reason for reason in (why, grants.decide(attributes).reason) if reason]
-        raise refusal(user, attributes, "\n".join(reasons))
+        reasons = [reason for reason in (node_reason, grants.decide(attributes).reason) if reason]
+        raise forbidden_error(user, attributes, "\n".join(reasons))
 
     def decide(self, user: User, attributes: Attributes) -> Decision:
-        """The decision and its reason: for access reviews, paths that are no resources, and the audit log."""
+        """Returns the decision with its reason, for access reviews, non-resource URLs and the audit log."""
         if MASTERS in user.groups:
             return Decision(True)
-        grants, why = self.grants(user), ""
+        grants = self.grants(user)
+        node_reason = ""
         if (node := self._nodes[user]) and not attributes.path:
-            found = self._node_authorizer.refusal(node, request_of(attributes))
-            if found is None:
+            denial = self._node_authorizer.denial_reason(node, request_of(attributes))
+            if denial is None:
                 return Decision(True)
-            why = found
+            node_reason = denial
         decision = grants.decide(attributes)
-        if decision.allowed or not why:
+        if decision.allowed or not node_reason:
             return decision
-        return Decision(False, "\n".join(reason for reason in (why, decision.reason) if reason))
+        return Decision(False, "\n".join(reason for reason in (node_reason, decision.reason) if reason))
 
     def rules(self, user: User, namespace: str) -> tuple[list[Rule], list[str]]:
-        """The rules that apply to a user in a namespace, and the errors met while looking for them."""
+        """Returns the rules that apply to a user in a namespace, and any errors from resolving them."""
         grants = self.grants(user)
         return grants.rules(namespace), grants.errors(namespace)
 
@@ -168,8 +179,8 @@ class AllowAll(Authorizer):
         return Decision(True)
 
 
-class Known(msgspec.Struct, frozen=True):
-    """What mutating webhooks have made of an object that is to replace `old`."""
+class WebhookResult(msgspec.Struct, frozen=True):
+    """The cached `result` of calling the mutating webhooks for an update from `old` to `obj`."""
 
     obj: Object
     old: Object | None
@@ -177,17 +188,17 @@ class Known(msgspec.Struct, frozen=True):
 
 
 class RequestContext:
-    """One request, its user, and the warnings gathered so far."""
+    """One request, its authenticated user, and the warnings collected so far."""
 
-    __slots__ = ("known", "owners_are_known", "request", "sim", "user", "warnings")
+    __slots__ = ("managed_fields_updated", "request", "sim", "user", "warnings", "webhook_results")
 
     def __init__(self, sim: Simulation, request: Request, user: User) -> None:
         self.sim = sim
         self.request = request
         self.user = user
         self.warnings: list[str] = []
-        self.known: list[Known] = []  # The answers of mutating webhooks so far.
-        self.owners_are_known = False  # Server-side apply has already written managedFields.
+        self.webhook_results: list[WebhookResult] = []  # Kept across the retries of an update.
+        self.managed_fields_updated = False  # Server-side apply has already written managedFields.
 
     @property
     def by(self) -> str:
@@ -195,7 +206,7 @@ class RequestContext:
         return self.request.user_agent or self.user.name
 
 
-def node_rules() -> tuple[Rule, ...]:
+def system_node_rules() -> tuple[Rule, ...]:
     """The rules of the ClusterRole system:node in the bootstrap policy, even if the object has been changed."""
     role = next(obj for _, obj in bootstrap_objects() if obj["metadata"]["name"] == "system:node")
     return rules_of(role)
@@ -208,5 +219,5 @@ def request_of(attributes: Attributes) -> Request:
     return Request(attributes.verb, resource, attributes.namespace, attributes.name, attributes.subresource)
 
 
-def _nothing(_resource: Resource, _name: str, _namespace: str) -> Stored | None:
+def _no_object(_resource: Resource, _name: str, _namespace: str) -> Stored | None:
     return None

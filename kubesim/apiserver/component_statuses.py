@@ -1,8 +1,9 @@
-"""ComponentStatuses: the health of the other control plane components, computed at every request and never stored.
+"""ComponentStatuses: the health of the other control plane components, computed per request and never stored.
 
-The real server dials the health ports of its neighbours on its own machine. Ours looks at what these programs
-themselves show: a scheduler or controller manager that is alive renews its Lease, and etcd has just answered.
-Deprecated since v1.19, still in use. Upstream: pkg/registry/core/componentstatus.
+The real server probes their health ports on localhost. Here the scheduler and the controller manager are healthy if
+their leader election Lease is current, and etcd is always reported as healthy. The API is deprecated since v1.19.
+
+Upstream: pkg/registry/core/componentstatus.
 """
 
 from __future__ import annotations
@@ -11,23 +12,23 @@ from kubesim.api.errors import MethodNotSupportedError, NotFoundError
 from kubesim.api.resources import COMPONENT_STATUSES, LEASES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response
-from kubesim.apiserver.selection import Selection
+from kubesim.apiserver.selection import SelectionPredicate
 from kubesim.apiserver.server import UNKNOWN_METHOD, ApiServer
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import parse_timestamp_ns
 
-# Component → its Lease in kube-system and the port where it would be dialled.
+# Component → its Lease in kube-system, and its health port for error messages.
 LEADERS = {"scheduler": ("kube-scheduler", 10259), "controller-manager": ("kube-controller-manager", 10257)}
 ETCD = "etcd-0"
 
 
 def is_component_status(resource: Resource) -> bool:
-    """Whether a request is about them."""
+    """Whether the resource is `componentstatuses`."""
     return resource == COMPONENT_STATUSES
 
 
-def answer_component_status(server: ApiServer, request: Request) -> Response:
-    """One of them, or all."""
+def handle_component_status(server: ApiServer, request: Request) -> Response:
+    """Handles a get or list of ComponentStatuses."""
     server.authorize(server.authenticate(request.credential), request)
     if request.verb == "get":
         if request.name not in (ETCD, *LEADERS):
@@ -35,21 +36,21 @@ def answer_component_status(server: ApiServer, request: Request) -> Response:
         return Response(200, _status(server, request.name))
     if request.verb != "list":
         raise MethodNotSupportedError(UNKNOWN_METHOD)
-    matches = Selection(request.resource, "", request.options).matches
+    matches = SelectionPredicate(request.resource, "", request.options).matches
     statuses = [_status(server, name) for name in (*LEADERS, ETCD)]
     return Response(200, items=[stored for stored in statuses if matches is None or matches(stored.object)])
 
 
 def _status(server: ApiServer, name: str) -> Stored:
-    problem = _problem(server, *LEADERS[name]) if name in LEADERS else ""
+    problem = _health_error(server, *LEADERS[name]) if name in LEADERS else ""
     condition: Object = {"type": "Healthy", "status": "False" if problem else "True", "message": problem or "ok"}
     metadata: Object = {"name": name}
     head = {"kind": COMPONENT_STATUSES.kind, "apiVersion": COMPONENT_STATUSES.api_version, "metadata": metadata}
     return Stored(0, {**head, "conditions": [condition]})
 
 
-def _problem(server: ApiServer, lease_name: str, port: int) -> str:
-    """Why a component seems unhealthy; "" if it is healthy."""
+def _health_error(server: ApiServer, lease_name: str, port: int) -> str:
+    """Returns why a component is unhealthy, or "" if it is healthy."""
     stored = server.latest(LEASES, lease_name, "kube-system")
     spec = (stored.object.get("spec") or {}) if stored is not None else {}
     renewed = spec.get("renewTime")

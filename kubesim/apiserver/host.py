@@ -1,7 +1,6 @@
-"""The interface of an apiserver for its parts.
+"""The interface of `ApiServer` for the modules that it is built from, which cannot import it without a cycle.
 
-The server is put together from them, so they do not import it. Upstream: GenericAPIServer in
-k8s.io/apiserver/pkg/server, which its post-start hooks are handed.
+Upstream: GenericAPIServer in k8s.io/apiserver/pkg/server.
 """
 
 from __future__ import annotations
@@ -17,8 +16,8 @@ from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.sim import Simulation
 
 
-class Host(Peers, Protocol):
-    """One apiserver, as its parts see it."""
+class ServerInterface(Peers, Protocol):
+    """The parts of `ApiServer` that bootstrapping, aggregation and CRD serving use."""
 
     sim: Simulation
     name: str
@@ -38,13 +37,13 @@ class Host(Peers, Protocol):
         shares: Registry | None = None,
         custom: CustomKind | None = None,
     ) -> Registry:
-        """A registry with the server's admission and etcd."""
+        """Creates a registry that uses the server's admission plugins and etcd client."""
         ...
 
     async def install_custom(self, definition: Object) -> None:
-        """Serves the kind of a definition, or updates how it is served."""
+        """Starts serving a CRD's resource, or applies a change of the CRD."""
         ...
 
     def remove_custom(self, name: str) -> None:
-        """Stops serving the kind of the definition PLURAL.GROUP."""
+        """Stops serving the resource of the CRD named PLURAL.GROUP."""
         ...

@@ -23,37 +23,38 @@ PREFERRED = ("InternalIP", "ExternalIP", "Hostname", "InternalDNS", "ExternalDNS
 
 
 class DialError(Exception):
-    """The kubelet (or the Pod behind it) was not reached: `dial tcp IP:PORT: connect: connection refused`."""
+    """The kubelet or Pod could not be reached: `dial tcp IP:PORT: connect: connection refused`."""
 
 
 class KubeletClient:
-    """Reaches every kubelet of the cluster; `node` finds Node objects."""
+    """The API server's client for all kubelets. `node` looks up a Node by name."""
 
     def __init__(self, sim: Simulation, source: str, node: Callable[[str], Stored | None]) -> None:
         self._network = sim.network
         self._source = source
         self._node = node
-        # Calls a kubelet that is not simulated, if the cluster is served; None from it: there is none.
+        # Set in a served cluster, to call a real kubelet. It returns None if the node is simulated.
         self.outside: Callable[[str, KubeletCall], Awaitable[Session | None]] | None = None
 
     def address(self, node: str) -> str:
-        """IP:PORT of a node's kubelet; an ApiError if the Node is not there or has no address."""
+        """Returns IP:PORT of a node's kubelet. Raises ApiError if the Node does not exist or has no address."""
         stored = self._node(node)
         if stored is None:
             raise not_found(NODES, node)
         status = stored.object.get("status") or {}
-        known = status.get("addresses") or []
+        addresses = status.get("addresses") or []
         port = ((status.get("daemonEndpoints") or {}).get("kubeletEndpoint") or {}).get("Port") or DEFAULT_PORT
-        for wanted in PREFERRED:
-            for entry in known:
-                if entry.get("type") == wanted and entry.get("address"):
+        for address_type in PREFERRED:
+            for entry in addresses:
+                if entry.get("type") == address_type and entry.get("address"):
                     return f"{entry['address']}:{port}"
-        shown = " ".join(f"{{{entry.get('type')} {entry.get('address')}}}" for entry in known)
-        raise ApiError(f"no preferred addresses found; known addresses: [{shown}]")
+        listed = " ".join(f"{{{entry.get('type')} {entry.get('address')}}}" for entry in addresses)
+        raise ApiError(f"no preferred addresses found; known addresses: [{listed}]")
 
     async def call(self, node: str, address: str, call: KubeletCall) -> Session:
-        """Calls the kubelet of `node`; DialError if it is not reached, KubeletError if it refuses."""
-        network, target = self._network, f"kubelet/{node}"
+        """Calls the kubelet of `node`. Raises DialError if it is unreachable, and KubeletError for its errors."""
+        network = self._network
+        target = f"kubelet/{node}"
         if self.outside is not None and (real := await self.outside(node, call)) is not None:
             return real
         if network.refuses(self._source, target):
@@ -72,7 +73,9 @@ class KubeletClient:
 
 def url(address: str, path: str, query: Mapping[str, object]) -> str:
     """The URL of a call as errors show it, with sorted parameters."""
-    pairs = [(name, value) for name, values in sorted(query.items())
-             for value in (values if isinstance(values, list) else [values])]  # fmt: skip
+    pairs: list[tuple[str, object]] = []
+    for name, value in sorted(query.items()):
+        values = value if isinstance(value, list) else [value]
+        pairs += [(name, item) for item in values]
     text = f"https://{address}/{path}"
     return f"{text}?{urlencode(pairs)}" if pairs else text

@@ -10,7 +10,7 @@ Value = TypeVar("Value")
 
 
 class Memo(Generic[Key, Value]):
-    """At most `size` entries."""
+    """A FIFO cache with at most `size` entries."""
 
     def __init__(self, size: int = 1024) -> None:
         self._size = size

@@ -1,7 +1,9 @@
-"""Reviews: objects that are posted and answered at once, and never stored.
+"""The review APIs: create-only resources whose result is returned in `status` and never stored.
 
-SubjectAccessReview and its kin ask the authorizer; SelfSubjectReview repeats what authentication found, TokenReview
-asks it. Left out: field and label selectors of access reviews.
+The access and rules reviews (`kubectl auth can-i`) query the authorizer. SelfSubjectReview (`kubectl auth whoami`)
+returns the authenticated user, and TokenReview authenticates a token.
+
+Left out: field and label selectors in access reviews.
 Upstream: pkg/registry/{authorization,authentication}, pkg/apis/authorization/validation.
 """
 
@@ -16,11 +18,12 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid as invalid_field
 from kubesim.api.wire import BearerToken, Request, Response
 from kubesim.apiserver.auth.attributes import Attributes
-from kubesim.apiserver.auth.rbac import object_of
+from kubesim.apiserver.auth.policy_rule import object_of
 from kubesim.apiserver.auth.users import BadTokenError, User
 from kubesim.apiserver.server import UNKNOWN_METHOD, ApiServer
 
-AUTHORIZATION, AUTHENTICATION = "authorization.k8s.io", "authentication.k8s.io"
+AUTHORIZATION = "authorization.k8s.io"
+AUTHENTICATION = "authentication.k8s.io"
 BOTH = "cannot be specified in combination with resourceAttributes"
 NEITHER = "exactly one of nonResourceAttributes or resourceAttributes must be specified"
 
@@ -30,8 +33,8 @@ def is_review(resource: Resource) -> bool:
     return resource.verbs == ("create",) and resource.group in (AUTHORIZATION, AUTHENTICATION)
 
 
-def answer_review(server: ApiServer, request: Request) -> Response:
-    """The review with the answer in its status."""
+def handle_review(server: ApiServer, request: Request) -> Response:
+    """Handles the create of a review, and returns the review with the result in its status."""
     resource = request.resource
     user = server.authenticate(request.credential)
     server.authorize(user, request)
@@ -42,7 +45,7 @@ def answer_review(server: ApiServer, request: Request) -> Response:
     warnings = server.schema.check(resource, request.body, request.options.field_validation or "Warn")
     body = {name: value for name, value in request.body.items() if name not in ("status", "metadata")}
     metadata: Object = {name: value for name, value in (request.body.get("metadata") or {}).items() if value}
-    status = ANSWERS[resource.plural](server, user, request, metadata)
+    status = HANDLERS[resource.plural](server, user, request, metadata)
     head = {"kind": resource.kind, "apiVersion": resource.api_version, "metadata": metadata}
     return Response(201, status={**head, **body, "status": status}, warnings=tuple(warnings))
 
@@ -54,30 +57,37 @@ def _spec(request: Request) -> Object:
 
 def _self_access(server: ApiServer, user: User, request: Request, metadata: Object) -> Object:
     spec = _spec(request)
-    _refuse(request, _one_kind(spec) + _no_metadata(metadata))
-    return _access(server, user, spec)
+    _raise_if_invalid(request, _validate_attributes(spec) + _validate_empty_metadata(metadata))
+    return _access_status(server, user, spec)
 
 
 def _subject_access(server: ApiServer, _user: User, request: Request, metadata: Object) -> Object:
     spec = _spec(request)
-    _refuse(request, _one_kind(spec) + _has_subject(spec) + _no_metadata(metadata))
-    return _access(server, _subject(spec), spec)
+    _raise_if_invalid(
+        request, _validate_attributes(spec) + _validate_subject(spec) + _validate_empty_metadata(metadata)
+    )
+    return _access_status(server, _subject(spec), spec)
 
 
 def _local_access(server: ApiServer, _user: User, request: Request, metadata: Object) -> Object:
-    spec, namespace = _spec(request), request.namespace
+    spec = _spec(request)
+    namespace = request.namespace
     if metadata.setdefault("namespace", namespace) != namespace:
         raise BadRequestError("the namespace of the provided object does not match the namespace sent on the request")
     rest = {name: value for name, value in metadata.items() if name != "namespace"}
-    problems = _one_kind(spec) + _has_subject(spec) + _no_metadata(rest, "must be empty except for namespace")
-    wanted = (spec.get("resourceAttributes") or {}).get("namespace", "")
-    if spec.get("resourceAttributes") is not None and wanted != namespace:
-        words = "must match metadata.namespace"
-        problems.append(invalid_field("spec.resourceAttributes.namespace", wanted, words))
-    if (other := spec.get("nonResourceAttributes")) is not None:
-        problems.append(invalid_field("spec.nonResourceAttributes", other, "disallowed on this kind of request"))
-    _refuse(request, problems)
-    return _access(server, _subject(spec), spec)
+    problems = (
+        _validate_attributes(spec)
+        + _validate_subject(spec)
+        + _validate_empty_metadata(rest, "must be empty except for namespace")
+    )
+    requested = (spec.get("resourceAttributes") or {}).get("namespace", "")
+    if spec.get("resourceAttributes") is not None and requested != namespace:
+        message = "must match metadata.namespace"
+        problems.append(invalid_field("spec.resourceAttributes.namespace", requested, message))
+    if (non_resource := spec.get("nonResourceAttributes")) is not None:
+        problems.append(invalid_field("spec.nonResourceAttributes", non_resource, "disallowed on this kind of request"))
+    _raise_if_invalid(request, problems)
+    return _access_status(server, _subject(spec), spec)
 
 
 def _subject(spec: Object) -> User:
@@ -85,7 +95,7 @@ def _subject(spec: Object) -> User:
     return User(spec.get("user") or "", tuple(spec.get("groups") or ()), spec.get("uid") or "", extra)
 
 
-def _access(server: ApiServer, user: User, spec: Object) -> Object:
+def _access_status(server: ApiServer, user: User, spec: Object) -> Object:
     decision = server.authorizer.decide(user, _attributes(spec))
     status: Object = {"allowed": decision.allowed}
     if decision.reason:
@@ -96,37 +106,38 @@ def _access(server: ApiServer, user: User, spec: Object) -> Object:
 
 
 def _attributes(spec: Object) -> Attributes:
-    other: Object | None = spec.get("nonResourceAttributes")
-    if other is not None:
-        return Attributes(other.get("verb", ""), path=other.get("path", "") or "/")
-    wanted: Object = spec.get("resourceAttributes") or {}
+    non_resource: Object | None = spec.get("nonResourceAttributes")
+    if non_resource is not None:
+        return Attributes(non_resource.get("verb", ""), path=non_resource.get("path", "") or "/")
+    requested: Object = spec.get("resourceAttributes") or {}
     fields = ("verb", "namespace", "group", "resource", "subresource", "name")
-    return Attributes(*(wanted.get(field) or "" for field in fields))
+    return Attributes(*(requested.get(field) or "" for field in fields))
 
 
-def _refuse(request: Request, problems: list[FieldError]) -> None:
+def _raise_if_invalid(request: Request, problems: list[FieldError]) -> None:
     if problems:
-        # The server's own form of the object has lost its kind: upstream's message has none either.
+        # Upstream's message has no kind, because its internal type has none.
         raise invalid(Resource(request.resource.group, "", "", request.resource.plural), "", problems)
 
 
-def _one_kind(spec: Object) -> list[FieldError]:
-    resource, other = spec.get("resourceAttributes"), spec.get("nonResourceAttributes")
-    if resource is not None and other is not None:
-        return [invalid_field("spec.nonResourceAttributes", other, BOTH)]
-    if resource is None and other is None:
+def _validate_attributes(spec: Object) -> list[FieldError]:
+    resource = spec.get("resourceAttributes")
+    non_resource = spec.get("nonResourceAttributes")
+    if resource is not None and non_resource is not None:
+        return [invalid_field("spec.nonResourceAttributes", non_resource, BOTH)]
+    if resource is None and non_resource is None:
         return [invalid_field("spec.resourceAttributes", None, NEITHER)]
     return []
 
 
-def _has_subject(spec: Object) -> list[FieldError]:
+def _validate_subject(spec: Object) -> list[FieldError]:
     if spec.get("user") or spec.get("groups"):
         return []
     return [invalid_field("spec.user", "", "at least one of user or group must be specified")]
 
 
-def _no_metadata(metadata: Object, words: str = "must be empty") -> list[FieldError]:
-    return [invalid_field("metadata", metadata, words)] if metadata else []
+def _validate_empty_metadata(metadata: Object, message: str = "must be empty") -> list[FieldError]:
+    return [invalid_field("metadata", metadata, message)] if metadata else []
 
 
 def _self_rules(server: ApiServer, user: User, request: Request, _metadata: Object) -> Object:
@@ -151,7 +162,8 @@ def _self_review(server: ApiServer, user: User, _request: Request, metadata: Obj
 
 def _token_review(server: ApiServer, _user: User, request: Request, _metadata: Object) -> Object:
     spec = _spec(request)
-    token, audiences = spec.get("token") or "", tuple(spec.get("audiences") or ())
+    token = spec.get("token") or ""
+    audiences = tuple(spec.get("audiences") or ())
     if not token:
         raise BadRequestError("token is required for TokenReview in authentication")
     try:
@@ -174,7 +186,7 @@ def user_info(user: User) -> Object:
     return info
 
 
-ANSWERS: dict[str, Callable[[ApiServer, User, Request, Object], Object]] = {
+HANDLERS: dict[str, Callable[[ApiServer, User, Request, Object], Object]] = {
     "selfsubjectaccessreviews": _self_access,
     "subjectaccessreviews": _subject_access,
     "localsubjectaccessreviews": _local_access,

@@ -1,4 +1,4 @@
-"""The table of handlers, by verb, resource and subresource.
+"""The routing table: maps a resource, subresource and verb to its handler.
 
 Upstream builds the same table in k8s.io/apiserver/pkg/endpoints/installer.go.
 """
@@ -13,19 +13,13 @@ from kubesim.apiserver.registry.patch import patch, patch_status
 from kubesim.apiserver.registry.registry import Handler
 from kubesim.apiserver.registry.update import update, update_status
 from kubesim.apiserver.subresources.binding import bind
-from kubesim.apiserver.subresources.connect import (
-    Connector,
-    attach,
-    execute,
-    forward_port,
-    proxy_to_node,
-    proxy_to_pod,
-    proxy_to_service,
-    read_log,
-)
+from kubesim.apiserver.subresources.connect import Connector
 from kubesim.apiserver.subresources.ephemeral_containers import patch_ephemeral, update_ephemeral
 from kubesim.apiserver.subresources.eviction import evict
+from kubesim.apiserver.subresources.exec_attach import attach, execute, forward_port
 from kubesim.apiserver.subresources.finalize import finalize
+from kubesim.apiserver.subresources.log import read_log
+from kubesim.apiserver.subresources.proxy import proxy_to_node, proxy_to_pod, proxy_to_service
 from kubesim.apiserver.subresources.resize import patch_resize, update_resize
 from kubesim.apiserver.subresources.scale import get_scale, patch_scale, update_scale
 
@@ -50,7 +44,7 @@ SUBRESOURCES: dict[str, dict[str, Handler]] = {
     "ephemeralcontainers": {"get": get, "update": update_ephemeral, "patch": patch_ephemeral},
     "resize": {"get": get, "update": update_resize, "patch": patch_resize},
 }
-# (plural, subresource) → what connects to it; all verbs that discovery names.
+# (plural, subresource) → the function that opens the connection, for any verb.
 CONNECTORS: dict[tuple[str, str], Connector] = {
     ("pods", "log"): read_log,
     ("pods", "exec"): execute,
@@ -64,12 +58,12 @@ STREAMING = ("exec", "attach", "portforward")
 
 
 def connector_of(resource: Resource, subresource: str) -> Connector | None:
-    """The function that connects to a subresource; None if it has no connections."""
+    """Returns the function that connects to a subresource, or None if it is not a connect subresource."""
     return None if resource.group else CONNECTORS.get((resource.plural, subresource))
 
 
 def routes_of(resource: Resource) -> dict[RouteKey, Handler]:
-    """The handlers of a resource for all verbs but watch."""
+    """Returns the handlers of a resource for all verbs except watch."""
     routes: dict[RouteKey, Handler] = {
         (resource.group, resource.plural, "", verb): handler for verb, handler in MAIN.items() if verb in resource.verbs
     }

@@ -1,6 +1,6 @@
 """The objects that a list or watch selects, by namespace, label selector and field selector.
 
-A field selector (`spec.nodeName=node-1,status.phase!=Running`) knows only = (or ==) and !=, and only the fields that a
+A field selector (`spec.nodeName=node-1,status.phase!=Running`) supports only =, == and !=, and only the fields that the
 kind declares (`Resource.selectable_fields`). Commas, equals signs and backslashes in a value are escaped with a
 backslash.
 Upstream: SelectionPredicate in k8s.io/apiserver/pkg/storage, k8s.io/apimachinery/pkg/fields/selector.go, and
@@ -10,7 +10,7 @@ ToSelectableFields of each registry strategy.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import Any
 
@@ -23,20 +23,20 @@ from kubesim.api.wire import Options
 from kubesim.apiserver.watcher import Matches
 
 FIELD_NAME, FIELD_NAMESPACE = METADATA_FIELDS
-# The errors for other fields: of kinds that support some fields of their own, and of all others.
-_OWN_REFUSAL = "field label not supported: {}"
-_COMMON_REFUSAL = f'"{{}}" is not a known field selector: only "{FIELD_NAME}", "{FIELD_NAMESPACE}"'
+# The errors for an unsupported field: the first for kinds with additional selectable fields, the second for the rest.
+_UNSUPPORTED_LABEL = "field label not supported: {}"
+_UNKNOWN_SELECTOR = f'"{{}}" is not a known field selector: only "{FIELD_NAME}", "{FIELD_NAMESPACE}"'
 
-# What a field reads as when it is absent and is not a string.
+# The value of an absent field that is not a string.
 _ABSENT = {"spec.unschedulable": "false", "spec.hostNetwork": "false", "status.replicas": "0"}
 
 FieldRequirement = tuple[str, str, str]
 
 
-class Selection:
-    """The parsed selectors of one request. `matches` is None when everything in the namespace is asked for."""
+class SelectionPredicate:
+    """The parsed selectors of one request. `matches` is None if there are no selectors."""
 
-    def __init__(self, resource: Resource, namespace: str, options: Options, refusal: str = "") -> None:
+    def __init__(self, resource: Resource, namespace: str, options: Options, error_format: str = "") -> None:
         self.namespace = namespace if resource.namespaced else ""
         self._namespaced = resource.namespaced
         try:
@@ -45,30 +45,31 @@ class Selection:
             _check_labels(labels)
         except ValueError as error:
             raise BadRequestError(str(error)) from None
-        if complaint := self.fields.unsupported(resource, refusal):
-            raise BadRequestError(complaint)
+        if message := self.fields.unsupported(resource, error_format):
+            raise BadRequestError(message)
         self.matches = _compile(labels, self.fields)
         self.index_key = self._index_key(resource)
 
     def _index_key(self, resource: Resource) -> tuple[str, str] | None:
-        """The indexed field of which only one value is asked for, if there is one."""
+        """Returns (path, value) if the selector requires an exact match on an indexed field."""
         for path in resource.indexed_fields:
             value = self.fields.exact_value(path)
             if value is not None:
                 return path, value
         return None
 
-    def only_key(self) -> str | None:
-        """The key of the only object that can match, if its name is selected, as by a kubelet that watches its Node."""
+    def matches_single(self) -> str | None:
+        """Returns the only key that can match if the selector names one object, as a kubelet's does for its Node."""
         name = self.fields.exact_value(FIELD_NAME)
         if name is None or not self._namespaced:
             return name
         namespace = self.namespace or self.fields.exact_value(FIELD_NAMESPACE)
         return f"{namespace}/{name}" if namespace else None
 
-    def full_match(self) -> Matches | None:
-        """As `matches`, but also checks the namespace, for watchers that are indexed by a field."""
-        namespace, matches = self.namespace, self.matches
+    def matches_with_namespace(self) -> Matches | None:
+        """Like `matches`, but also checks the namespace, which dispatching by an indexed field does not."""
+        namespace = self.namespace
+        matches = self.matches
         if not namespace or self.index_key is None:
             return matches
 
@@ -79,15 +80,16 @@ class Selection:
 
 
 def _check_labels(labels: Selector) -> None:
-    """ValueError if a key or value could not be one of a label: the selector would never match."""
+    """Raises ValueError if a key or value is not valid for a label."""
     for requirement in labels.requirements:
-        where, text, problems = "<nil>", requirement.key, qualified_name(requirement.key)
-        for index, value in enumerate(() if problems else requirement.values):
-            if problems := label_value(value):
-                where, text = f"values[{index}][{requirement.key}]", value
-                break
-        if problems:
-            raise ValueError(f'unable to parse requirement: {where}: Invalid value: "{text}": {"; ".join(problems)}')
+        _check_label_part("<nil>", requirement.key, qualified_name(requirement.key))
+        for index, value in enumerate(requirement.values):
+            _check_label_part(f"values[{index}][{requirement.key}]", value, label_value(value))
+
+
+def _check_label_part(path: str, text: str, problems: Sequence[str]) -> None:
+    if problems:
+        raise ValueError(f'unable to parse requirement: {path}: Invalid value: "{text}": {"; ".join(problems)}')
 
 
 def _compile(labels: Selector, fields: FieldSelector) -> Matches | None:
@@ -120,33 +122,33 @@ class FieldSelector:
         return True
 
     def exact_value(self, path: str) -> str | None:
-        """The only value that the field can have in an object that matches, if there is one."""
+        """Returns the value that the selector requires for a field, if any."""
         for found, op, value in self.requirements:
             if found == path and op == "=":
                 return value
         return None
 
-    def unsupported(self, resource: Resource, refusal: str = "") -> str | None:
-        """Upstream's error if the kind does not support one of the fields; `refusal` if the kind has its own."""
+    def unsupported(self, resource: Resource, error_format: str = "") -> str | None:
+        """Returns the error message if the kind does not support one of the fields. `error_format` overrides it."""
         special = bool(resource.selectable_fields) or resource.custom
         common = (FIELD_NAME,) if special and not resource.namespaced else METADATA_FIELDS
         for path, _, _ in self.requirements:
             if path not in common and path not in resource.selectable_fields:
-                return (refusal or (_OWN_REFUSAL if special else _COMMON_REFUSAL)).format(path)
+                return (error_format or (_UNSUPPORTED_LABEL if special else _UNKNOWN_SELECTOR)).format(path)
         return None
 
     def __str__(self) -> str:
         return ",".join(f"{path}{op}{_escape(value)}" for path, op, value in self.requirements)
 
 
-@lru_cache(256)  # A watch asks for what its list did, and again whenever it ends.
+@lru_cache(256)  # A client repeats its list's selector in every watch.
 def parse_field_selector(text: str) -> FieldSelector:
-    """From the text of a query. ValueError if it does not parse."""
-    return FieldSelector(tuple(_requirement(term, text) for term in _split(text) if term))
+    """Parses the `fieldSelector` query parameter. Raises ValueError if it is malformed."""
+    return FieldSelector(tuple(_parse_requirement(term, text) for term in _split(text) if term))
 
 
 def field_reader(path: str) -> Callable[[dict[str, Any]], str]:
-    """A function that reads a field of an object as a selector sees it: always a string."""
+    """Returns a function that reads a field of an object as a string, for comparison with a selector."""
     if path == "source":
         return _event_source
     names = tuple(path.split("."))
@@ -175,7 +177,7 @@ def _split(text: str) -> list[str]:
     return [term.strip() for term in re.findall(r"(?:\\.|[^\\,])+", text)]
 
 
-def _requirement(term: str, text: str) -> FieldRequirement:
+def _parse_requirement(term: str, text: str) -> FieldRequirement:
     match = re.fullmatch(r"((?:\\.|[^\\=!])*)(==|!=|=)(.*)", term, re.DOTALL)
     if match is None:
         raise ValueError(f"invalid selector: '{text}'; can't understand '{term}'")
@@ -189,7 +191,8 @@ def _escape(value: str) -> str:
 def _unescape(value: str) -> str:
     if not re.search(r"[\\,=]", value):
         return value
-    text, escaped = "", False
+    text = ""
+    escaped = False
     for character in value:
         if escaped and character not in "\\,=":
             raise ValueError(f"invalid field selector: invalid escape sequence: \\{character}")

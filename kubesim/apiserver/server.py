@@ -1,11 +1,11 @@
-"""The apiserver: routes each request through its steps.
+"""The API server: authenticates and authorizes each request, and routes it to its handler.
 
-handle():  authentication → authorization → the handler of (resource, subresource, verb): decoding, mutating
-admission, the strategy's preparation, validation, validating admission, storage.
-watch():   the same up to authorization, then a stream out of the watch cache.
+`handle` serves all verbs except watch. The handlers are in registry/ and subresources/; those that write run decoding,
+mutating admission, validation and validating admission before storage. `watch` returns a stream from the watch cache,
+and `connect` opens a session to a kubelet.
 
-Everything is generic: a kind is a row of `kubesim.api.resources` and, where it has rules of its own, a file in
-kinds/. HTTP is an adapter in front of this, as the in-process transport is.
+The server is generic: a kind is a row in `kubesim.api.resources`, plus a file in kinds/ if it has specific rules. HTTP
+and the in-process transport are both adapters in front of this class.
 
 Upstream: k8s.io/apiserver/pkg/server, pkg/controlplane.
 """
@@ -50,12 +50,12 @@ from kubesim.apiserver.admission.chain import AdmissionChain
 from kubesim.apiserver.admission.review import options_kind
 from kubesim.apiserver.aggregation import Aggregation
 from kubesim.apiserver.auth.attributes import attributes_of
-from kubesim.apiserver.auth.guards import guards
+from kubesim.apiserver.auth.guards import authorizing_plugins
 from kubesim.apiserver.auth.policy import bootstrap_objects
 from kubesim.apiserver.auth.rbac import RBAC_KINDS, RbacIndex
 from kubesim.apiserver.auth.service_account_tokens import ServiceAccountTokens
 from kubesim.apiserver.auth.users import User
-from kubesim.apiserver.boot import follow, follow_pods, store_boot_objects, store_system_namespaces
+from kubesim.apiserver.boot import store_boot_objects, store_system_namespaces, sync_node_pods, sync_rbac_index
 from kubesim.apiserver.crd.catalogue import Catalogue
 from kubesim.apiserver.crd.custom_object import custom_kind, custom_registries, version_of, with_defaults
 from kubesim.apiserver.crd.serving import Definitions
@@ -63,37 +63,36 @@ from kubesim.apiserver.decoding import Decoder
 from kubesim.apiserver.kinds.builtin import kind_of
 from kubesim.apiserver.kinds.columns import Kind
 from kubesim.apiserver.kubelet_client import KubeletClient
-from kubesim.apiserver.registry.get import catch_up
+from kubesim.apiserver.registry.get import wait_until_fresh
 from kubesim.apiserver.registry.registry import CustomKind, Handler, Registry
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.registry.watch import watch
 from kubesim.apiserver.routes import STREAMING, RouteKey, connector_of, routes_of
 from kubesim.apiserver.storage import NO_KEY, OutdatedError
-from kubesim.apiserver.subresources.connect import Connecting
+from kubesim.apiserver.subresources.connect import ConnectRequest
 from kubesim.etcd.client import EtcdClient
 from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.messages import RangeRequest
 from kubesim.sim import Simulation, Tasks
 
-# What admission plugins look up.
-LOOKED_AT = (NAMESPACES, SERVICE_ACCOUNTS, PRIORITY_CLASSES, LIMIT_RANGES, RESOURCE_QUOTAS, RUNTIME_CLASSES)
+# The resources that admission plugins read.
+ADMISSION_RESOURCES = (NAMESPACES, SERVICE_ACCOUNTS, PRIORITY_CLASSES, LIMIT_RANGES, RESOURCE_QUOTAS, RUNTIME_CLASSES)
 BOOKMARK_SECONDS = 60.0
 ETCD_RETRY_SECONDS = 1.0
 UNKNOWN_RESOURCE = "the server could not find the requested resource"
 UNKNOWN_METHOD = "the server does not allow this method on the requested resource"
 
 
-Answer = Callable[[Request], Coroutine[Any, Any, Response]]
-Measure = Callable[[Answer, Request], Coroutine[Any, Any, Response]]
+RequestHandler = Callable[[Request], Coroutine[Any, Any, Response]]
+Middleware = Callable[[RequestHandler, Request], Coroutine[Any, Any, Response]]
 
 
 class ApiServer:
-    """One apiserver on one etcd. `start` before anything else.
+    """One API server on one etcd cluster. Call `start` before sending requests.
 
-    `plugins` are the admission plugins in order;
-    `resources` are the kinds that it serves. `writes_policy`: the bootstrap roles and bindings are stored as objects,
-    and so is what the server says about itself; else the authorizer only knows the roles. `trust` is what tokens are
-    signed with. `run_metrics_server` starts the program behind an APIService of metrics-server (see `Aggregation`).
+    `plugins` are the admission plugins in order, and `resources` the resources to serve. With `writes_policy`, the
+    bootstrap roles and bindings and other system objects are stored in etcd; otherwise the policy exists only in the
+    authorizer. `trust` has the key that signs ServiceAccount tokens. For `run_metrics_server`, see `Aggregation`.
     """
 
     def __init__(
@@ -114,7 +113,7 @@ class ApiServer:
         self.name = name
         self.schema = schema or Schema.load()
         self.registries: dict[tuple[str, str], Registry] = {}
-        self.measure: Measure | None = None  # Answers a request by way of what it is given, and counts it.
+        self.measure: Middleware | None = None  # Wraps every request to record metrics, if set.
         self._etcd = etcd
         self._address = address
         self._writes_policy = writes_policy
@@ -127,14 +126,14 @@ class ApiServer:
             self.all_latest,
             self.replace,
             self._authorizer.authorize,
-            self._served,
+            self._served_resources,
             self.schema,
             self._kind_of,
         )
-        self._plugins = [make(context) for make in plugins] + guards(context, self._authorizer)
+        self._plugins = [make(context) for make in plugins] + authorizing_plugins(context, self._authorizer)
         self._routes: dict[RouteKey, tuple[Handler, Registry]] = {}
         self._tasks = Tasks(name)
-        self.catalogue = Catalogue()  # What this server serves, custom resources included.
+        self.catalogue = Catalogue()  # The resources for discovery, including custom resources.
         self.kubelets = KubeletClient(sim, name, lambda node: self.latest(NODES, node))
         self._definitions = Definitions(self, self.catalogue, self._tasks)
         self.aggregation = Aggregation(self, self.catalogue, self._tasks, run_metrics_server)
@@ -142,14 +141,14 @@ class ApiServer:
             self.install(resource)
 
     async def start(self) -> None:
-        """Waits for etcd, reads what it has, follows it, and creates what every cluster has."""
+        """Waits for etcd, fills the watch caches, and creates the bootstrap objects."""
         await self._wait_for_etcd()
         for registry in list(self.registries.values()):
-            await self._follow(registry)
+            await self._start_watch_cache(registry)
         await self._definitions.start()
         self.aggregation.start()
-        self._tasks.spawn(self._work_each_minute(), "each-minute")
-        self._follow_pools()
+        self._tasks.spawn(self._run_periodic_tasks(), "each-minute")
+        self._sync_pools()
         await store_boot_objects(self, self._address, is_served=self._writes_policy)
 
     async def _wait_for_etcd(self) -> None:
@@ -161,45 +160,42 @@ class ApiServer:
                 await asyncio.sleep(ETCD_RETRY_SECONDS)
 
     async def stop(self) -> None:
-        """Ends every watch and stops following etcd."""
+        """Terminates all client watches and stops watching etcd."""
         for registry in self.registries.values():
             registry.cache.close()
         await self._tasks.stop()
 
     def handle(self, request: Request) -> Coroutine[Any, Any, Response]:
-        """Any verb but watch."""
+        """Handles a request with any verb except watch."""
         return self._handle(request) if self.measure is None else self.measure(self._handle, request)
 
     async def _handle(self, request: Request) -> Response:
-        resource = request.resource
-        route: RouteKey = (resource.group, resource.plural, request.subresource, request.verb)
-        found = self._routes.get(route)
+        """Authenticates and authorizes a request, and calls the handler for its resource and verb."""
         user = self._authenticator.authenticate(request.credential)
         self.authorize(user, request)
+        # Authorization comes before routing, so a user without permission gets 403 even for an unknown resource.
+        resource = request.resource
+        found = self._routes.get((resource.group, resource.plural, request.subresource, request.verb))
         if found is None:
             if self.aggregation.serves(resource):
                 return await self.aggregation.forward(request)
-            raise self._no_route(request)
+            raise self._no_route_error(request)
         handler, registry = found
         context = RequestContext(self.sim, request, user)
         try:
             if registry.custom is not None:
-                served = version_of(registry.custom, request)
-                if registry.custom.converter is not None:
-                    return await registry.custom.converter.handle(handler, registry, context)
-                response = await handler(served, context)
-                return with_defaults(served, response) if request.verb in ("get", "list") else response
+                return await _handle_custom_resource(handler, registry, registry.custom, context)
             return await handler(registry, context)
         except EtcdError as error:
-            raise refusal_of(error) from error
+            raise interpret_storage_error(error) from error
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
+        """Authenticates and authorizes a watch request, and starts the watch."""
         user = self._authenticator.authenticate(request.credential)
         self.authorize(user, request)
         registry = self.registries.get((request.resource.group, request.resource.plural))
         if registry is None or request.subresource:
-            raise self._no_route(request)
+            raise self._no_route_error(request)
         context = RequestContext(self.sim, request, user)
         try:
             if registry.custom is not None:
@@ -209,17 +205,17 @@ class ApiServer:
                 registry = served
             return await watch(registry, context, self._etcd)
         except EtcdError as error:
-            raise refusal_of(error) from error
+            raise interpret_storage_error(error) from error
 
     async def connect(self, request: Request) -> Session:
-        """Connects to what runs on a node: log, exec, attach, portforward, proxy."""
+        """Opens a session for a connect subresource: log, exec, attach, portforward or proxy."""
         user = self._authenticator.authenticate(request.credential)
         self.authorize(user, request)
         connector = connector_of(request.resource, request.subresource)
         registry = self.registries.get((request.resource.group, request.resource.plural))
         if connector is None or registry is None:
-            raise self._no_route(request)
-        if request.subresource in STREAMING:  # A WebSocket begins with GET, but to do something is not to read.
+            raise self._no_route_error(request)
+        if request.subresource in STREAMING:  # A WebSocket upgrade is a GET, but read access must not allow exec.
             self.authorize(user, msgspec.structs.replace(request, verb="create"))
         elif request.subresource == "log" and request.verb != "get":
             raise MethodNotSupportedError(UNKNOWN_METHOD)
@@ -227,15 +223,15 @@ class ApiServer:
             kind = options_kind(request.resource, request.subresource)
             options = {"kind": kind, "apiVersion": request.resource.api_version, **(request.body or {})}
             await registry.admission.connect(RequestContext(self.sim, request, user), options)
-        return await connector(Connecting(self.sim, request, registry, self.kubelets, self.latest, self.all_latest))
+        return await connector(ConnectRequest(self.sim, request, registry, self.kubelets, self.latest, self.all_latest))
 
     def authenticate(self, credential: Credential) -> User:
-        """The user of a credential, for paths that are no resources."""
+        """Authenticates a request for a non-resource URL."""
         return self._authenticator.authenticate(credential)
 
     @property
     def authorizer(self) -> Authorizer:
-        """The authorizer, which also gives reasons."""
+        """The authorizer, for callers that need a decision's reason."""
         return self._authorizer
 
     def review_token(self, token: BearerToken, audiences: tuple[str, ...]) -> tuple[User, tuple[str, ...]]:
@@ -243,29 +239,29 @@ class ApiServer:
         return self._authenticator.review(token, audiences)
 
     def authorize(self, user: User, request: Request) -> None:
-        """ForbiddenError if the user may not send the request; a refusal is recorded in the trace."""
+        """Raises ForbiddenError, and records it in the trace, if the user is not allowed to send the request."""
         try:
             self._authorizer.authorize(user, request)
         except ForbiddenError:
-            wanted = attributes_of(request)._asdict()
-            self.sim.trace.emit("request_refused", user=user.name, groups=list(user.groups), **wanted)
+            attributes = attributes_of(request)._asdict()
+            self.sim.trace.emit("request_refused", user=user.name, groups=list(user.groups), **attributes)
             raise
 
     def _kind_of(self, resource: Resource) -> Kind:
-        """The rules of a kind: those of a custom one are in the schema of its version."""
+        """Returns the defaults and strategy of a kind. For a custom resource they come from its version's schema."""
         registry = self.registries.get((resource.group, resource.plural)) if resource.custom else None
         return kind_of(resource) if registry is None else custom_kind(registry, resource)
 
     def install(self, resource: Resource) -> Registry:
-        """Serves a kind; on a running server, `_follow` has to be called next."""
+        """Adds the registry and routes of a resource. On a running server, call `_start_watch_cache` next."""
         kind = kind_of(resource)
         decoder = kind.decoder(resource, self.schema, kind.default)
-        registry = self.make_registry(kind.strategy.of_server(resource, self.sim), decoder)
+        registry = self.make_registry(kind.strategy.for_server(resource, self.sim), decoder)
         self.registries[resource.group, resource.plural] = registry
         if resource in RBAC_KINDS:
-            follow(registry.cache, self._authorizer.index)
+            sync_rbac_index(registry.cache, self._authorizer.index)
         if resource == PODS:
-            follow_pods(registry.cache, self._authorizer.node_pods)
+            sync_node_pods(registry.cache, self._authorizer.node_pods)
         for route, handler in routes_of(resource).items():
             self._routes[route] = (handler, registry)
         if resource == SERVICE_ACCOUNTS:
@@ -273,21 +269,23 @@ class ApiServer:
         return registry
 
     async def install_custom(self, definition: Object) -> None:
-        """Serves the kind of a definition, or updates how it is served."""
-        made = custom_registries(self, definition)
-        if made is None:
+        """Starts serving a CRD's resource, or applies a change of the CRD."""
+        custom_registry = custom_registries(self, definition)
+        if custom_registry is None:
             return
-        row = made.resource
-        is_new = (row.group, row.plural) not in self.registries
+        resource = custom_registry.resource
+        is_new = (resource.group, resource.plural) not in self.registries
         if is_new:
-            await self._follow(made)
-        self.registries[row.group, row.plural] = made
-        for version in made.custom.versions.values() if made.custom is not None else ():
+            await self._start_watch_cache(custom_registry)
+        self.registries[resource.group, resource.plural] = custom_registry
+        if custom_registry.custom is None:
+            return
+        for version in custom_registry.custom.versions.values():
             for route, handler in routes_of(version.resource).items():
-                self._routes[route] = (handler, made)
+                self._routes[route] = (handler, custom_registry)
 
     def remove_custom(self, name: str) -> None:
-        """Stops serving the kind of the definition PLURAL.GROUP."""
+        """Stops serving the resource of the CRD named PLURAL.GROUP."""
         plural, _, group = name.partition(".")
         registry = self.registries.get((group, plural))
         if registry is None or not registry.resource.custom:
@@ -303,45 +301,45 @@ class ApiServer:
         shares: Registry | None = None,
         custom: CustomKind | None = None,
     ) -> Registry:
-        """A registry with this server's admission and etcd."""
+        """Creates a registry that uses this server's admission plugins and etcd client."""
         chain = AdmissionChain(strategy.resource, self._plugins)
         return Registry(self.sim, self._etcd, strategy, decoder, chain, self, shares, custom)
 
     def latest(self, resource: Resource, name: str, namespace: str = "") -> Stored | None:
-        """The newest revision of an object that this server knows of."""
+        """Returns the latest revision of an object that this server has seen, without reading etcd."""
         registry = self.registries.get((resource.group, resource.plural))
         return registry.storage.find(name, namespace) if registry is not None else None
 
     def all_latest(self, resource: Resource) -> Collection[Stored]:
-        """The newest revisions of all objects of a resource, as a live collection."""
+        """Returns the latest revisions of all objects of a resource, as a live view."""
         registry = self.registries.get((resource.group, resource.plural))
         return registry.storage.latest.values() if registry is not None else ()
 
     async def replace(self, context: RequestContext, resource: Resource, current: Stored, obj: Object) -> Stored:
-        """Writes an object for the server itself; ConflictError if `current` is no longer the newest revision."""
+        """Updates an object without admission or validation. Raises ConflictError if `current` is outdated."""
         registry = self.registries[resource.group, resource.plural]
         try:
             return await registry.storage.update(current, {**obj, "metadata": dict(obj["metadata"])}, context)
         except OutdatedError as error:
             raise conflict(resource, current.name) from error
 
-    def _served(self) -> list[Resource]:
+    def _served_resources(self) -> list[Resource]:
         return [registry.resource for registry in self.registries.values()]
 
     async def catch_up(self) -> None:
-        """Waits until the resources that admission plugins read are as new as etcd."""
-        for resource in LOOKED_AT:
+        """Waits until the caches that admission plugins read have caught up with etcd."""
+        for resource in ADMISSION_RESOURCES:
             registry = self.registries.get((resource.group, resource.plural))
             if registry is not None:
-                await catch_up(registry, "")
+                await wait_until_fresh(registry, "")
 
-    async def _follow(self, registry: Registry) -> None:
-        await registry.cache.fill()
+    async def _start_watch_cache(self, registry: Registry) -> None:
+        await registry.cache.list_and_watch()
         name = registry.resource.qualified
         self._tasks.spawn(registry.cache.run(), f"watch-cache/{name}")
 
-    async def _work_each_minute(self) -> None:
-        """Creates deleted system namespaces again, and sends a bookmark to watchers that have had no newer event."""
+    async def _run_periodic_tasks(self) -> None:
+        """Every minute, recreates deleted system namespaces and sends bookmarks to idle watchers."""
         while True:
             await asyncio.sleep(BOOKMARK_SECONDS)
             with suppress(ApiError, EtcdError):
@@ -349,15 +347,15 @@ class ApiServer:
             for registry in list(self.registries.values()):
                 registry.cache.send_bookmarks()
 
-    def _follow_pools(self) -> None:
-        """Keeps the pools of addresses and ports up to date with objects that other servers write."""
+    def _sync_pools(self) -> None:
+        """Keeps the ClusterIP and NodePort allocators in sync with objects that other API servers write."""
         for registry in self.registries.values():
             if registry.strategy.uses_pools:
                 for stored in registry.cache.ordered():
-                    registry.strategy.follow(stored.key, stored)
-                registry.cache.subscribe(registry.strategy.follow)
+                    registry.strategy.sync_pools(stored.key, stored)
+                registry.cache.subscribe(registry.strategy.sync_pools)
 
-    def _no_route(self, request: Request) -> ApiError:
+    def _no_route_error(self, request: Request) -> ApiError:
         resource = request.resource
         subresource = request.subresource
         if self.aggregation.serves(resource):
@@ -368,8 +366,22 @@ class ApiServer:
         return NotFoundError(UNKNOWN_RESOURCE)
 
 
-def refusal_of(error: EtcdError) -> ApiError:
-    """The error for a client if etcd refuses or does not answer."""
+async def _handle_custom_resource(
+    handler: Handler, registry: Registry, custom: CustomKind, context: RequestContext
+) -> Response:
+    """Handles a request for a custom resource in the version that the request names."""
+    served = version_of(custom, context.request)
+    if custom.converter is not None:
+        return await custom.converter.handle(handler, registry, context)
+    response = await handler(served, context)
+    if context.request.verb in ("get", "list"):
+        # The schema may have gained defaults since the object was stored.
+        return with_defaults(served, response)
+    return response
+
+
+def interpret_storage_error(error: EtcdError) -> ApiError:
+    """Converts an etcd error to an API error: a timeout if the write may still have been applied, otherwise a 500."""
     if not error.definite:
         return ServerTimeoutError(str(error))
     return ApiError(str(error))

@@ -1,7 +1,7 @@
-"""A request that the apiserver itself sends to a Service: what webhooks that run as Pods are reached by.
+"""Sends a request from the API server to a Service, for webhooks and extension servers that run in Pods.
 
-It goes to a ready endpoint of the Service, through the kernel of that Pod's machine. A real apiserver dials the
-Service's address, and kube-proxy on its machine chooses the endpoint.
+The request goes directly to a ready endpoint, through the simulated kernel of that Pod's node. By default a real API
+server dials the Service's ClusterIP instead, and kube-proxy chooses the endpoint.
 Upstream: k8s.io/apiserver/pkg/util/webhook/serviceresolver.go, pkg/util/proxy.
 """
 
@@ -15,11 +15,12 @@ from kubesim.api.traffic import Connection, HttpCall, Reply, kernel_of
 from kubesim.apiserver.admission.plugin import LookupAll
 from kubesim.sim import Network
 
-API_SERVER, ADDRESS = "apiserver", "192.0.2.1"
+API_SERVER = "apiserver"
+ADDRESS = "192.0.2.1"
 
 
 class Endpoint(msgspec.Struct, frozen=True):
-    """Where one Pod behind a Service listens."""
+    """The node, IP address and port of one Pod behind a Service."""
 
     node: str
     address: str
@@ -27,7 +28,7 @@ class Endpoint(msgspec.Struct, frozen=True):
 
 
 def endpoint_of(lookup_all: LookupAll, service: Stored, number: int) -> Endpoint | None:
-    """A ready endpoint behind a port of a Service; None if there is none."""
+    """Returns a ready endpoint for a port of a Service, or None if there is none."""
     ports = (service.object.get("spec") or {}).get("ports") or ()
     wanted = next((each.get("name", "") for each in ports if each["port"] == number), None)
     slices = [each for each in lookup_all(ENDPOINT_SLICES) if each.namespace == service.namespace]

@@ -1,16 +1,15 @@
-"""The objects of one resource in etcd: their keys, their encoding, and optimistic concurrency.
+"""Stores the objects of one resource in etcd: keys, encoding and optimistic concurrency.
 
-An object lies under `/registry/RESOURCE/NAMESPACE/NAME`. Its value is JSON without `metadata.resourceVersion`,
-since that *is* the etcd revision which wrote it. Every write is a transaction that compares the key's
-mod_revision with the revision that the change was computed from: the second writer gets an error with the
-object as it is now, and computes again (optimistic concurrency).
+An object's key is `/registry/RESOURCE/NAMESPACE/NAME`. Its value is JSON without `metadata.resourceVersion`, because
+the resourceVersion is the etcd revision of the last write. Every write is a transaction that succeeds only if the key's
+mod_revision is still the one that the change was computed from. Otherwise the writer gets an OutdatedError with the
+current object, and can retry.
 
-`Stored` handles are made here once, at the write. The watch cache gets the same handle back when etcd
-reports the event, so nothing is decoded but what another server wrote.
+A write creates its `Stored` once. The watch cache reuses it when etcd reports the event, so only objects that another
+API server wrote have to be decoded.
 
-Events live for an hour, by leases of etcd. A lease for each would be a lot of leases, so one is given to everything
-that is written within a minute (its time is longer by that minute), up to a thousand objects. When it expires, etcd
-deletes them all, and watchers see them DELETED.
+Events expire after an hour, through etcd leases. To keep the number of leases low, up to 1,000 objects written within a
+minute share one lease, whose TTL is a minute longer. When it expires, etcd deletes them and watchers get DELETED.
 
 Left out: encryption, protobuf. Upstream: k8s.io/apiserver/pkg/storage/etcd3.
 """
@@ -42,7 +41,7 @@ from kubesim.etcd.messages import (
 )
 from kubesim.sim import Clock, Simulation
 
-# Where upstream's key differs from the plural, for reasons of history.
+# Resources whose etcd key differs from their plural, for historical reasons.
 STORAGE_NAMES = {
     "nodes": "minions",
     "services": "services/specs",
@@ -51,7 +50,7 @@ STORAGE_NAMES = {
     "ingresses": "ingress",
 }
 BUILT_IN_GROUPS = ("", "apps", "batch", "autoscaling", "policy")
-NO_KEY = b"/registry/health"  # Reading it costs least; only the revision in the answer is wanted.
+NO_KEY = b"/registry/health"  # A key that does not exist: the cheapest way to read the current revision.
 
 
 REUSE_SECONDS = 60
@@ -59,7 +58,7 @@ OBJECTS_MAX = 1000
 
 
 class OutdatedError(Exception):
-    """The object is not what the change was computed from. `actual` is what it is now, None if it is gone."""
+    """The object changed after it was read. `actual` is its current state, or None if it was deleted."""
 
     def __init__(self, actual: Stored | None) -> None:
         super().__init__("the object has changed since it was read")
@@ -69,7 +68,7 @@ class OutdatedError(Exception):
 class Storage:
     """Reads and writes the objects of one resource. A key is "namespace/name", or "name".
 
-    `lifetime_seconds`: how long etcd keeps an object after its last write; None: for ever.
+    `lifetime_seconds` is an object's TTL after its last write; None means that it does not expire.
     """
 
     def __init__(
@@ -78,25 +77,28 @@ class Storage:
         self.resource = resource
         self.prefix = etcd_prefix(resource)
         self.prefix_bytes = self.prefix.encode()
-        self.latest: dict[str, Stored] = {}  # The newest revision known here: the first guess of every change.
+        # The latest revision of each object that this server has seen. An update starts from it to save a read; if it
+        # is stale, the transaction fails and returns the current object.
+        self.latest: dict[str, Stored] = {}
         self._written: dict[int, Stored] = {}  # Our writes that etcd's watch has not reported yet, by revision.
         self._observed = 0  # The newest revision that etcd's watch has reported.
-        self._encoder, self._buffer = msgspec.json.Encoder(), bytearray()
+        self._encoder = msgspec.json.Encoder()
+        self._buffer = bytearray()
         self._etcd = etcd
         self._trace = sim.trace
         self._leases = None if lifetime_seconds is None else LeaseManager(etcd, sim.clock, lifetime_seconds)
 
     async def get(self, key: str) -> Stored | None:
-        """The object as etcd has it now, with every finished write."""
+        """Reads an object from etcd. The result reflects every completed write."""
         response = await self._etcd.range(RangeRequest(self.etcd_key(key)))
-        return self.handle(key, response.kvs[0]) if response.kvs else None
+        return self.to_stored(key, response.kvs[0]) if response.kvs else None
 
     async def revision(self) -> int:
-        """The store's latest revision."""
+        """Returns etcd's current revision."""
         return (await self._etcd.range(RangeRequest(NO_KEY))).revision
 
     async def page(self, namespace: str, start: str, limit: int, revision: int) -> RangeResponse:
-        """Keys of a namespace ("" for all) from `start` in it on, as they were at `revision` (0: now)."""
+        """Reads the keys of a namespace ("" for all) from `start` on, at `revision` (0 for the latest)."""
         scope = f"{self.prefix}{namespace}/" if namespace else self.prefix
         begin = scope + start
         return await self._etcd.range(
@@ -104,30 +106,32 @@ class Storage:
         )
 
     def find(self, name: str, namespace: str = "") -> Stored | None:
-        """The newest revision of an object that this server knows of: for admission, which must not wait."""
+        """Returns the latest revision of an object that this server has seen, without reading etcd."""
         return self.latest.get(f"{namespace}/{name}" if namespace else name)
 
     def create(self, obj: Object, context: RequestContext) -> Awaitable[Stored]:
-        """Writes a new object; OutdatedError if there is one of that name. Takes over `obj` and its metadata."""
-        name, namespace = obj["metadata"]["name"], obj["metadata"].get("namespace")
+        """Creates an object, and takes ownership of `obj`. Raises OutdatedError if the name is taken."""
+        name = obj["metadata"]["name"]
+        namespace = obj["metadata"].get("namespace")
+        # etcd reports a mod_revision of 0 for a key that does not exist.
         return self._put(f"{namespace}/{name}" if namespace else name, 0, obj, context)
 
     def update(self, current: Stored, obj: Object, context: RequestContext) -> Awaitable[Stored]:
-        """Replaces `current`; OutdatedError if it is no longer what is stored. Takes over `obj` and its metadata."""
+        """Replaces `current`, and takes ownership of `obj`. Raises OutdatedError if `current` is outdated."""
         return self._put(current.key, current.revision, obj, context)
 
     async def delete(self, current: Stored, context: RequestContext) -> Stored:
-        """Removes `current`; the result is what it was, at the revision of its end."""
+        """Deletes `current`, and returns its last state with the revision of the deletion."""
         response = await self._txn(current.key, current.revision, None)
         if not response.succeeded:
-            raise OutdatedError(self._actual(current.key, response))
+            raise OutdatedError(self._current_object(current.key, response))
         stored = at_revision(current, response.revision)
         self.latest.pop(current.key, None)
-        self._remember(stored, context)
+        self._record_write(stored, context)
         return stored
 
     def observe(self, key: str, event_kv: KeyValue, previous: Stored | None, *, deleted: bool) -> Stored:
-        """The handle of what etcd's watch reports: our own if we wrote it."""
+        """Returns the object of an etcd watch event, reusing the `Stored` if this server wrote it."""
         self._observed = max(self._observed, event_kv.mod_revision)
         stored = self._written.pop(event_kv.mod_revision, None)
         if stored is not None:
@@ -145,17 +149,17 @@ class Storage:
                 self.latest[key] = stored
         return stored
 
-    def handle(self, key: str, kv: KeyValue) -> Stored:
-        """The handle for what etcd answered, decoded only if that revision is not in memory."""
+    def to_stored(self, key: str, kv: KeyValue) -> Stored:
+        """Returns the object of an etcd key-value pair. It is decoded only if that revision is not in memory."""
         latest = self.latest.get(key)
         return latest if latest is not None and latest.revision == kv.mod_revision else decode(kv)
 
     def key_of(self, etcd_key: bytes) -> str:
-        """The object's key in an etcd key."""
+        """Converts an etcd key to an object key."""
         return etcd_key[len(self.prefix_bytes) :].decode()
 
     def etcd_key(self, key: str) -> bytes:
-        """Where the object lies."""
+        """Converts an object key to an etcd key."""
         return f"{self.prefix}{key}".encode()
 
     async def _put(self, key: str, expected: int, obj: Object, context: RequestContext) -> Stored:
@@ -164,45 +168,45 @@ class Storage:
         lease = 0 if self._leases is None else await self._leases.lease()
         response = await self._txn(key, expected, self._encode(obj), lease)
         if not response.succeeded:
-            raise OutdatedError(self._actual(key, response))
+            raise OutdatedError(self._current_object(key, response))
         metadata["resourceVersion"] = str(response.revision)
         stored = Stored(response.revision, obj)
         self.latest[key] = stored
-        self._remember(stored, context)
+        self._record_write(stored, context)
         return stored
 
     def _encode(self, obj: Object) -> bytes:
-        """The JSON, in bytes of its own size: encoders keep room to grow, and these are kept for ever."""
+        """Encodes to JSON. The copy drops the encoder's spare capacity, since etcd's history keeps the bytes."""
         self._encoder.encode_into(obj, self._buffer)
         return bytes(self._buffer)
 
     def _txn(self, key: str, expected: int, value: bytes | None, lease: int = 0) -> Awaitable[TxnResponse]:
-        """Writes (or with no value deletes) the key if `expected` wrote it last, else reads it."""
+        """If the key's mod_revision is `expected`, writes `value` (None deletes the key). Otherwise reads the key."""
         etcd_key = self.etcd_key(key)
         condition = Compare(etcd_key, CompareTarget.MOD, CompareResult.EQUAL, expected)
         operation = DeleteRangeRequest(etcd_key) if value is None else PutRequest(etcd_key, value, lease)
         return self._etcd.txn(TxnRequest((condition,), (operation,), (RangeRequest(etcd_key),)))
 
-    def _actual(self, key: str, response: TxnResponse) -> Stored | None:
+    def _current_object(self, key: str, response: TxnResponse) -> Stored | None:
         found = response.responses[0]
         assert isinstance(found, RangeResponse), "the failure branch of our transactions reads the key"
-        return self.handle(key, found.kvs[0]) if found.kvs else None
+        return self.to_stored(key, found.kvs[0]) if found.kvs else None
 
-    def _remember(self, stored: Stored, context: RequestContext) -> None:
-        if stored.revision > self._observed:  # Else the event was faster than the answer.
+    def _record_write(self, stored: Stored, context: RequestContext) -> None:
+        if stored.revision > self._observed:  # Otherwise the watch event arrived before the response.
             self._written[stored.revision] = stored
         self._trace.wrote(stored.revision, context.by, context.request.causes)
 
 
 def etcd_prefix(resource: Resource) -> str:
-    """`/registry/pods/`; the prefix of custom kinds contains their group."""
+    """Returns the key prefix of a resource, such as `/registry/pods/`. For a custom resource it includes the group."""
     if not resource.custom and (resource.group in BUILT_IN_GROUPS or resource.group.endswith(".k8s.io")):
         return f"/registry/{STORAGE_NAMES.get(resource.plural, resource.plural)}/"
     return f"/registry/{resource.group}/{resource.plural}/"
 
 
 def decode(kv: KeyValue) -> Stored:
-    """A handle made from etcd's bytes."""
+    """Decodes an etcd value, and sets the resourceVersion from its mod_revision."""
     obj: Object = orjson.loads(kv.value)
     obj["metadata"]["resourceVersion"] = str(kv.mod_revision)
     return Stored(kv.mod_revision, obj)
@@ -215,7 +219,7 @@ def at_revision(stored: Stored, revision: int) -> Stored:
 
 
 class LeaseManager:
-    """Grants leases of one lifetime."""
+    """Grants etcd leases with a fixed TTL, and reuses each for several objects."""
 
     def __init__(self, etcd: EtcdClient, clock: Clock, lifetime_seconds: int) -> None:
         self._etcd = etcd
@@ -226,10 +230,11 @@ class LeaseManager:
         self._objects = 0
 
     async def lease(self) -> int:
-        """The lease for an object that is written now."""
+        """Returns the lease to attach to an object that is written now."""
         now = self._clock.now()
         if now >= self._reusable_until or self._objects >= OBJECTS_MAX:
             self._lease = await self._etcd.lease_grant(self._lifetime_seconds + REUSE_SECONDS)
-            self._reusable_until, self._objects = now + REUSE_SECONDS, 0
+            self._reusable_until = now + REUSE_SECONDS
+            self._objects = 0
         self._objects += 1
         return self._lease

@@ -1,13 +1,12 @@
-"""The watch cache of one resource: its state, its recent changes, and its watchers.
+"""The watch cache of one resource: its current state, its recent changes, and its watchers.
 
-Thousands of clients watch; etcd sees one watch per resource. The cache applies etcd's events in order to a
-dict of the present state, keeps a window of recent changes for watchers that come back, and dispatches each
-change through an index. It is a little behind etcd (one turn of the event loop): a read that must see the
-latest write waits until the cache has reached the revision that etcd names.
+Thousands of clients can watch a resource, but etcd sees only one watch for it. The cache applies etcd's events in order
+to its state, keeps a window of recent changes for clients that reconnect, and dispatches each change to the watchers.
+It lags slightly behind etcd, so a consistent read first gets etcd's current revision and then waits until the cache has
+reached it.
 
-A cluster of 5,000 nodes has 5,000 kubelets that each watch the Pods of their own node. Asking them all at every change
-of a Pod would cost too much, so the index keeps watchers that name one value of an indexed field by that value, others
-by their namespace; only those without either hear of everything.
+In a cluster of 5,000 nodes, 5,000 kubelets each watch the Pods of their node. Testing every selector for every change
+would be too slow, so `IndexedWatchers` groups the watchers by the value of an indexed field or by namespace.
 
 Upstream: k8s.io/apiserver/pkg/storage/cacher.
 """
@@ -30,12 +29,12 @@ from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.messages import Event, EventType, RangeRequest, WatchRequest, WatchResponse, prefix_end
 
 WINDOW_CHANGES_MAX = 1024
-INDEXED_OBJECTS_MIN = 200  # Fewer are looked through faster than an index is kept.
+INDEXED_OBJECTS_MIN = 200  # With fewer objects, a scan is cheaper than maintaining an index.
 RETRY_SECONDS = 1.0
 
 
-OnChange = Callable[[str, Stored | None], None]  # A key, and the object that it has now; None if it is deleted.
-Watchers = dict[Watcher, None]  # A dict keeps the order of arrival; a set would not.
+OnChange = Callable[[str, Stored | None], None]  # Called with a key and its new object, or None after a deletion.
+Watchers = dict[Watcher, None]  # A dict, because the order of a set is not deterministic.
 
 
 class WatchCache:
@@ -47,11 +46,11 @@ class WatchCache:
         self.revision = 0
         self.state: dict[str, Stored] = {}
         self.window: deque[Change] = deque(maxlen=WINDOW_CHANGES_MAX)
-        self.window_begin = 0  # The window holds every change after this revision.
-        self._watchers = WatchIndex(resource.indexed_fields)
-        self._keys: list[str] | None = []  # The keys of `state` in order; None when some came or went.
-        self._lists: dict[str, list[Stored]] = {}  # By namespace: the answers of `ordered` since the last change.
-        self._fields: dict[str, FieldIndex] = {}  # By path, from the first list that asks for one of its values.
+        self.window_start_revision = 0  # The window holds every change after this revision.
+        self._watchers = IndexedWatchers(resource.indexed_fields)
+        self._keys: list[str] | None = []  # The sorted keys of `state`; None after an add or delete.
+        self._lists: dict[str, list[Stored]] = {}  # The results of `ordered` by namespace, until the next change.
+        self._fields: dict[str, FieldIndex] = {}  # By field path; built for the first list that selects on it.
         self._etcd = etcd
         self._watch: Watch | None = None
         self._on_change: tuple[OnChange, ...] = ()
@@ -59,55 +58,56 @@ class WatchCache:
         self._waiting: list[tuple[int, asyncio.Future[None]]] = []
 
     def subscribe(self, on_change: OnChange, on_fill: Callable[[], None] | None = None) -> None:
-        """From now on calls `on_change` after every change, and `on_fill` whenever `state` has been read anew."""
+        """Registers `on_change` for every change, and `on_fill` for every relist that replaces `state`."""
         self._on_change += (on_change,)
         if on_fill is not None:
             self._on_fill += (on_fill,)
 
-    async def fill(self) -> None:
-        """Reads the present state from etcd and begins to watch from there."""
+    async def list_and_watch(self) -> None:
+        """Lists the resource from etcd, replaces the state, and starts watching etcd from that revision."""
         prefix = self.storage.prefix_bytes
         response = await self._etcd.range(RangeRequest(prefix, prefix_end(prefix)))
         self.state = {}
         for kv in response.kvs:
             key = self.storage.key_of(kv.key)
-            self.state[key] = self.storage.latest[key] = self.storage.handle(key, kv)
+            self.state[key] = self.storage.latest[key] = self.storage.to_stored(key, kv)
         self._keys = list(self.state)
         self._fields.clear()
         self._lists.clear()
         for listener in self._on_fill:
             listener()
-        self.revision = self.window_begin = response.revision
+        self.revision = self.window_start_revision = response.revision
         self.window.clear()
-        # From the revision after the list's: what was written between the two requests is neither lost nor doubled.
+        # Start right after the list's revision, so that a write between the two requests is seen exactly once.
         self._watch = self._etcd.watch(
             WatchRequest(prefix, prefix_end(prefix), start_revision=response.revision + 1, progress_notify=True)
         )
 
     async def run(self) -> None:
-        """Follows etcd until cancelled. If etcd drops the watch, everything is read anew and watchers end."""
+        """Processes etcd's watch until cancelled. If etcd ends the watch, terminates all watchers and relists."""
         while True:
             try:
                 assert self._watch is not None, "fill() comes before run()"
-                # While all is well etcd calls `_take` itself, which saves waking this task for every write.
-                await self._watch.push_to(self._take)
+                # Fast path: etcd calls `_process_response` directly, so this task is not woken for every write.
+                # `push_to` returns when a response has to be read with `next`, such as the end of the watch.
+                await self._watch.push_to(self._process_response)
                 response = await self._watch.next()
                 if not response.canceled and not response.compact_revision:
-                    self._take(response)
+                    self._process_response(response)
                     continue
-                self.end_watchers()  # Changes were missed, and a watch must never have a gap.
-                await self.fill()
+                self.terminate_all_watchers()  # Changes were missed, and a watch must never have a gap.
+                await self.list_and_watch()
             except EtcdError:
                 await asyncio.sleep(RETRY_SECONDS)
 
     def send_bookmarks(self) -> None:
-        """Sends bookmarks to watchers without recent events, so that they need not list again later."""
+        """Sends a bookmark to watchers without recent events, so that they can resume from a recent revision."""
         for watcher in self._watchers:
             if watcher.bookmarks and watcher.revision < self.revision:
                 watcher.push(self.bookmark())
 
     def bookmark(self, annotations: dict[str, str] | None = None) -> WatchEvent:
-        """A BOOKMARK: the client has seen everything up to this revision."""
+        """Returns a BOOKMARK event, which tells a client that it has seen everything up to the current revision."""
         metadata: dict[str, object] = {"name": "", "resourceVersion": str(self.revision)}
         if annotations:
             metadata["annotations"] = annotations
@@ -115,21 +115,23 @@ class WatchCache:
         return WatchEvent(BOOKMARK, Stored(self.revision, obj))
 
     def ordered(self, namespace: str = "") -> Sequence[Stored]:
-        """The present state in the order of etcd's keys. All who ask before the next change share one list."""
-        if (known := self._lists.get(namespace)) is not None:
-            return known
+        """Returns the objects of a namespace ("" for all), sorted by key. The list is shared: do not modify it."""
+        if (cached := self._lists.get(namespace)) is not None:
+            return cached
         if self._keys is None:
             self._keys = sorted(self.state)
-        keys, state = self._keys, self.state
+        keys = self._keys
+        state = self.state
         if namespace and self.resource.namespaced:
-            keys = keys[bisect_left(keys, f"{namespace}/") : bisect_left(keys, f"{namespace}0")]  # "0" follows "/".
+            keys = keys[bisect_left(keys, f"{namespace}/") : bisect_left(keys, f"{namespace}0")]  # "0" sorts after "/".
         found = self._lists[namespace] = [state[key] for key in keys]
         return found
 
     def candidates(self, namespace: str, index_key: tuple[str, str] | None) -> Sequence[Stored]:
-        """As `ordered`, but objects may be left out whose indexed field has another value: (path, value).
+        """Like `ordered`, but may omit objects that do not match `index_key`, a (field path, value) pair.
 
-        When a large cluster starts, every kubelet lists the Pods of its node: nodes times Pods without an index.
+        When a large cluster starts, every kubelet lists the Pods of its node. Without the index, that would take time
+        proportional to nodes times Pods.
         """
         if index_key is None or len(self.state) < INDEXED_OBJECTS_MIN:
             return self.ordered(namespace)
@@ -139,20 +141,20 @@ class WatchCache:
         found = [self.state[key] for key in sorted(self._fields[path].keys.get(value, ()))]
         return [each for each in found if each.namespace in ("", namespace)] if namespace else found
 
-    async def wait_for(self, revision: int) -> None:
-        """Returns when the cache has seen everything up to `revision`."""
+    async def wait_until_fresh(self, revision: int) -> None:
+        """Waits until the cache has reached `revision`."""
         if self.revision >= revision:
             return
         waiter = asyncio.get_running_loop().create_future()
         self._waiting.append((revision, waiter))
         if self._watch is not None:
-            # The revision may be that of another resource: then no event would ever bring this cache there.
+            # The revision may belong to another resource, so no event may arrive. A progress notification will.
             self._watch.request_progress()
         await waiter
 
-    def changes_after(self, revision: int) -> list[Change] | None:
-        """What happened after `revision`; None if the window does not reach that far back."""
-        if revision < self.window_begin:
+    def get_all_events_since(self, revision: int) -> list[Change] | None:
+        """Returns the changes after `revision`, or None if the window no longer contains all of them."""
+        if revision < self.window_start_revision:
             return None
         changes = []
         for change in reversed(self.window):
@@ -163,9 +165,9 @@ class WatchCache:
         return changes
 
     def shorten_window(self, revision: int) -> None:
-        """Lets go of the decoded changes up to `revision`; a watch that begins before them is served from etcd."""
+        """Frees the changes up to `revision`. A watch that starts before them is then served from etcd."""
         while self.window and self.window[0].stored.revision <= revision:
-            self.window_begin = self.window.popleft().stored.revision
+            self.window_start_revision = self.window.popleft().stored.revision
 
     def add(self, watcher: Watcher) -> None:
         """Adds a watcher, which gets the changes after `self.revision`."""
@@ -177,72 +179,82 @@ class WatchCache:
         self._watchers.remove(watcher)
 
     def watcher_count(self) -> int:
-        """How many watches there are."""
+        """Returns the number of watchers."""
         return sum(1 for _ in self._watchers)
 
-    def end_watchers(self) -> None:
-        """Ends every watch: the clients begin again from the last revision that they saw."""
+    def terminate_all_watchers(self) -> None:
+        """Ends every watch. Clients then watch again from the last resourceVersion that they saw."""
         for watcher in list(self._watchers):
             watcher.end()
 
     def close(self) -> None:
-        """Ends all watches, since the server stops."""
-        self.end_watchers()
+        """Ends all client watches and the etcd watch, when the resource is no longer served."""
+        self.terminate_all_watchers()
         if self._watch is not None:
             self._watch.cancel()
 
-    def _take(self, response: WatchResponse) -> None:
+    def _process_response(self, response: WatchResponse) -> None:
         for event in response.events:
-            self._apply_one(event)
-        if not response.events:  # A note of progress: nothing of this resource has changed up to its revision.
+            self._process_event(event)
+        if not response.events:  # A progress notification: this resource has not changed up to that revision.
             self.revision = max(self.revision, response.revision)
         if self._waiting:
-            reached = [waiter for wanted, waiter in self._waiting if wanted <= self.revision]
-            self._waiting = [pair for pair in self._waiting if pair[0] > self.revision]
-            for waiter in reached:
-                if not waiter.done():
-                    waiter.set_result(None)
+            self._wake_waiters()
 
-    def _apply_one(self, event: Event) -> None:
+    def _wake_waiters(self) -> None:
+        """Resumes the `wait_until_fresh` calls whose revision the cache has reached."""
+        reached = [waiter for revision, waiter in self._waiting if revision <= self.revision]
+        self._waiting = [(revision, waiter) for revision, waiter in self._waiting if revision > self.revision]
+        for waiter in reached:
+            if not waiter.done():
+                waiter.set_result(None)
+
+    def _process_event(self, event: Event) -> None:
+        """Applies one etcd event to the state, appends it to the window, and dispatches it."""
         key = self.storage.key_of(event.kv.key)
-        self._lists.clear()
         previous = self.state.get(key)
         deleted = event.type is EventType.DELETE
         stored = self.storage.observe(key, event.kv, previous, deleted=deleted)
+        current = None if deleted else stored
         if deleted:
             self.state.pop(key, None)
-            self._keys = None
-            kind = DELETED
+            event_type = DELETED
         else:
             self.state[key] = stored
-            kind = MODIFIED
-            if previous is None:
-                self._keys = None
-                kind = ADDED
+            event_type = ADDED if previous is None else MODIFIED
         self.revision = stored.revision
+        self._update_list_indices(key, previous, current)
+
+        change = Change(event_type, stored, previous)
+        if len(self.window) == WINDOW_CHANGES_MAX:  # The append drops the oldest change.
+            self.window_start_revision = self.window[0].stored.revision
+        self.window.append(change)
+
+        self._watchers.dispatch_event(change)
+        for listener in self._on_change:
+            listener(key, current)
+
+    def _update_list_indices(self, key: str, previous: Stored | None, current: Stored | None) -> None:
+        """Updates or invalidates what is kept only to make lists fast."""
+        self._lists.clear()
+        if previous is None or current is None:
+            self._keys = None
         if self._fields:
             for index in self._fields.values():
-                index.replace(key, previous, None if deleted else stored)
-        if len(self.window) == WINDOW_CHANGES_MAX:
-            self.window_begin = self.window[0].stored.revision
-        change = Change(kind, stored, previous)
-        self.window.append(change)
-        self._watchers.dispatch(change)
-        for listener in self._on_change:
-            listener(key, None if deleted else stored)
+                index.replace(key, previous, current)
 
 
 class FieldIndex:
-    """The keys of a resource's objects by the value of one field."""
+    """An index of object keys by the value of one field."""
 
-    def __init__(self, path: str, present: dict[str, Stored]) -> None:
+    def __init__(self, path: str, state: dict[str, Stored]) -> None:
         self._read = field_reader(path)
-        self.keys: dict[str, set[str]] = {}  # No set is empty. Readers sort.
-        for key, stored in present.items():
+        self.keys: dict[str, set[str]] = {}  # Invariant: no set is empty. Callers sort the keys.
+        for key, stored in state.items():
             self.replace(key, None, stored)
 
     def replace(self, key: str, old: Stored | None, new: Stored | None) -> None:
-        """Follows one change."""
+        """Updates the index for one change."""
         if old is not None:
             value = self._read(old.object)
             self.keys[value].remove(key)
@@ -252,15 +264,15 @@ class FieldIndex:
             self.keys.setdefault(self._read(new.object), set()).add(key)
 
 
-class WatchIndex:
-    """The watchers of one resource."""
+class IndexedWatchers:
+    """The watchers of one resource, grouped so that a change is offered only to those that it can match."""
 
     def __init__(self, indexed_fields: tuple[str, ...]) -> None:
         self._all: Watchers = {}
         self._by_namespace: dict[str, Watchers] = {}
         self._by_field: dict[str, dict[str, Watchers]] = {path: {} for path in indexed_fields}
         self._readers = {path: field_reader(path) for path in indexed_fields}
-        self._paths: tuple[str, ...] = ()  # The indexed fields that have watchers at all.
+        self._paths: tuple[str, ...] = ()  # The indexed fields that currently have watchers.
 
     def add(self, watcher: Watcher) -> None:
         """Adds a watcher."""
@@ -278,9 +290,9 @@ class WatchIndex:
                 del self._by_namespace[watcher.namespace]
         self._paths = tuple(path for path, values in self._by_field.items() if values)
 
-    def dispatch(self, change: Change) -> None:
-        """Passes a change to the watchers that it can concern."""
-        # Over copies, since a watcher whose buffer overflows takes itself out of its group.
+    def dispatch_event(self, change: Change) -> None:
+        """Offers a change to the unfiltered watchers, those of its namespace, and those of its field values."""
+        # Iterate over copies, because a watcher whose buffer overflows removes itself from its group.
         for watcher in list(self._all):
             watcher.offer(change)
         if self._by_namespace and (group := self._by_namespace.get(change.stored.namespace)):
@@ -293,7 +305,7 @@ class WatchIndex:
             before = value if change.previous is None else read(change.previous.object)
             for watcher in list(values.get(value, ())):
                 watcher.offer(change)
-            if before != value:  # For those that watch the old value the object has left: they get DELETED.
+            if before != value:  # The object no longer matches the watchers of the old value: they get DELETED.
                 for watcher in list(values.get(before, ())):
                     watcher.offer(change)
 

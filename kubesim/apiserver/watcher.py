@@ -1,10 +1,12 @@
-"""One client's watch: its selectors, and its buffer of events.
+"""One client's watch: its selectors and its buffer of events.
 
-What a watcher sees is not what happened to an object but what happened to *its view* of it: an object that
-begins to match its selectors is ADDED for it, one that ceases to match is DELETED.
+Events are relative to the watcher's selectors: an object that starts to match is reported as ADDED, and one that stops
+matching as DELETED, even though both changes were updates.
 
-A watcher that does not fetch its events is cut off when its buffer is full; it has to watch again from the
-last revision it saw. Upstream: cacheWatcher in k8s.io/apiserver/pkg/storage/cacher.
+A watcher whose client does not keep up is terminated when its buffer is full. The client then has to watch again from
+the last resourceVersion that it saw.
+
+Upstream: cacheWatcher in k8s.io/apiserver/pkg/storage/cacher.
 """
 
 from __future__ import annotations
@@ -24,43 +26,52 @@ Matches = Callable[[Object], bool]
 
 
 class Change:
-    """One event of the store, with the previous object."""
+    """One change in the watch cache, with the previous state of the object (upstream: watchCacheEvent)."""
 
-    __slots__ = ("_left", "event", "previous", "stored")
+    __slots__ = ("_deleted_event", "event", "previous", "stored")
 
     def __init__(self, type_: str, stored: Stored, previous: Stored | None) -> None:
         self.stored = stored
         self.previous = previous
-        self.event = WatchEvent(type_, stored)  # As a watcher without selectors sees it; shared by all of them.
-        self._left: WatchEvent | None = None
+        self.event = WatchEvent(type_, stored)  # Shared by all watchers that see the change as it happened.
+        self._deleted_event: WatchEvent | None = None
 
-    def seen_through(self, matches: Matches | None) -> WatchEvent | None:
-        """The event for a watcher with these selectors; None if neither revision matches."""
+    def convert_to_watch_event(self, matches: Matches | None) -> WatchEvent | None:
+        """Returns the event for a watcher with these selectors, or None if neither revision matches them."""
         if matches is None:
             return self.event
-        before = self.previous is not None and matches(self.previous.object)
-        if self.event.type != DELETED and matches(self.stored.object):
-            if before == (self.event.type == MODIFIED):
-                return self.event
-            return WatchEvent(MODIFIED if before else ADDED, self.stored)
-        if not before:
-            return None
-        return self.event if self.event.type == DELETED else self._departure()
+        old_matches = self.previous is not None and matches(self.previous.object)
+        if self.event.type == DELETED:
+            return self.event if old_matches else None
+        if matches(self.stored.object):
+            event_type = MODIFIED if old_matches else ADDED
+            return self.event if event_type == self.event.type else WatchEvent(event_type, self.stored)
+        return self._as_deleted() if old_matches else None
 
-    def _departure(self) -> WatchEvent:
-        """The last object that matched, with the revision of the change that ended it."""
-        if self._left is None:
-            assert self.previous is not None, "only what was there can leave"
-            self._left = WatchEvent(DELETED, at_revision(self.previous, self.stored.revision))
-        return self._left
+    def _as_deleted(self) -> WatchEvent:
+        """The DELETED event for an object that stopped matching: its previous state, at the new revision."""
+        if self._deleted_event is None:
+            assert self.previous is not None, "only an existing object can stop matching"
+            self._deleted_event = WatchEvent(DELETED, at_revision(self.previous, self.stored.revision))
+        return self._deleted_event
 
 
 class Watcher:
-    """The stream of one watch request; a `WatchStream`. It has got everything up to `revision`."""
+    """The `WatchStream` of one watch request. It has received all events up to `revision`."""
 
     __slots__ = (
-        "_buffer", "_closed", "_error", "_first", "_handover", "_on_close", "_waiter", "bookmarks", "key", "matches",
-        "namespace", "revision",
+        "_buffer",
+        "_closed",
+        "_error",
+        "_handover",
+        "_initial",
+        "_on_close",
+        "_waiter",
+        "bookmarks",
+        "key",
+        "matches",
+        "namespace",
+        "revision",
     )  # fmt: skip
 
     def __init__(
@@ -74,9 +85,9 @@ class Watcher:
         self.matches = matches
         self.namespace = namespace
         self.bookmarks = bookmarks
-        self.key: tuple[str, str] | None = None  # The index that dispatches to it: (path, value).
+        self.key: tuple[str, str] | None = None  # (field path, value), if the watch cache indexes it by a field.
         self.revision = 0
-        self._first: Sequence[WatchEvent] = ()  # What was there before anything came.
+        self._initial: Sequence[WatchEvent] = ()  # The initial or missed events, delivered before the buffer.
         self._buffer: list[WatchEvent] = []
         self._waiter: asyncio.Future[None] | None = None
         self._handover: Handover | None = None
@@ -85,30 +96,34 @@ class Watcher:
         self._error: ApiError | None = None
 
     async def push_to(self, receive: Receive, may_push: Callable[[], bool]) -> None:
-        """Passes events on while `may_push()` is true; `next` reports the end of the watch."""
+        """A faster alternative to `next`: calls `receive` with each batch, without waking the client's task.
 
-        def take() -> bool:
+        Returns when `may_push()` becomes false or the watch ends. The caller then continues with `next`.
+        """
+
+        def deliver() -> bool:
             if self._closed or not may_push():
                 return False
-            while self._buffer or self._first:
-                receive(self._taken())
+            while self._buffer or self._initial:
+                receive(self._take_batch())
             return True
 
         loop = asyncio.get_running_loop()
         assert isinstance(loop, SimLoop), "an apiserver lives on a SimLoop"
-        if not take():
+        if not deliver():
             return
-        self._handover = Handover(loop, take)
+        self._handover = Handover(loop, deliver)
         try:
             await self._handover.wait()
         finally:
             self._handover = None
 
     async def next(self) -> Sequence[WatchEvent]:
-        """Everything that has come since the last call, waiting for something to come; empty at the end."""
-        while not (self._first or self._buffer):
+        """Waits for events and returns them as one batch. An empty batch means that the watch has ended."""
+        while not (self._initial or self._buffer):
             if self._error is not None:
-                error, self._error = self._error, None
+                error = self._error
+                self._error = None
                 raise error
             if self._closed:
                 return ()
@@ -117,30 +132,32 @@ class Watcher:
                 await self._waiter
             finally:
                 self._waiter = None
-        return self._taken()
+        return self._take_batch()
 
-    def _taken(self) -> Sequence[WatchEvent]:
-        """What waits, or the first part of it."""
-        if self._first:
-            events, self._first = self._first, ()
+    def _take_batch(self) -> Sequence[WatchEvent]:
+        """Removes and returns the initial events if there are any, otherwise the buffer."""
+        if self._initial:
+            events = self._initial
+            self._initial = ()
         else:
-            events, self._buffer = self._buffer, []
+            events = self._buffer
+            self._buffer = []
         return events
 
     def close(self) -> None:
-        """The client goes away: nothing more is delivered."""
-        self._first = ()
+        """Ends the watch from the client's side, and discards undelivered events."""
+        self._initial = ()
         self._buffer.clear()
         self.end()
 
     def offer(self, change: Change) -> None:
-        """Delivers the event that `change` is for this watcher, if any."""
-        event = change.event if self.matches is None else change.seen_through(self.matches)
+        """Delivers a change if it matches the watcher's selectors."""
+        event = change.event if self.matches is None else change.convert_to_watch_event(self.matches)
         if event is not None:
             self.push(event)
 
     def push(self, event: WatchEvent) -> None:
-        """Puts an event into the buffer and wakes the client; cuts it off when there are too many."""
+        """Buffers an event and wakes the client. Terminates the watch if the buffer overflows."""
         if self._closed:
             return
         self._buffer.append(event)
@@ -152,17 +169,18 @@ class Watcher:
         else:
             self._wake()
 
-    def put_first(self, events: Sequence[WatchEvent]) -> None:
-        """Puts earlier events before those that have come meanwhile."""
+    def prepend_events(self, events: Sequence[WatchEvent]) -> None:
+        """Sets the initial or missed events, which are delivered before any buffered ones."""
         if events:
-            self._first = events
+            self._initial = events
             self._wake()
 
     def end(self, error: ApiError | None = None) -> None:
-        """Ends the watch by the server: the buffer is still delivered, then `error` or the end."""
+        """Ends the watch from the server's side. The client still gets the buffered events, and then `error`."""
         if self._closed:
             return
-        self._closed, self._error = True, error
+        self._closed = True
+        self._error = error
         self._on_close(self)
         self._wake()
 
@@ -171,7 +189,7 @@ class Watcher:
         if handover is not None:
             if self._closed:
                 handover.end()
-            elif self._first or self._buffer:
+            elif self._initial or self._buffer:
                 handover.wake()
         elif self._waiter is not None and not self._waiter.done():
             self._waiter.set_result(None)

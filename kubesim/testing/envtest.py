@@ -20,7 +20,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from kubesim.apiserver.http import HttpFront
+from kubesim.apiserver.http import HttpServer
 from kubesim.cluster import SimCluster
 from kubesim.serve.service.request_faults import RequestFaults
 from kubesim.sim import SimLoop, run
@@ -84,7 +84,7 @@ async def serve_cluster(flags: Mapping[str, str]) -> None:
     async with SimCluster(int(nodes), without=without, writes_policy=True, epoch=epoch) as cluster:
         assert cluster.apiserver is not None, "it has booted"
         pace()
-        front = HttpFront(
+        front = HttpServer(
             cluster.apiserver, host=flags.get("bind-address") or "127.0.0.1", wrap=RequestFaults(cluster).wrap
         )
         await front.start(int(flags.get("secure-port") or 6443), tls_of(flags))

@@ -16,7 +16,7 @@ from kubesim.api.errors import TransportError
 from kubesim.api.wire import Request, Response, Transport, WatchStream
 from kubesim.apiserver import ApiServer
 from kubesim.apiserver.http.handler import RequestHandler
-from kubesim.apiserver.http.listener import FOR_EVER_SECONDS
+from kubesim.apiserver.http.listener import NO_TIMEOUT_SECONDS
 from kubesim.apiserver.http.metrics import Metrics
 from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
@@ -45,7 +45,7 @@ class PairedFront:
             self._handle,
             handler_cancellation=True,
             loop=loop,
-            keepalive_timeout=FOR_EVER_SECONDS,
+            keepalive_timeout=NO_TIMEOUT_SECONDS,
             lingering_time=0.0,
             access_log=None,
         )

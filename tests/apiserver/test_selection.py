@@ -61,8 +61,7 @@ def test_kinds_without_fields_of_their_own_know_only_name_and_namespace():
         '"spec.replicas" is not a known field selector: only "metadata.name", "metadata.namespace"'
     )
     assert (
-        selector.unsupported(JOBS, JobStrategy.field_label_refusal)
-        == 'field label "spec.replicas" not supported for Job'
+        selector.unsupported(JOBS, JobStrategy.field_label_error) == 'field label "spec.replicas" not supported for Job'
     )
 
 

@@ -42,12 +42,12 @@ class Kubectl:
 
 def with_kubectl(folder: Path, test: Any) -> None:
     """Runs `test(kubectl)` beside a hollow cluster at the speed of the wall."""
-    from kubesim.apiserver.http import HttpFront
+    from kubesim.apiserver.http import HttpServer
 
     async def main() -> None:
         async with SimCluster(nodes=3, behavior="hollow") as cluster:
             cluster.sim.loop.pace(1.0)
-            front = HttpFront(cluster.apiserver, credentials=lambda _request: ADMIN)
+            front = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
             (folder / "config").write_text(KUBECONFIG.format(port=await front.start()))
             try:
                 await test(Kubectl(folder))

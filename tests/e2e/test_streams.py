@@ -44,11 +44,11 @@ def test_kubectl_looks_into_pods(tmp_path: Path) -> None:
     """Teaches: what people do first when something does not work."""
 
     async def main() -> None:
-        from kubesim.apiserver.http import HttpFront
+        from kubesim.apiserver.http import HttpServer
 
         async with SimCluster(nodes=1) as cluster:
             cluster.sim.loop.pace(1.0)
-            front = HttpFront(cluster.apiserver, credentials=lambda _request: ADMIN)
+            front = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
             (tmp_path / "config").write_text(KUBECONFIG.format(port=await front.start()))
             try:
                 await look(Shell(tmp_path))

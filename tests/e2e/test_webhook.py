@@ -109,7 +109,7 @@ def configuration(url: str, authority: bytes) -> str:
 
 def test_a_webhook_decides(tmp_path: Path) -> None:
     """Teaches: sockets live in wall time: the cluster's clock stands still and the webhook is asked all the same."""
-    from kubesim.apiserver.http import HttpFront
+    from kubesim.apiserver.http import HttpServer
 
     async def kubectl(line: str, stdin: str = "") -> str:
         environment = {
@@ -147,7 +147,7 @@ def test_a_webhook_decides(tmp_path: Path) -> None:
     async def main() -> None:
         async with SimCluster(nodes=1, behavior="hollow") as cluster:
             cluster.sim.loop.pause()
-            front = HttpFront(cluster.apiserver, credentials=lambda _request: ADMIN)
+            front = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
             (tmp_path / "config").write_text(KUBECONFIG.format(port=await front.start()))
             try:
                 await test(port, authority)

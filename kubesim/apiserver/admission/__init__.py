@@ -1,6 +1,7 @@
-"""Admission plugins: they change or refuse a request because of its object. One file per plugin.
+"""Admission plugins: they modify or reject a request based on its object.
 
-DEFAULT_PLUGINS is the list of those that are on, in the order in which upstream runs them.
+plugin.py has the base class and chain.py runs the plugins. DEFAULT_PLUGINS lists the enabled plugins in upstream's
+order; each has a file named after it.
 """
 
 from __future__ import annotations
@@ -56,5 +57,5 @@ DEFAULT_PLUGINS: tuple[MakePlugin, ...] = (
     MutatingWebhooks,
     ValidatingPolicies,
     ValidatingWebhooks,
-    ResourceQuota,  # Last, since it writes.
+    ResourceQuota,  # Last, because it writes the quota's usage.
 )

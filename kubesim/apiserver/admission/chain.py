@@ -1,19 +1,25 @@
-"""The plugins that run for one resource, in order; chosen once per operation and subresource."""
+"""The admission chain: runs the admission plugins for one resource, in order.
+
+A write calls `mutate`, then `validate`, then `reserve`. The first two are synchronous. Steps that have to wait for
+other requests are separate: `call_mutating_webhooks`, and `reserve` for validating webhooks and ResourceQuota.
+
+Upstream: k8s.io/apiserver/pkg/admission/chain.go.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from functools import cached_property
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from kubesim.api.errors import conflict
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
-from kubesim.apiserver.access import Known, RequestContext
+from kubesim.apiserver.access import RequestContext, WebhookResult
 from kubesim.apiserver.admission.plugin import CREATE, DELETE, UPDATE, AdmissionPlugin, Attributes, Target
 from kubesim.apiserver.admission.webhooks import MutatingWebhooks, ValidatingWebhooks, WebhooksNeededError
 
-ANSWERS_MAX = 10  # So often may others write while webhooks think.
+WEBHOOK_ROUNDS_MAX = 10  # How often an update calls the mutating webhooks again because the object changed meanwhile.
 Mutate = Callable[[Attributes], Object]
 Validate = Callable[[Attributes], None]
 Reserve = Callable[[Attributes], Awaitable[None]]
@@ -22,160 +28,159 @@ Reserve = Callable[[Attributes], Awaitable[None]]
 Step = TypeVar("Step")
 
 
-class Steps(Generic[Step]):
-    """The plugins' functions for one step. Those that need objects of a kind are not called while there are none."""
+class Phase(Generic[Step]):
+    """The plugin methods of one admission phase.
+
+    To save time, a plugin is skipped while the cluster has none of the objects that configure it, such as LimitRanges.
+    """
 
     def __init__(self, steps: Sequence[tuple[Step, Collection[Stored] | None]]) -> None:
-        """Each function comes with the live collection of the objects that it needs; None if it needs none."""
+        """Each method comes with a live view of the objects that configure it, or None if it always runs."""
         self._steps = steps
         self._always = tuple(step for step, objects in steps if objects is None)
-        self._awaited = tuple(objects for _, objects in steps if objects is not None)
+        self._configurations = tuple(objects for _, objects in steps if objects is not None)
 
-    def due(self) -> Sequence[Step]:
-        """The functions to call now, in order."""
-        for objects in self._awaited:
+    def active_steps(self) -> Sequence[Step]:
+        """Returns the methods to call now, in order."""
+        for objects in self._configurations:
             if objects:
                 return [step for step, needed in self._steps if needed is None or needed]
         return self._always
 
 
 class AdmissionChain:
-    """All plugins that handle one resource."""
+    """Runs the plugins that handle one resource."""
 
     def __init__(self, resource: Resource, plugins: Sequence[AdmissionPlugin]) -> None:
         self._resource = resource
         self._plugins = plugins
-        self._mutating: dict[tuple[bool, str], Steps[Mutate]] = {}
-        self._validating: dict[tuple[bool, str], Steps[Validate]] = {}
-        self._reserving: dict[tuple[bool, str], Steps[Reserve]] = {}
-
-    # Plugins are chosen at the first write: most resources of most clusters never see one.
+        # By (is a create, subresource). Filled on first use, since most resources are never written.
+        self._mutating: dict[tuple[bool, str], Phase[Mutate]] = {}
+        self._validating: dict[tuple[bool, str], Phase[Validate]] = {}
+        self._reserving: dict[tuple[bool, str], Phase[Reserve]] = {}
 
     @cached_property
-    def _deletion(self) -> list[AdmissionPlugin]:
+    def _deletion_plugins(self) -> list[AdmissionPlugin]:
         """The plugins that handle a deletion."""
         target = Target(DELETE, self._resource, "")
         return [plugin for plugin in self._plugins if plugin.handles(target)]
 
     @cached_property
-    def _webhooks(self) -> MutatingWebhooks | None:
-        return next((plugin for plugin in self._deletion if isinstance(plugin, MutatingWebhooks)), None)
+    def _mutating_webhooks(self) -> MutatingWebhooks | None:
+        return next((plugin for plugin in self._deletion_plugins if isinstance(plugin, MutatingWebhooks)), None)
 
     @cached_property
     def _validating_webhooks(self) -> list[ValidatingWebhooks]:
-        return [plugin for plugin in self._deletion if isinstance(plugin, ValidatingWebhooks)]
+        return [plugin for plugin in self._deletion_plugins if isinstance(plugin, ValidatingWebhooks)]
 
     @cached_property
-    def _hooks(self) -> Collection[Stored]:
-        """The configurations of mutating webhooks, a live collection."""
-        return () if self._webhooks is None else self._webhooks.lookup_all(self._webhooks.configurations)
+    def _webhook_configurations(self) -> Collection[Stored]:
+        """A live view of the MutatingWebhookConfigurations."""
+        return (
+            ()
+            if self._mutating_webhooks is None
+            else self._mutating_webhooks.lookup_all(self._mutating_webhooks.configurations)
+        )
 
     def mutate(self, context: RequestContext, obj: Object, old: Object | None) -> Object:
-        """The object after every mutating plugin. `old` is None at creation."""
+        """Runs the mutating plugins and returns the resulting object. `old` is None on create."""
         key = (old is None, context.request.subresource)
-        found = self._mutating.get(key)
-        if found is None:
-            found = self._mutating[key] = Steps(
-                [
-                    (plugin.mutate, self._awaited(plugin))
-                    for plugin in self._handlers(*key)
-                    if type(plugin).mutate is not AdmissionPlugin.mutate
-                ]
-            )
-        if steps := found.due():
-            obj = _mutated(Attributes(context, obj, old), steps)
-        if old is not None and self._hooks:
-            return self._answered(context, obj, old)
+        phase = self._mutating.get(key)
+        if phase is None:
+            phase = self._mutating[key] = self._build_phase("mutate", *key)
+        if steps := phase.active_steps():
+            obj = _run_mutating_steps(Attributes(context, obj, old), steps)
+        if old is not None and self._webhook_configurations:
+            return self._webhook_result(context, obj, old)
         return obj
 
-    def _answered(self, context: RequestContext, obj: Object, old: Object) -> Object:
-        """The object as the mutating webhooks returned it; WebhooksNeededError if they have not been called yet."""
-        for known in context.known:
-            if same_but_for_owners(known.obj, obj) and known.old == old:
-                return with_owners_of(known.result, obj)
+    def _webhook_result(self, context: RequestContext, obj: Object, old: Object) -> Object:
+        """Returns the cached result of the mutating webhooks for this update.
 
-        async def answer() -> None:
-            if len(context.known) >= ANSWERS_MAX:
+        Updates are computed synchronously, so a missing result raises WebhooksNeededError. `guaranteed_update` then
+        awaits the webhooks and computes the update again.
+        """
+        for cached in context.webhook_results:
+            if equal_ignoring_managed_fields(cached.obj, obj) and cached.old == old:
+                return with_managed_fields_of(cached.result, obj)
+
+        async def fetch() -> None:
+            if len(context.webhook_results) >= WEBHOOK_ROUNDS_MAX:
                 raise conflict(self._resource, context.request.name)
-            context.known.append(Known(obj, old, await self.mutate_remotely(context, obj, old)))
+            context.webhook_results.append(
+                WebhookResult(obj, old, await self.call_mutating_webhooks(context, obj, old))
+            )
 
-        raise WebhooksNeededError(answer)
+        raise WebhooksNeededError(fetch)
 
-    async def mutate_remotely(self, context: RequestContext, obj: Object, old: Object | None) -> Object:
-        """The object after every mutating webhook."""
-        if self._webhooks is None or not self._hooks:
+    async def call_mutating_webhooks(self, context: RequestContext, obj: Object, old: Object | None) -> Object:
+        """Calls the mutating webhooks and returns the resulting object."""
+        if self._mutating_webhooks is None or not self._webhook_configurations:
             return obj
         attributes = Attributes(context, obj, old)
-        if await self._webhooks.change(attributes):
+        if await self._mutating_webhooks.dispatch(attributes):
+            # A webhook changed the object: run the built-in plugins again, then the webhooks with reinvocationPolicy
+            # IfNeeded.
             attributes.is_reinvocation = True
             if steps := self._mutating.get((old is None, context.request.subresource)):
-                for step in steps.due():
+                for step in steps.active_steps():
                     attributes.obj = step(attributes)
-            await self._webhooks.change(attributes)
+            await self._mutating_webhooks.dispatch(attributes)
         return attributes.obj
 
     def validate(self, context: RequestContext, obj: Object, old: Object | None) -> None:
-        """Raises the error of the first plugin that refuses the object."""
+        """Runs the validating plugins. Raises the error of the first one that rejects the object."""
         key = (old is None, context.request.subresource)
-        found = self._validating.get(key)
-        if found is None:
-            found = self._validating[key] = Steps(
-                [
-                    (plugin.validate, self._awaited(plugin))
-                    for plugin in self._handlers(*key)
-                    if type(plugin).validate is not AdmissionPlugin.validate
-                ]
-            )
-        if steps := found.due():
+        phase = self._validating.get(key)
+        if phase is None:
+            phase = self._validating[key] = self._build_phase("validate", *key)
+        if steps := phase.active_steps():
             attributes = Attributes(context, obj, old)
             for step in steps:
                 step(attributes)
 
     async def reserve(self, context: RequestContext, obj: Object, old: Object | None) -> None:
-        """Lets plugins charge what the object will use: the last step before it is stored."""
+        """Calls the validating webhooks and charges quotas: the last step before the object is stored."""
         key = (old is None, context.request.subresource)
-        found = self._reserving.get(key)
-        if found is None:
-            found = self._reserving[key] = Steps(
-                [
-                    (plugin.reserve, self._awaited(plugin))
-                    for plugin in self._handlers(*key)
-                    if type(plugin).reserve is not AdmissionPlugin.reserve
-                ]
-            )
-        for step in found.due():
+        phase = self._reserving.get(key)
+        if phase is None:
+            phase = self._reserving[key] = self._build_phase("reserve", *key)
+        for step in phase.active_steps():
             await step(Attributes(context, obj, old))
 
     def validate_deletion(self, context: RequestContext, stored: Stored) -> None:
-        """The same for a deletion."""
-        if self._deletion:
+        """Runs the validating plugins for a delete."""
+        if self._deletion_plugins:
             attributes = Attributes(context, stored.object, stored.object, is_deletion=True)
-            for plugin in self._deletion:
+            for plugin in self._deletion_plugins:
                 plugin.validate_deletion(attributes)
 
-    async def validate_deletion_remotely(self, context: RequestContext, stored: Stored) -> None:
-        """Calls the webhooks for a deletion."""
+    async def call_deletion_webhooks(self, context: RequestContext, stored: Stored) -> None:
+        """Calls the mutating and validating webhooks for a delete."""
         attributes = Attributes(context, stored.object, stored.object, is_deletion=True)
-        if self._webhooks is not None and self._hooks:
-            await self._webhooks.change(attributes)
+        if self._mutating_webhooks is not None and self._webhook_configurations:
+            await self._mutating_webhooks.dispatch(attributes)
         for plugin in self._validating_webhooks:
             await plugin.reserve(attributes)
 
     async def connect(self, context: RequestContext, options: Object) -> None:
-        """Asks webhooks whether a client may connect to what runs behind an object."""
+        """Calls the validating webhooks for a CONNECT operation, such as exec."""
         attributes = Attributes(context, options, None, is_connection=True)
         for plugin in self._validating_webhooks:
             await plugin.reserve(attributes)
 
-    def _handlers(self, is_create: bool, subresource: str) -> list[AdmissionPlugin]:
+    def _build_phase(self, method: str, is_create: bool, subresource: str) -> Phase[Any]:
+        """Selects the plugins that handle the operation and override `method`."""
         target = Target(CREATE if is_create else UPDATE, self._resource, subresource)
-        return [plugin for plugin in self._plugins if plugin.handles(target)]
+        steps = []
+        for plugin in self._plugins:
+            if plugin.handles(target) and getattr(type(plugin), method) is not getattr(AdmissionPlugin, method):
+                objects = None if plugin.idle_without is None else plugin.lookup_all(plugin.idle_without)
+                steps.append((getattr(plugin, method), objects))
+        return Phase(steps)
 
-    def _awaited(self, plugin: AdmissionPlugin) -> Collection[Stored] | None:
-        return None if plugin.idle_without is None else plugin.lookup_all(plugin.idle_without)
 
-
-def _mutated(attributes: Attributes, steps: Sequence[Mutate]) -> Object:
+def _run_mutating_steps(attributes: Attributes, steps: Sequence[Mutate]) -> Object:
     for step in steps:
         attributes.obj = step(attributes)
     if attributes.must_reinvoke:
@@ -185,20 +190,23 @@ def _mutated(attributes: Attributes, steps: Sequence[Mutate]) -> Object:
     return attributes.obj
 
 
-def same_but_for_owners(one: Object, other: Object) -> bool:
-    """Whether two objects are equal apart from managedFields, which contain the time."""
+def equal_ignoring_managed_fields(one: Object, other: Object) -> bool:
+    """Whether two objects are equal apart from managedFields, whose timestamps differ between retries."""
     return one.keys() == other.keys() and all(
-        (_plain(one[name]) == _plain(other[name])) if name == "metadata" else one[name] == other[name] for name in one
+        (_without_managed_fields(one[name]) == _without_managed_fields(other[name]))
+        if name == "metadata"
+        else one[name] == other[name]
+        for name in one
     )
 
 
-def with_owners_of(obj: Object, other: Object) -> Object:
+def with_managed_fields_of(obj: Object, other: Object) -> Object:
     """The object with the managedFields of another."""
-    owners = other["metadata"].get("managedFields")
-    if owners is None or obj["metadata"].get("managedFields") == owners:
+    managed_fields = other["metadata"].get("managedFields")
+    if managed_fields is None or obj["metadata"].get("managedFields") == managed_fields:
         return {**obj, "metadata": dict(obj["metadata"])}
-    return {**obj, "metadata": {**obj["metadata"], "managedFields": owners}}
+    return {**obj, "metadata": {**obj["metadata"], "managedFields": managed_fields}}
 
 
-def _plain(metadata: Object) -> Object:
+def _without_managed_fields(metadata: Object) -> Object:
     return {name: value for name, value in metadata.items() if name != "managedFields"}

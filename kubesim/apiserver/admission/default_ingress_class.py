@@ -1,4 +1,4 @@
-"""DefaultIngressClass: sets the default class in an Ingress that names none.
+"""DefaultIngressClass: sets the default IngressClass on an Ingress that has none.
 
 Upstream: plugin/pkg/admission/network.
 """
@@ -24,7 +24,7 @@ class DefaultIngressClass(AdmissionPlugin):
         return target == (CREATE, INGRESSES, "")
 
     def mutate(self, attributes: Attributes) -> Object:
-        """The Ingress with the newest default class, unless it names a class."""
+        """Sets ingressClassName to the newest default IngressClass, unless the Ingress names a class."""
         obj = attributes.obj
         if (obj.get("spec") or {}).get("ingressClassName") is not None:
             return obj

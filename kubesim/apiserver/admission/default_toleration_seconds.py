@@ -28,11 +28,11 @@ class DefaultTolerationSeconds(AdmissionPlugin):
     name = "DefaultTolerationSeconds"
 
     def handles(self, target: Target) -> bool:
-        """New and changed Pods."""
+        """Pod creates and updates."""
         return target in ((CREATE, PODS, ""), (UPDATE, PODS, ""))
 
     def mutate(self, attributes: Attributes) -> Object:
-        """The Pod with both tolerations."""
+        """Adds the tolerations that are missing."""
         obj = attributes.obj
         tolerations = (obj.get("spec") or {}).get("tolerations") or []
         missing = [default for default in DEFAULTS if not any(_covers(t, default["key"]) for t in tolerations)]

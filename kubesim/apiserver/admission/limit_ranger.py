@@ -1,6 +1,6 @@
 """LimitRanger: sets the default requests and limits of a LimitRange, and enforces its minimum, maximum and ratio.
 
-A container without limits gets the default ones, and an annotation that says so.
+A container without requests or limits gets the defaults, and an annotation on the Pod records that.
 Upstream: plugin/pkg/admission/limitranger.
 """
 
@@ -18,7 +18,9 @@ from kubesim.api.stored import Object
 from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, Attributes, Target
 
 ANNOTATION = "kubernetes.io/limit-ranger"
-CONTAINER, POD, CLAIM = "Container", "Pod", "PersistentVolumeClaim"
+CONTAINER = "Container"
+POD = "Pod"
+CLAIM = "PersistentVolumeClaim"
 CONTAINER_LISTS = (("containers", "container"), ("initContainers", "init container"))
 TARGETS = (
     (CREATE, PODS, ""),
@@ -36,11 +38,11 @@ class LimitRanger(AdmissionPlugin):
     idle_without = LIMIT_RANGES
 
     def handles(self, target: Target) -> bool:
-        """New and resized Pods; claims whenever they change."""
+        """Pod creates and resizes; PVC creates and updates."""
         return target in TARGETS
 
     def mutate(self, attributes: Attributes) -> Object:
-        """The Pod with default limits and requests."""
+        """Sets the default requests and limits on a Pod."""
         obj = attributes.obj
         if attributes.context.request.resource != PODS:
             return obj
@@ -49,10 +51,10 @@ class LimitRanger(AdmissionPlugin):
         return obj
 
     def validate(self, attributes: Attributes) -> None:
-        """Checks one LimitRange after another; the error has all violations of one of them."""
+        """Rejects the object with all violations of the first LimitRange that it violates."""
         if attributes.old is not None and attributes.old["metadata"].get("deletionTimestamp"):
             return
-        find = pod_problems if attributes.context.request.resource == PODS else claim_problems
+        find = pod_violations if attributes.context.request.resource == PODS else pvc_violations
         for limits in self._limits(attributes):
             problems = list(dict.fromkeys(find(attributes.obj, limits)))
             if problems:
@@ -64,110 +66,118 @@ class LimitRanger(AdmissionPlugin):
 
 
 def with_defaults(pod: Object, limits: list[Object]) -> Object:
-    """The Pod with a LimitRange's defaults; the same one if nothing was missing."""
+    """Returns the Pod with a LimitRange's defaults, or the same Pod if nothing was missing."""
     requests: dict[str, Any] = {}
-    maxima: dict[str, Any] = {}
+    default_limits: dict[str, Any] = {}
     for item in limits:
         if item.get("type") == CONTAINER:
             requests |= item.get("defaultRequest") or {}
-            maxima |= item.get("default") or {}
-    told: list[str] = []
+            default_limits |= item.get("default") or {}
+    defaulted: list[str] = []
     changes: dict[str, Any] = {}
     spec = pod.get("spec") or {}
     for name, title in CONTAINER_LISTS:
         if spec.get(name):
-            changes[name] = [_completed(container, requests, maxima, title, told) for container in spec[name]]
-    if not told:
+            changes[name] = [
+                _merge_container_resources(container, requests, default_limits, title, defaulted)
+                for container in spec[name]
+            ]
+    if not defaulted:
         return pod
-    text = f"LimitRanger plugin set: {'; '.join(told)}"
+    text = f"LimitRanger plugin set: {'; '.join(defaulted)}"
     annotations = {**(pod["metadata"].get("annotations") or {}), ANNOTATION: text}
     return with_fields(with_fields(pod, changes, "spec"), {"annotations": annotations}, "metadata")
 
 
-def _completed(
-    container: Object, requests: Mapping[str, Any], maxima: Mapping[str, Any], title: str, told: list[str]
+def _merge_container_resources(
+    container: Object, requests: Mapping[str, Any], default_limits: Mapping[str, Any], title: str, defaulted: list[str]
 ) -> Object:
     resources = container.get("resources") or {}
     changes = {}
-    for kind, defaults, word in (("requests", requests, "request"), ("limits", maxima, "limit")):
+    for kind, defaults, word in (("requests", requests, "request"), ("limits", default_limits, "limit")):
         stated = resources.get(kind) or {}
         missing = {name: defaults[name] for name in sorted(defaults) if name not in stated}
         if missing:
             changes[kind] = {**stated, **missing}
-            told.append(f"{', '.join(missing)} {word} for {title} {container.get('name', '')}")
+            defaulted.append(f"{', '.join(missing)} {word} for {title} {container.get('name', '')}")
     return {**container, "resources": {**resources, **changes}} if changes else container
 
 
-def pod_problems(pod: Object, limits: list[Object]) -> Iterator[str]:
-    """The violations of a LimitRange by a Pod."""
+def pod_violations(pod: Object, limits: list[Object]) -> Iterator[str]:
+    """Yields a Pod's violations of a LimitRange."""
     spec = pod.get("spec") or {}
     containers = [container for name, _ in CONTAINER_LISTS for container in spec.get(name) or ()]
     for item in limits:
         if item.get("type") == CONTAINER:
             for container in containers:
                 resources = container.get("resources") or {}
-                yield from _problems(item, amounts(resources.get("requests")), amounts(resources.get("limits")))
+                yield from _violations(item, amounts(resources.get("requests")), amounts(resources.get("limits")))
         elif item.get("type") == POD:
-            yield from _problems(item, pod_requests(pod), pod_limits(pod))
+            yield from _violations(item, pod_requests(pod), pod_limits(pod))
 
 
-def claim_problems(claim: Object, limits: list[Object]) -> Iterator[str]:
-    """The violations of a LimitRange by a claim: only requests count."""
+def pvc_violations(claim: Object, limits: list[Object]) -> Iterator[str]:
+    """Yields a PVC's violations of a LimitRange. Only requests are checked."""
     resources = (claim.get("spec") or {}).get("resources") or {}
     requests = amounts(resources.get("requests"))
     for item in limits:
         if item.get("type") != CLAIM:
             continue
-        for name, enforced in _sorted(item, "min"):
-            yield from _below(CLAIM, name, enforced, requests, {})
-        for name, enforced in _sorted(item, "max"):
-            begin = f"maximum {name} usage per {CLAIM} is {canonical(enforced)}"
+        for name, enforced in _sorted_constraints(item, "min"):
+            yield from _min_constraint(CLAIM, name, enforced, requests, {})
+        for name, enforced in _sorted_constraints(item, "max"):
+            prefix = f"maximum {name} usage per {CLAIM} is {canonical(enforced)}"
             if name not in requests:
-                yield f"{begin}.  No request is specified"
+                yield f"{prefix}.  No request is specified"
             elif requests[name].nano > parse(enforced).nano:
-                yield f"{begin}, but request is {format_amount(requests[name])}"
+                yield f"{prefix}, but request is {format_amount(requests[name])}"
 
 
-def _problems(item: Object, requests: Limits, limits: Limits) -> Iterator[str]:
+def _violations(item: Object, requests: Limits, limits: Limits) -> Iterator[str]:
     kind = item["type"]
-    for name, enforced in _sorted(item, "min"):
-        yield from _below(kind, name, enforced, requests, limits)
-    for name, enforced in _sorted(item, "max"):
-        yield from _above(kind, name, enforced, requests, limits)
-    for name, enforced in _sorted(item, "maxLimitRequestRatio"):
-        yield from _too_far_apart(kind, name, enforced, requests, limits)
+    for name, enforced in _sorted_constraints(item, "min"):
+        yield from _min_constraint(kind, name, enforced, requests, limits)
+    for name, enforced in _sorted_constraints(item, "max"):
+        yield from _max_constraint(kind, name, enforced, requests, limits)
+    for name, enforced in _sorted_constraints(item, "maxLimitRequestRatio"):
+        yield from _limit_request_ratio_constraint(kind, name, enforced, requests, limits)
 
 
-def _below(kind: str, name: str, enforced: Any, requests: Limits, limits: Limits) -> Iterator[str]:
-    begin, bound = f"minimum {name} usage per {kind} is {canonical(enforced)}", parse(enforced).nano
+def _min_constraint(kind: str, name: str, enforced: Any, requests: Limits, limits: Limits) -> Iterator[str]:
+    prefix = f"minimum {name} usage per {kind} is {canonical(enforced)}"
+    bound = parse(enforced).nano
     if name not in requests:
-        yield f"{begin}.  No request is specified"
+        yield f"{prefix}.  No request is specified"
     elif requests[name].nano < bound:
-        yield f"{begin}, but request is {format_amount(requests[name])}"
+        yield f"{prefix}, but request is {format_amount(requests[name])}"
     elif name in limits and limits[name].nano < bound:
-        yield f"{begin}, but limit is {format_amount(limits[name])}"
+        yield f"{prefix}, but limit is {format_amount(limits[name])}"
 
 
-def _above(kind: str, name: str, enforced: Any, requests: Limits, limits: Limits) -> Iterator[str]:
-    begin, bound = f"maximum {name} usage per {kind} is {canonical(enforced)}", parse(enforced).nano
+def _max_constraint(kind: str, name: str, enforced: Any, requests: Limits, limits: Limits) -> Iterator[str]:
+    prefix = f"maximum {name} usage per {kind} is {canonical(enforced)}"
+    bound = parse(enforced).nano
     if name not in limits:
-        yield f"{begin}.  No limit is specified"
+        yield f"{prefix}.  No limit is specified"
     elif limits[name].nano > bound:
-        yield f"{begin}, but limit is {format_amount(limits[name])}"
+        yield f"{prefix}, but limit is {format_amount(limits[name])}"
     elif name in requests and requests[name].nano > bound:
-        yield f"{begin}, but request is {format_amount(requests[name])}"
+        yield f"{prefix}, but request is {format_amount(requests[name])}"
 
 
-def _too_far_apart(kind: str, name: str, enforced: Any, requests: Limits, limits: Limits) -> Iterator[str]:
-    begin = f"{name} max limit to request ratio per {kind} is {canonical(enforced)}"
-    request, limit = requests.get(name), limits.get(name)
+def _limit_request_ratio_constraint(
+    kind: str, name: str, enforced: Any, requests: Limits, limits: Limits
+) -> Iterator[str]:
+    prefix = f"{name} max limit to request ratio per {kind} is {canonical(enforced)}"
+    request = requests.get(name)
+    limit = limits.get(name)
     if request is None or not request.nano:
-        yield f"{begin}, but no request is specified or request is 0"
+        yield f"{prefix}, but no request is specified or request is 0"
     elif limit is None or not limit.nano:
-        yield f"{begin}, but no limit is specified or limit is 0"
+        yield f"{prefix}, but no limit is specified or limit is 0"
     elif limit.nano * 1_000_000_000 > parse(enforced).nano * request.nano:
-        yield f"{begin}, but provided ratio is {limit.nano / request.nano:f}"
+        yield f"{prefix}, but provided ratio is {limit.nano / request.nano:f}"
 
 
-def _sorted(item: Object, name: str) -> list[tuple[str, Any]]:
+def _sorted_constraints(item: Object, name: str) -> list[tuple[str, Any]]:
     return sorted((item.get(name) or {}).items())

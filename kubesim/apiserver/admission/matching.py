@@ -1,7 +1,7 @@
 """Which requests a policy or webhook matches: by rules on groups, versions, resources and operations, and by selectors.
 
-With matchPolicy Equivalent a rule also means the other versions under which the same objects are served. (The
-object is then shown in the version of the request: it is not converted.)
+With matchPolicy Equivalent, a rule also matches the other versions in which the same objects are served. Unlike
+upstream, the object is not converted to the rule's version.
 
 Upstream: k8s.io/apiserver/pkg/admission/plugin/webhook/predicates, plugin/policy/matching.
 """
@@ -36,11 +36,13 @@ def matches_rules(attributes: Attributes, rules: Sequence[Rule], match_policy: s
     if match_policy != EQUIVALENT:
         return False
     others = [(one.group, one.version) for one in RESOURCES if one.plural == resource.plural and one != resource]
-    return any(_matches(attributes, rule, *other) for rule in rules for other in others if _same(resource, other))
+    return any(
+        _matches(attributes, rule, *other) for rule in rules for other in others if _is_equivalent(resource, other)
+    )
 
 
-def _same(resource: Resource, other: tuple[str, str]) -> bool:
-    """Whether objects of this resource are served under another group and version too."""
+def _is_equivalent(resource: Resource, other: tuple[str, str]) -> bool:
+    """Whether the resource is also served in the other group and version."""
     return other[0] == resource.group or resource.plural == "events"
 
 
@@ -60,7 +62,7 @@ def _matches(attributes: Attributes, rule: Rule, group: str, version: str) -> bo
 
 
 def _one_of(value: str, wanted: Sequence[str] | None) -> bool:
-    return bool(wanted) and (ANY in wanted or value in wanted) if wanted else False
+    return wanted is not None and (ANY in wanted or value in wanted)
 
 
 def _is_resource(plural: str, subresource: str, wanted: str) -> bool:
@@ -71,7 +73,7 @@ def _is_resource(plural: str, subresource: str, wanted: str) -> bool:
 
 
 def matches_resources(attributes: Attributes, match: Object | None, lookup: Lookup) -> bool:
-    """matchConstraints of a policy, matchResources of a binding: rules, exceptions and selectors."""
+    """Whether the request matches a policy's matchConstraints or a binding's matchResources."""
     if match is None:
         return True
     policy = match.get("matchPolicy") or EQUIVALENT
@@ -84,7 +86,7 @@ def matches_resources(attributes: Attributes, match: Object | None, lookup: Look
 
 
 def matches_selectors(attributes: Attributes, match: Object, lookup: Lookup) -> bool:
-    """namespaceSelector and objectSelector; new and old object count alike."""
+    """Whether namespaceSelector and objectSelector match. Either the new or the old object may match."""
     selector = label_selector(match.get("objectSelector") or {})
     if not selector.empty and not any(selector.matches(labels) for labels in _labels(attributes)):
         return False
@@ -98,7 +100,7 @@ def _labels(attributes: Attributes) -> list[dict[str, str]]:
 
 
 def _namespace_matches(attributes: Attributes, matches: Any, lookup: Lookup) -> bool:
-    """A Namespace counts by its own labels, any other cluster-scoped object always."""
+    """A Namespace is matched by its own labels. Any other cluster-scoped object always matches."""
     request = attributes.context.request
     if request.resource == NAMESPACES and not request.subresource:
         new = attributes.new or attributes.old or {}

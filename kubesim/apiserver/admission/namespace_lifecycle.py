@@ -1,7 +1,7 @@
-"""NamespaceLifecycle: refuses to create objects in a namespace that does not exist or is being deleted.
+"""NamespaceLifecycle: rejects new objects in a namespace that does not exist or is terminating.
 
-Without the second rule a namespace would never become empty, since controllers would create its objects again. The
-namespaces of the cluster itself cannot be deleted.
+Without the second rule a namespace would never become empty, because controllers would recreate its objects. The plugin
+also prevents the deletion of default, kube-system and kube-public.
 Upstream: k8s.io/apiserver/pkg/admission/plugin/namespace/lifecycle.
 """
 
@@ -27,7 +27,7 @@ class NamespaceLifecycle(AdmissionPlugin):
         return target.operation == CREATE and target.resource.namespaced
 
     def mutate(self, attributes: Attributes) -> Object:
-        """Checks only. It runs first, so that other plugins need not expect a missing namespace."""
+        """Only checks. It runs first, so that other plugins can assume that the namespace exists."""
         name = attributes.context.request.namespace
         namespace = self.lookup(NAMESPACES, name, "")
         if namespace is None:
@@ -44,6 +44,6 @@ class NamespaceLifecycle(AdmissionPlugin):
         raise error
 
     def validate_deletion(self, attributes: Attributes) -> None:
-        """`namespaces "default" is forbidden: this namespace may not be deleted`."""
+        """Rejects the deletion of a system namespace."""
         if attributes.obj["metadata"]["name"] in IMMORTAL:
             raise attributes.refuse("this namespace may not be deleted")

@@ -1,4 +1,4 @@
-"""NodeDeclaredFeatureValidator: refuses a change of a Pod that needs a feature which its node's kubelet does not have.
+"""NodeDeclaredFeatureValidator: rejects a Pod update that needs a feature which the node's kubelet lacks.
 
 A kubelet lists such features in `status.declaredFeatures`. For new Pods the scheduler checks them.
 Upstream: plugin/pkg/admission/nodedeclaredfeatures, k8s.io/component-helpers/nodedeclaredfeatures.
@@ -10,25 +10,25 @@ from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.plugin import UPDATE, AdmissionPlugin, Attributes, Target
 
-RESIZES_PODS, RESIZES_INIT_CONTAINERS = (
-    "InPlacePodLevelResourcesVerticalScaling",
-    "InPlacePodVerticalScalingInitContainers",
-)
+RESIZES_PODS = "InPlacePodLevelResourcesVerticalScaling"
+RESIZES_INIT_CONTAINERS = "InPlacePodVerticalScalingInitContainers"
 
 
 class NodeDeclaredFeatureValidator(AdmissionPlugin):
-    """Compares the features that a change needs with those that the Node declares."""
+    """Compares the features that an update needs with those that the Node declares."""
 
     name = "NodeDeclaredFeatureValidator"
 
     def handles(self, target: Target) -> bool:
-        """A resize: no other change needs a feature."""
+        """Only resizes, since no other update needs a feature."""
         return target == (UPDATE, PODS, "resize")
 
     def validate(self, attributes: Attributes) -> None:
-        """Refuses a change for which the node lacks a feature."""
-        spec, old = attributes.obj["spec"], (attributes.old or attributes.obj)["spec"]
-        name, needed = spec.get("nodeName"), needed_features(spec, old)
+        """Rejects an update for which the node lacks a feature."""
+        spec = attributes.obj["spec"]
+        old = (attributes.old or attributes.obj)["spec"]
+        name = spec.get("nodeName")
+        needed = needed_features(spec, old)
         if not name or not needed:
             return
         node = self.lookup(NODES, name, "")
@@ -36,8 +36,8 @@ class NodeDeclaredFeatureValidator(AdmissionPlugin):
             raise attributes.refuse(f'node "{name}" not found')
         declared = (node.object.get("status") or {}).get("declaredFeatures") or ()
         if missing := [feature for feature in needed if feature not in declared]:
-            words = f'pod update requires features {", ".join(missing)} which are not available on node "{name}"'
-            raise attributes.refuse(words)
+            message = f'pod update requires features {", ".join(missing)} which are not available on node "{name}"'
+            raise attributes.refuse(message)
 
 
 def needed_features(spec: Object, old: Object) -> list[str]:

@@ -1,7 +1,7 @@
 """NodeRestriction: limits each kubelet to its own Node and the Pods bound to it.
 
-So an attacker on one node cannot change others. A registered kubelet cannot change its taints, and it can create only
-mirror Pods of its static Pods.
+This limits what an attacker on one node can do. A kubelet cannot change its Node's taints after registration, and the
+only Pods that it can create are the mirror Pods of its static Pods.
 Upstream: plugin/pkg/admission/noderestriction. Left out: label prefixes, tokens, volumes.
 """
 
@@ -25,7 +25,7 @@ class NodeRestriction(AdmissionPlugin):
         return target.resource in (NODES, PODS, LEASES)
 
     def mutate(self, attributes: Attributes) -> Object:
-        """Changes nothing; refuses early, as upstream."""
+        """Only checks. Upstream also runs this in the mutating phase."""
         context = attributes.context
         node = node_name(context.user)
         if node:
@@ -52,11 +52,13 @@ class NodeRestriction(AdmissionPlugin):
 
 
 def _check_node(attributes: Attributes, node: str) -> None:
-    context, obj, old = attributes.context, attributes.obj, attributes.old
+    context = attributes.context
+    obj = attributes.obj
+    old = attributes.old
     name = obj["metadata"].get("name", "")
     if name != node:
         raise attributes.refuse(f'node "{node}" is not allowed to modify node "{name}"')
-    # What a PUT of the status says about taints is dropped anyway.
+    # A status update cannot change taints anyway.
     if old is not None and not context.request.subresource and field(obj, "spec.taints") != field(old, "spec.taints"):
         raise attributes.refuse(f'node "{node}" is not allowed to modify taints')
 
@@ -69,7 +71,9 @@ def _check_lease(attributes: Attributes, node: str) -> None:
 
 
 def _check_pod(attributes: Attributes, node: str) -> None:
-    context, obj, old = attributes.context, attributes.obj, attributes.old
+    context = attributes.context
+    obj = attributes.obj
+    old = attributes.old
     if old is not None:
         if context.request.subresource != "status":
             raise attributes.refuse(f'node "{node}" can only update pod status')

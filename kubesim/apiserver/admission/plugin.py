@@ -1,7 +1,9 @@
-"""The base class of admission plugins, and what they get.
+"""The base class of admission plugins, and the request attributes that they receive.
 
-After a request is authorized and before it is stored, plugins may complete the object (mutating) and then
-refuse it (validating). Upstream: k8s.io/apiserver/pkg/admission; plugins in plugin/pkg/admission.
+After a request is authorized and before its object is stored, plugins may modify the object (mutating admission) and
+then reject it (validating admission).
+
+Upstream: k8s.io/apiserver/pkg/admission; the plugins are in plugin/pkg/admission.
 """
 
 from __future__ import annotations
@@ -20,7 +22,10 @@ from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.auth.users import User
 from kubesim.apiserver.kinds.columns import Kind
 
-CREATE, UPDATE, DELETE, CONNECT = "CREATE", "UPDATE", "DELETE", "CONNECT"
+CREATE = "CREATE"
+UPDATE = "UPDATE"
+DELETE = "DELETE"
+CONNECT = "CONNECT"
 
 
 class Target(NamedTuple):
@@ -32,14 +37,14 @@ class Target(NamedTuple):
 
 
 class Attributes(msgspec.Struct, eq=False):
-    """One request in admission: its context, the object as far as it is complete, and the one it replaces."""
+    """One request in admission: its context, the object as mutated so far, and the old object."""
 
     context: RequestContext
     obj: Object
-    old: Object | None  # None at creation.
+    old: Object | None  # None on create.
     is_deletion: bool = False
-    is_connection: bool = False  # exec, attach and their kin: the object is their options.
-    must_reinvoke: bool = False  # A policy has changed the object: the plugins before it see it once more.
+    is_connection: bool = False  # For exec, attach and the like, `obj` is the request's options.
+    must_reinvoke: bool = False  # A policy changed the object, so the mutating plugins run once more.
     is_reinvocation: bool = False
 
     @property
@@ -61,17 +66,17 @@ class Attributes(msgspec.Struct, eq=False):
         return name
 
     def refuse(self, why: str) -> ForbiddenError:
-        """`pods "x" is forbidden: …`; an object without a name is called by its generateName."""
+        """Returns a `pods "x" is forbidden: …` error. An object without a name is identified by its generateName."""
         metadata = self.obj.get("metadata") or {}
         request = self.context.request
         name = request.name or metadata.get("name") or metadata.get("generateName") or "Unknown"
         return forbidden(request.resource, name, why)
 
 
-# The newest revision known of an object: (resource, name, namespace) → handle or None; and of all of a resource.
+# Read the latest known revision of one object, by (resource, name, namespace), or of all objects of a resource.
 Lookup = Callable[[Resource, str, str], Stored | None]
 LookupAll = Callable[[Resource], Collection[Stored]]
-# Replaces an object by what a plugin makes of it; ConflictError if it is not the newest any more.
+# Updates another object. Raises ConflictError if the given revision is outdated.
 Write = Callable[[RequestContext, Resource, Stored, Object], Awaitable[Stored]]
 Authorize = Callable[[User, Request], None]
 
@@ -89,10 +94,10 @@ class PluginContext(msgspec.Struct, frozen=True):
 
 
 class AdmissionPlugin:
-    """One plugin. It gets only the requests that it `handles`; by default it accepts everything."""
+    """An admission plugin. It is called only for the requests that it `handles`, and admits everything by default."""
 
     name: ClassVar[str]
-    # While there is no object of this kind it has nothing to mutate, validate or reserve, and is not asked.
+    # While no object of this resource exists, `mutate`, `validate` and `reserve` are skipped.
     idle_without: ClassVar[Resource | None] = None
 
     def __init__(self, context: PluginContext) -> None:
@@ -105,16 +110,16 @@ class AdmissionPlugin:
         self.kind_of = context.kind_of
 
     def in_namespace(self, resource: Resource, namespace: str) -> list[Stored]:
-        """All of a resource in one namespace, by name."""
+        """Returns the objects of a resource in one namespace, sorted by name."""
         found = [stored for stored in self.lookup_all(resource) if stored.namespace == namespace]
         return sorted(found, key=lambda stored: stored.name)
 
     def handles(self, target: Target) -> bool:
-        """Whether it handles such requests; called once, not per request."""
+        """Whether the plugin handles such requests. The result is cached, so it must not change."""
         raise NotImplementedError
 
     def mutate(self, attributes: Attributes) -> Object:
-        """The object, completed. A new dict where something changes: it may be shared below its metadata."""
+        """Returns the mutated object (upstream: Admit). Nested values are shared: copy them to change them."""
         return attributes.obj
 
     def validate(self, attributes: Attributes) -> None:
@@ -124,4 +129,4 @@ class AdmissionPlugin:
         """Raises an ApiError if the object may not be deleted."""
 
     async def reserve(self, attributes: Attributes) -> None:
-        """Charges what the object will use, after all other plugins; ForbiddenError if there is not enough."""
+        """The last step, which may wait: charges quota or calls a webhook. Raises an ApiError to reject."""

@@ -1,4 +1,4 @@
-"""PodResizeValidator: refuses to resize a running Pod beyond the allocatable resources of its node.
+"""PodResizeValidator: rejects resizing a Pod beyond the allocatable resources of its node.
 
 The other Pods of the node are not counted: the kubelet defers a resize until there is room.
 Upstream: plugin/pkg/admission/podresize. Left out: nodes that do not run Linux.
@@ -15,7 +15,7 @@ TOO_MUCH = "node didn't have enough allocatable resources: "
 
 
 class PodResizeValidator(AdmissionPlugin):
-    """Refuses resizes that the node can never fulfil."""
+    """Rejects resizes that the node can never satisfy."""
 
     name = "PodResizeValidator"
 
@@ -25,7 +25,8 @@ class PodResizeValidator(AdmissionPlugin):
 
     def validate(self, attributes: Attributes) -> None:
         """Compares cpu and memory with the node's allocatable."""
-        pod, old = attributes.obj, attributes.old
+        pod = attributes.obj
+        old = attributes.old
         name = pod["spec"].get("nodeName")
         if not name or (old is not None and pod["spec"] == old["spec"]):
             return
@@ -33,11 +34,12 @@ class PodResizeValidator(AdmissionPlugin):
         if node is None:
             raise attributes.refuse(f'node "{name}" not found')
         allocatable = (node.object.get("status") or {}).get("allocatable") or {}
-        asked = texts(pod_requests(pod))
+        requests = texts(pod_requests(pod))
         found = []
         for resource, number in (("cpu", milli), ("memory", value)):
-            wanted, room = number(asked.get(resource, 0)), number(allocatable.get(resource, 0))
-            if wanted > room:
-                found.append(f"{resource}, requested: {wanted}, allocatable: {room}")
+            wanted = number(requests.get(resource, 0))
+            available = number(allocatable.get(resource, 0))
+            if wanted > available:
+                found.append(f"{resource}, requested: {wanted}, allocatable: {available}")
         if found:
             raise attributes.refuse(TOO_MUCH + "; ".join(found))

@@ -1,7 +1,7 @@
-"""PodSecurity: enforces the Pod Security Standard that the labels of the namespace name.
+"""PodSecurity (Pod Security Admission): enforces the Pod Security Standard that a namespace's labels select.
 
-`enforce` refuses Pods. `warn` adds a warning to the answer, for Pods and for workloads with a template of Pods. Setting
-`enforce` on a namespace answers with warnings about the existing Pods that violate it; they are not changed.
+`enforce` rejects Pods. `warn` adds a warning to the response, for Pods and for workloads with a Pod template. Setting
+`enforce` on a namespace returns warnings about existing Pods that violate it, but does not affect them.
 Upstream: plugin/pkg/admission/security/podsecurity, k8s.io/pod-security-admission/admission. Left out: exemptions
 (there are none by default), audit annotations.
 """
@@ -28,7 +28,7 @@ class PodSecurity(AdmissionPlugin):
     name = "PodSecurity"
 
     def handles(self, target: Target) -> bool:
-        """Namespaces, Pods, and kinds with a template of Pods."""
+        """Namespaces, Pods, and kinds with a Pod template."""
         if target.operation not in (CREATE, UPDATE):
             return False
         if target.resource == PODS:
@@ -37,14 +37,14 @@ class PodSecurity(AdmissionPlugin):
         return not target.subresource and (has_template or target.resource == NAMESPACES)
 
     def validate(self, attributes: Attributes) -> None:
-        """Refuses, or warns."""
+        """Rejects a Pod that violates the enforce level, and warns about violations of the warn level."""
         resource = attributes.context.request.resource
         if resource == NAMESPACES:
             self._check_namespace(attributes)
             return
         namespace = self.lookup(NAMESPACES, attributes.context.request.namespace, "")
         labels = (namespace.object["metadata"].get("labels") or {}) if namespace is not None else {}
-        if len(labels) <= 1:  # Its name alone, as nearly all namespaces.
+        if len(labels) <= 1:  # Fast path: most namespaces have only the kubernetes.io/metadata.name label.
             return
         policy, _ = policy_of(labels)
         if policy.enforce.level == policy.warn.level == PRIVILEGED:
@@ -53,15 +53,18 @@ class PodSecurity(AdmissionPlugin):
         if resource != PODS:
             template = field(obj, self.kind_of(resource).strategy.pod_spec.rpartition(".")[0])
             if template is not None:
-                _warn(attributes, policy.warn, template.get("metadata") or {}, template.get("spec") or {})
+                _warn_about_violations(
+                    attributes, policy.warn, template.get("metadata") or {}, template.get("spec") or {}
+                )
             return
-        if attributes.old is not None and not is_significant(obj, attributes.old):
+        if attributes.old is not None and not is_significant_pod_update(obj, attributes.old):
             return
-        metadata, spec = obj["metadata"], obj.get("spec") or {}
+        metadata = obj["metadata"]
+        spec = obj.get("spec") or {}
         violations = evaluate(policy.enforce, metadata, spec)
         if violations:
             raise attributes.refuse(f'violates PodSecurity "{policy.enforce}": {explain(violations)}')
-        _warn(attributes, policy.warn, metadata, spec)
+        _warn_about_violations(attributes, policy.warn, metadata, spec)
 
     def _check_namespace(self, attributes: Attributes) -> None:
         metadata = attributes.obj["metadata"]
@@ -73,29 +76,30 @@ class PodSecurity(AdmissionPlugin):
         old_policy, old_problems = policy_of(attributes.old["metadata"].get("labels") or {})
         if problems and problems != old_problems:
             raise invalid(NAMESPACES, metadata["name"], problems)
-        new, old = policy.enforce, old_policy.enforce
+        new = policy.enforce
+        old = old_policy.enforce
         if new in (old, (PRIVILEGED, new.minor)) or (new.minor == old.minor and not stricter(new, old)):
             return
         pods = self.in_namespace(PODS, metadata["name"])
-        for warning in warnings_about(pods, metadata["name"], new):
+        for warning in evaluate_pods_in_namespace(pods, metadata["name"], new):
             warn(attributes, warning)
 
 
 def warn(attributes: Attributes, text: str) -> None:
-    """Adds a warning, only once even if the change is computed several times."""
+    """Adds a warning, only once even if the update is retried."""
     if text not in attributes.context.warnings:
         attributes.context.warnings.append(text)
 
 
-def _warn(attributes: Attributes, wanted: LevelVersion, metadata: Object, spec: Object) -> None:
+def _warn_about_violations(attributes: Attributes, wanted: LevelVersion, metadata: Object, spec: Object) -> None:
     violations = evaluate(wanted, metadata, spec)
     if violations:
         warn(attributes, f'would violate PodSecurity "{wanted}": {explain(violations)}')
 
 
-def warnings_about(pods: Iterable[Stored], namespace: str, wanted: LevelVersion) -> list[str]:
+def evaluate_pods_in_namespace(pods: Iterable[Stored], namespace: str, wanted: LevelVersion) -> list[str]:
     """The warnings about Pods that violate a level: one for each reason, with the first Pod's name."""
-    ordered = _one_of_each_owner_first(pods)
+    ordered = _prioritize_pods(pods)
     names_by_reason: dict[str, list[str]] = {}
     for pod in ordered[:PODS_MAX]:
         violations = evaluate(wanted, pod.object["metadata"], pod.object.get("spec") or {})
@@ -109,18 +113,19 @@ def warnings_about(pods: Iterable[Stored], namespace: str, wanted: LevelVersion)
         warnings.append(
             f'existing pods in namespace "{namespace}" violate the new PodSecurity enforce level "{wanted}"'
         )
-    return warnings + sorted(f"{_some(names)}: {reason}" for reason, names in names_by_reason.items())
+    return warnings + sorted(f"{_summarize_names(names)}: {reason}" for reason, names in names_by_reason.items())
 
 
-def _some(names: list[str]) -> str:
+def _summarize_names(names: list[str]) -> str:
     others = len(names) - 1
     if not others:
         return names[0]
     return f"{min(names)} (and {others} other {'pod' if others == 1 else 'pods'})"
 
 
-def _one_of_each_owner_first(pods: Iterable[Stored]) -> list[Stored]:
-    first, more = [], []
+def _prioritize_pods(pods: Iterable[Stored]) -> list[Stored]:
+    first = []
+    more = []
     seen: set[str] = set()
     for pod in pods:
         owner = controller_of(pod.object)
@@ -133,9 +138,10 @@ def _one_of_each_owner_first(pods: Iterable[Stored]) -> list[Stored]:
     return first + more
 
 
-def is_significant(pod: Object, old: Object) -> bool:
-    """Whether an update changes what the checks look at: images, or debug containers that were added."""
-    spec, before = pod.get("spec") or {}, old.get("spec") or {}
+def is_significant_pod_update(pod: Object, old: Object) -> bool:
+    """Whether an update has to be checked: it changes an image or adds an ephemeral container."""
+    spec = pod.get("spec") or {}
+    before = old.get("spec") or {}
     if spec is before:
         return False
     for name in ("containers", "initContainers"):

@@ -1,7 +1,9 @@
 """PodTopologyLabels: copies the zone and region labels of a node to its Pods, where the downward API can read them.
 
-The labels go into the Binding, and from there into the Pod; also into every Pod that is written with a node. They
-overwrite the Pod's own. Upstream: plugin/pkg/admission/podtopologylabels.
+The labels are added to the Binding, which copies them to the Pod, and to any Pod that is written with a nodeName. They
+overwrite existing labels of the same key.
+
+Upstream: plugin/pkg/admission/podtopologylabels.
 """
 
 from __future__ import annotations
@@ -25,7 +27,7 @@ class PodTopologyLabels(AdmissionPlugin):
         return target in TARGETS
 
     def mutate(self, attributes: Attributes) -> Object:
-        """The object with the labels of the node that it names."""
+        """Adds the topology labels of the node that the Pod or Binding names."""
         obj = attributes.obj
         binds = attributes.context.request.subresource == "binding"
         name = field(obj, "target.name" if binds else "spec.nodeName")

@@ -1,7 +1,7 @@
-"""What validating and mutating admission policies share: each policy runs for each binding and each parameter.
+"""The base of validating and mutating admission policies: each policy runs once per binding and parameter object.
 
-A policy says what may be, a binding where that counts; parameters are objects of any kind whose content the
-expressions may use. A policy without a binding does nothing.
+A policy contains the CEL expressions, and a binding selects the requests that it applies to. Parameters are objects of
+any kind that the expressions can read. A policy without a binding has no effect.
 
 Upstream: k8s.io/apiserver/pkg/admission/plugin/policy/generic.
 """
@@ -29,7 +29,7 @@ SUPERFLUOUS_NAMESPACE = "paramRef.namespace must not be provided for a cluster-s
 class Invocation(NamedTuple, Generic[Compiled]):
     """A policy that applies to a request, with one of its bindings and one of its parameters.
 
-    `problem`, if there is one, is why it could not be set up; `binding` is None if that is the policy's fault.
+    `problem` is a configuration error, if any. `binding` is None if that error is in the policy itself.
     """
 
     policy: Stored
@@ -39,8 +39,8 @@ class Invocation(NamedTuple, Generic[Compiled]):
     problem: str = ""
 
     @property
-    def fails(self) -> bool:
-        """Whether errors refuse the request (failurePolicy)."""
+    def fails_closed(self) -> bool:
+        """Whether an error rejects the request (failurePolicy: Fail)."""
         return bool((self.policy.object.get("spec") or {}).get("failurePolicy", "Fail") != "Ignore")
 
 
@@ -55,15 +55,15 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
         self._compiled: dict[str, tuple[int, Compiled]] = {}
 
     def handles(self, target: Target) -> bool:
-        """Everything but the configuration of admission itself."""
+        """Everything except admission policies and webhook configurations."""
         return not is_exempt(target.resource)
 
     def compile_policy(self, spec: Object) -> Compiled:
-        """The policy's expressions, compiled."""
+        """Compiles the policy's expressions."""
         raise NotImplementedError
 
     def invocations(self, attributes: Attributes) -> Iterator[Invocation[Compiled]]:
-        """All that apply to the request, ordered by the names of policies and bindings."""
+        """Yields the invocations for a request, ordered by policy and binding name."""
         by_policy: dict[str, list[Stored]] = {}
         for binding in self.lookup_all(self.bindings):
             by_policy.setdefault((binding.object.get("spec") or {}).get("policyName", ""), []).append(binding)
@@ -72,7 +72,7 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
             if policy is None or not matches_resources(attributes, _spec(policy).get("matchConstraints"), self.lookup):
                 continue
             compiled = self._compile(policy)
-            if problem := self._unknown_kind(_spec(policy).get("paramKind")):
+            if problem := self._param_kind_error(_spec(policy).get("paramKind")):
                 yield Invocation(policy, None, None, compiled, f"failed to configure policy: {problem}")
                 continue
             for binding in sorted(by_policy[name], key=lambda one: one.name):
@@ -80,10 +80,10 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
                     yield from self._with_params(attributes, policy, binding, compiled)
 
     def _compile(self, policy: Stored) -> Compiled:
-        known = self._compiled.get(policy.name)
-        if known is None or known[0] != policy.revision:
-            known = self._compiled[policy.name] = policy.revision, self.compile_policy(_spec(policy))
-        return known[1]
+        cached = self._compiled.get(policy.name)
+        if cached is None or cached[0] != policy.revision:
+            cached = self._compiled[policy.name] = policy.revision, self.compile_policy(_spec(policy))
+        return cached[1]
 
     def _with_params(
         self, attributes: Attributes, policy: Stored, binding: Stored, compiled: Compiled
@@ -97,11 +97,11 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
             yield Invocation(policy, binding, params, compiled)
 
     def _params(self, attributes: Attributes, kind: Object | None, ref: Object | None) -> list[Object | None]:
-        """The parameters; [None] if the policy has none, ValueError if they are missing."""
+        """Returns the parameter objects, or [None] if the policy takes none. Raises ValueError if they are missing."""
         if kind is None or ref is None:
             return [None]
         resource = self._kind(kind)
-        assert resource is not None, "unknown kinds have been refused"
+        assert resource is not None, "unknown kinds were already reported"
         namespace = self._params_namespace(attributes, resource, ref)
         if name := ref.get("name"):
             one = self.lookup(resource, name, namespace)
@@ -119,11 +119,11 @@ class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
         wanted = kind.get("apiVersion"), kind.get("kind")
         return next((one for one in self.served() if (one.api_version, one.kind) == wanted), None)
 
-    def _unknown_kind(self, kind: Object | None) -> str:
+    def _param_kind_error(self, kind: Object | None) -> str:
         if kind is None or self._kind(kind) is not None:
             return ""
-        shown = f"{kind.get('apiVersion')}, Kind={kind.get('kind')}"
-        return f"failed to find resource referenced by paramKind: '{shown}'"
+        name = f"{kind.get('apiVersion')}, Kind={kind.get('kind')}"
+        return f"failed to find resource referenced by paramKind: '{name}'"
 
     def _params_namespace(self, attributes: Attributes, resource: Resource, ref: Object) -> str:
         given: str = ref.get("namespace") or ""

@@ -1,6 +1,6 @@
 """The expressions of a policy: their variables, their compilation, and their evaluation for a request.
 
-A variable is evaluated when an expression first uses it, once a request.
+A variable is evaluated lazily, at most once per request.
 
 Upstream: k8s.io/apiserver/pkg/admission/plugin/cel/{compile,composition,condition}.go.
 """
@@ -15,7 +15,7 @@ from kubesim.api.resources import SERVED, Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import Request
 from kubesim.apiserver.admission.plugin import Attributes, Authorize
-from kubesim.apiserver.admission.review import admission_request, shown
+from kubesim.apiserver.admission.review import admission_request, request_view
 from kubesim.apiserver.auth.users import MASTERS, service_account_user
 from kubesim.apiserver.cel import (
     BOOL,
@@ -108,7 +108,7 @@ class Compiler:
         self._composes = composes
 
     def compile(self, expression: str, results: Sequence[Type] = (), *, authorizes: bool = True) -> Program:
-        """The program; ValueError in Kubernetes' words if it does not compile or has another type."""
+        """Compiles an expression. Raises ValueError if it does not compile or its type is not one of `results`."""
         names = dict(self._names)
         if self._composes and self._stored:
             names["variables"] = object_type(VARIABLES_TYPE, self._stored)
@@ -146,18 +146,18 @@ class Variables(Mapping[str, Any]):
         self._programs = programs
         self._bindings = bindings
         self._budget = budget
-        self._known: dict[str, Any] = {}
+        self._values: dict[str, Any] = {}
 
     def __getitem__(self, name: str) -> Any:
-        if name not in self._known:
+        if name not in self._values:
             program = self._programs[name]
             if isinstance(program, str):
                 raise EvaluationError(f'composited variable "{name}" fails to compile: {program}')
             try:
-                self._known[name] = program.evaluate(self._bindings, self._budget)
+                self._values[name] = program.evaluate(self._bindings, self._budget)
             except EvaluationError as error:
                 raise EvaluationError(f'composited variable "{name}" fails to evaluate: {error.text}') from None
-        return self._known[name]
+        return self._values[name]
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._programs)
@@ -171,13 +171,19 @@ def bindings_of(attributes: Attributes, namespace: Object | None, authorize: Aut
     request = admission_request(attributes)
     del request["uid"]
     decide = _decider(attributes, authorize)
-    asked = attributes.context.request
+    api_request = attributes.context.request
     question = Question(
-        "", "", asked.resource.group, asked.resource.plural, asked.subresource, asked.namespace, attributes.name
+        "",
+        "",
+        api_request.resource.group,
+        api_request.resource.plural,
+        api_request.subresource,
+        api_request.namespace,
+        attributes.name,
     )
     return {
-        "object": shown(attributes, attributes.new),
-        "oldObject": shown(attributes, attributes.old),
+        "object": request_view(attributes, attributes.new),
+        "oldObject": request_view(attributes, attributes.old),
         "request": request,
         "namespaceObject": namespace,
         "authorizer": authorizer(decide),
@@ -194,8 +200,8 @@ def _decider(attributes: Attributes, authorize: Authorize) -> Decide:
             return None
         if question.path:
             return f'User "{user.name}" cannot {question.verb} path "{question.path}"'
-        fitting = (one for one in SERVED if (one.group, one.plural) == (question.group, question.resource))
-        resource = next(fitting, None) or Resource(question.group, "", "", question.resource)
+        matching = (one for one in SERVED if (one.group, one.plural) == (question.group, question.resource))
+        resource = next(matching, None) or Resource(question.group, "", "", question.resource)
         request = Request(question.verb, resource, question.namespace, question.name, question.subresource)
         try:
             authorize(user, request)
@@ -207,7 +213,7 @@ def _decider(attributes: Attributes, authorize: Authorize) -> Decide:
 
 
 def evaluate(program: Program | str, bindings: Mapping[str, Any], budget: Budget, expression: str) -> Any:
-    """The value; EvaluationError in upstream's words. A text in place of a program is its compile error."""
+    """Evaluates a program, or raises EvaluationError. A string in place of a program is its compile error."""
     if isinstance(program, str):
         raise EvaluationError(f"compilation error: {program}")
     try:

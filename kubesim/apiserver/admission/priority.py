@@ -1,7 +1,7 @@
 """Priority: sets a Pod's priority from its PriorityClass.
 
-A Pod without a class gets the global default if there is one, else 0. There can be only one global default, and the
-system's own classes cannot be deleted.
+A Pod without a priorityClassName gets the global default PriorityClass, or priority 0 if there is none. There can be
+only one global default, and the system PriorityClasses cannot be deleted.
 Upstream: plugin/pkg/admission/priority.
 """
 
@@ -18,18 +18,18 @@ PREEMPT_LOWER_PRIORITY = "PreemptLowerPriority"
 
 
 class Priority(AdmissionPlugin):
-    """Resolves priority classes."""
+    """Resolves priorityClassName to a priority."""
 
     name = "Priority"
 
     def handles(self, target: Target) -> bool:
-        """New Pods, and all operations on classes."""
+        """Pod creates, and all operations on PriorityClasses."""
         if target.resource == PRIORITY_CLASSES:
             return target.operation in (CREATE, UPDATE, DELETE)
         return target == (CREATE, PODS, "")
 
     def mutate(self, attributes: Attributes) -> Object:
-        """The Pod with priority and preemptionPolicy."""
+        """Sets the Pod's priority and preemptionPolicy."""
         obj = attributes.obj
         if attributes.context.request.resource != PODS:
             return obj
@@ -39,7 +39,8 @@ class Priority(AdmissionPlugin):
         value: int = DEFAULT_PRIORITY
         policy = PREEMPT_LOWER_PRIORITY
         if priority_class is not None:
-            name, value = priority_class.name, priority_class.object.get("value", 0)
+            name = priority_class.name
+            value = priority_class.object.get("value", 0)
             policy = priority_class.object.get("preemptionPolicy") or PREEMPT_LOWER_PRIORITY
         computed = "computed {} from the given PriorityClass name"
         if spec.get("priority") not in (None, value):
@@ -56,7 +57,7 @@ class Priority(AdmissionPlugin):
         return with_fields(obj, changes, "spec")
 
     def validate(self, attributes: Attributes) -> None:
-        """Only one class may be the default."""
+        """Rejects a second global default PriorityClass."""
         obj = attributes.obj
         if attributes.context.request.resource == PODS or not obj.get("globalDefault"):
             return
@@ -67,7 +68,7 @@ class Priority(AdmissionPlugin):
             )
 
     def validate_deletion(self, attributes: Attributes) -> None:
-        """The system's own classes cannot be deleted."""
+        """Rejects the deletion of a system PriorityClass."""
         if attributes.obj["metadata"]["name"] in SYSTEM_PRIORITY_CLASSES:
             raise attributes.refuse("this is a system priority class and cannot be deleted")
 

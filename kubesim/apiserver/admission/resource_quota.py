@@ -1,9 +1,9 @@
-"""ResourceQuota: refuses objects that would exceed a quota of their namespace.
+"""ResourceQuota: rejects objects that would exceed a quota of their namespace.
 
-It runs last, since it writes: it adds what the new object uses to `status.used` of every quota that counts it, and the
-object is stored only if that succeeds. Of two requests for the last place, the second finds a newer revision of the
-quota, reads again and is refused. A dry run does not write. If the object is not stored after all, the quota controller
-corrects the count at its next full resync. A quota is enforced once the controller has written its status.
+It runs last because it writes: it adds the new object's usage to `status.used` of every matching quota, and the object
+is stored only if that succeeds. When two requests compete for the remaining quota, the second gets a conflict, rereads
+the quota and is rejected. A dry run does not write. If the object is then not stored, the quota controller corrects the
+usage at its next full resync. A quota is enforced once that controller has written its status.
 Upstream: k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go. Left out: limiting by configuration.
 """
 
@@ -44,7 +44,7 @@ class Charge(msgspec.Struct, frozen=True):
 
 
 class ResourceQuota(AdmissionPlugin):
-    """Charges quotas."""
+    """Enforces ResourceQuotas and records their usage."""
 
     name = "ResourceQuota"
     idle_without = RESOURCE_QUOTAS
@@ -54,7 +54,7 @@ class ResourceQuota(AdmissionPlugin):
         self._evaluators: dict[Resource, Evaluator | None] = {}
 
     def handles(self, target: Target) -> bool:
-        """Creations, changes of kinds whose usage can grow, and resized Pods."""
+        """Creates, updates of kinds whose usage can grow, and Pod resizes."""
         evaluator = self._evaluator(target.resource)
         if evaluator is None:
             return False
@@ -63,13 +63,13 @@ class ResourceQuota(AdmissionPlugin):
         return target.operation == CREATE or (target.operation == UPDATE and evaluator.charges_updates)
 
     async def reserve(self, attributes: Attributes) -> None:
-        """Charges all quotas or none; tries again if one of them has changed meanwhile."""
+        """Checks all quotas and then records the usage. Retries if a quota was updated concurrently."""
         context = attributes.context
         for tries_left in reversed(range(TRIES_MAX)):
             quotas = self.in_namespace(RESOURCE_QUOTAS, context.request.namespace)
             if not quotas:
                 return
-            charges = self._check(attributes, quotas)
+            charges = self._check_quotas(attributes, quotas)
             if context.request.options.dry_run:
                 return
             try:
@@ -84,13 +84,13 @@ class ResourceQuota(AdmissionPlugin):
         changed = with_fields(charge.quota.object, {"used": texts(charge.used)}, "status")
         await self.write(attributes.context, RESOURCE_QUOTAS, charge.quota, changed)
 
-    def _check(self, attributes: Attributes, quotas: list[Stored]) -> list[Charge]:
-        """The changes to write; raises the error of the first quota that is exceeded."""
+    def _check_quotas(self, attributes: Attributes, quotas: list[Stored]) -> list[Charge]:
+        """Returns the quota updates to write. Raises the error of the first quota that is exceeded."""
         evaluator = self._evaluator(attributes.context.request.resource)
         assert evaluator is not None, "it handles only what it can evaluate"
         interesting = []
         for quota in quotas:
-            names = covered(evaluator, quota.object, attributes.obj)
+            names = matching_resources(evaluator, quota.object, attributes.obj)
             if not names:
                 continue
             if problem := evaluator.missing(names, attributes.obj):
@@ -101,7 +101,7 @@ class ResourceQuota(AdmissionPlugin):
             interesting.append(quota)
         if not interesting:
             return []
-        return _charges(attributes, interesting, usage_of(evaluator, attributes))
+        return _charges(attributes, interesting, usage_delta(evaluator, attributes))
 
     def _evaluator(self, resource: Resource) -> Evaluator | None:
         if resource not in self._evaluators:
@@ -109,16 +109,16 @@ class ResourceQuota(AdmissionPlugin):
         return self._evaluators[resource]
 
 
-def covered(evaluator: Evaluator, quota: Object, obj: Object) -> list[str]:
-    """The resources of a quota that the object uses; none if a scope excludes it."""
+def matching_resources(evaluator: Evaluator, quota: Object, obj: Object) -> list[str]:
+    """Returns the quota's resource names that apply to the object; none if a scope excludes it."""
     names = evaluator.matching((quota.get("status") or {}).get("hard") or {})
     if names and all(evaluator.in_scope(scope, obj) for scope in selectors_of(quota.get("spec") or {})):
         return names
     return []
 
 
-def usage_of(evaluator: Evaluator, attributes: Attributes) -> Amounts:
-    """What the request uses beyond what was used before it."""
+def usage_delta(evaluator: Evaluator, attributes: Attributes) -> Amounts:
+    """Returns the additional usage that the request causes."""
     now = attributes.context.sim.clock.unix_ns() / 1e9
     usage = evaluator.usage(attributes.obj, now)
     if attributes.old is not None:
@@ -130,7 +130,8 @@ def _charges(attributes: Attributes, quotas: list[Stored], usage: Amounts) -> li
     charges = []
     for quota in quotas:
         status = quota.object["status"]
-        hard, used = amounts(status.get("hard")), amounts(status.get("used"))
+        hard = amounts(status.get("hard"))
+        used = amounts(status.get("used"))
         requested = mask(usage, hard)
         if not requested:
             continue
@@ -138,12 +139,12 @@ def _charges(attributes: Attributes, quotas: list[Stored], usage: Amounts) -> li
         exceeded = less_or_equal(mask(new_used, requested), hard)
         if exceeded:
             raise attributes.refuse(
-                f"exceeded quota: {quota.name}, requested: {_pretty(requested, exceeded)}, "
-                f"used: {_pretty(used, exceeded)}, limited: {_pretty(hard, exceeded)}"
+                f"exceeded quota: {quota.name}, requested: {_format_amounts(requested, exceeded)}, "
+                f"used: {_format_amounts(used, exceeded)}, limited: {_format_amounts(hard, exceeded)}"
             )
         charges.append(Charge(quota, new_used))
     return charges
 
 
-def _pretty(of: Mapping[str, Amount], names: list[str]) -> str:
+def _format_amounts(of: Mapping[str, Amount], names: list[str]) -> str:
     return ",".join(f"{name}={text}" for name, text in texts(mask(of, names)).items())

@@ -1,6 +1,6 @@
-"""What policies and webhooks get of a request: an AdmissionRequest, and the object as the request shows it.
+"""Builds the AdmissionRequest that policies and webhooks receive.
 
-Of `scale` they see the Scale and not the object behind it.
+For the `scale` subresource they receive a Scale, not the workload.
 
 Upstream: k8s.io/apiserver/pkg/admission/plugin/{cel/condition.go,webhook/request/admissionreview.go}.
 """
@@ -19,8 +19,9 @@ _COPIED = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp")
 
 
 def admission_request(attributes: Attributes, uid: str = "") -> Object:
-    """The fields of an AdmissionRequest but the objects."""
-    request, resource = attributes.context.request, attributes.context.request.resource
+    """Returns an AdmissionRequest without `object` and `oldObject`."""
+    request = attributes.context.request
+    resource = attributes.context.request.resource
     subresource = request.subresource
     kind = SCALE if subresource == "scale" else (resource.group, resource.version, resource.kind)
     if attributes.operation == CONNECT:
@@ -28,31 +29,31 @@ def admission_request(attributes: Attributes, uid: str = "") -> Object:
     kinds = dict(zip(("group", "version", "kind"), kind, strict=True))
     resources = {"group": resource.group, "version": resource.version, "resource": resource.plural}
     user = attributes.context.user
-    made: Object = {"uid": uid, "kind": kinds, "resource": resources}
+    result: Object = {"uid": uid, "kind": kinds, "resource": resources}
     if subresource:
-        made["subResource"] = subresource
-    made.update(requestKind=kinds, requestResource=resources)
+        result["subResource"] = subresource
+    result.update(requestKind=kinds, requestResource=resources)
     if subresource:
-        made["requestSubResource"] = subresource
+        result["requestSubResource"] = subresource
     if name := attributes.name:
-        made["name"] = name
+        result["name"] = name
     if namespace := _namespace(attributes):
-        made["namespace"] = namespace
-    made["operation"] = attributes.operation
-    made["userInfo"] = {"username": user.name, **({"groups": list(user.groups)} if user.groups else {})}
-    made["dryRun"] = bool(request.options.dry_run)
-    made["options"] = None if attributes.operation == CONNECT else _options(attributes)
-    return made
+        result["namespace"] = namespace
+    result["operation"] = attributes.operation
+    result["userInfo"] = {"username": user.name, **({"groups": list(user.groups)} if user.groups else {})}
+    result["dryRun"] = bool(request.options.dry_run)
+    result["options"] = None if attributes.operation == CONNECT else _options(attributes)
+    return result
 
 
 def options_kind(resource: Resource, subresource: str) -> str:
-    """What a client sends that connects: PodExecOptions, PodPortForwardOptions."""
+    """The options kind of a connect subresource, such as PodExecOptions."""
     name = "PortForward" if subresource == "portforward" else subresource.title()
     return f"{resource.kind}{name}Options"
 
 
 def _namespace(attributes: Attributes) -> str:
-    """The namespace; of a Namespace, its own name."""
+    """The request's namespace. For a Namespace object, that is its name."""
     request = attributes.context.request
     return attributes.name if request.resource == NAMESPACES else request.namespace
 
@@ -61,24 +62,25 @@ def _options(attributes: Attributes) -> Object:
     options = attributes.context.request.options
     verb = attributes.context.request.verb
     kind = "PatchOptions" if verb == "patch" else _OPTIONS.get(attributes.operation, "UpdateOptions")
-    made: dict[str, Any] = {"kind": kind, "apiVersion": "meta.k8s.io/v1"}
+    result: dict[str, Any] = {"kind": kind, "apiVersion": "meta.k8s.io/v1"}
     if options.dry_run:
-        made["dryRun"] = ["All"]
+        result["dryRun"] = ["All"]
     if options.field_manager:
-        made["fieldManager"] = options.field_manager
+        result["fieldManager"] = options.field_manager
     if options.field_validation:
-        made["fieldValidation"] = options.field_validation
-    return made
+        result["fieldValidation"] = options.field_validation
+    return result
 
 
-def shown(attributes: Attributes, obj: Object | None) -> Object | None:
-    """An object as the request sees it."""
+def request_view(attributes: Attributes, obj: Object | None) -> Object | None:
+    """Returns an object as the request addresses it: a Scale for the `scale` subresource."""
     if obj is None or attributes.context.request.subresource != "scale":
         return obj
     metadata = {name: obj["metadata"][name] for name in _COPIED if name in obj["metadata"]}
     replicas = (obj.get("spec") or {}).get("replicas", 1)
     status = {"replicas": (obj.get("status") or {}).get("replicas", 0)}
-    api_version, kind = f"{SCALE[0]}/{SCALE[1]}", SCALE[2]
+    api_version = f"{SCALE[0]}/{SCALE[1]}"
+    kind = SCALE[2]
     return {
         "kind": kind,
         "apiVersion": api_version,

@@ -24,7 +24,7 @@ class RuntimeClass(AdmissionPlugin):
         return target == (CREATE, PODS, "")
 
     def mutate(self, attributes: Attributes) -> Object:
-        """The Pod with the fields of its RuntimeClass."""
+        """Copies the RuntimeClass's fields into the Pod."""
         obj = attributes.obj
         spec = obj.get("spec") or {}
         name = spec.get("runtimeClassName")
@@ -56,7 +56,8 @@ class RuntimeClass(AdmissionPlugin):
 
 def _scheduling(attributes: Attributes, spec: Object, scheduling: Object) -> dict[str, Any]:
     changes: dict[str, Any] = {}
-    selector, present = scheduling.get("nodeSelector") or {}, spec.get("nodeSelector") or {}
+    selector = scheduling.get("nodeSelector") or {}
+    present = spec.get("nodeSelector") or {}
     for key, value in selector.items():
         if present.get(key, value) != value:
             ours = f"runtimeClass.scheduling.nodeSelector[{key}] = {value}"

@@ -1,9 +1,9 @@
-"""ServiceAccount: gives every Pod a service account, and mounts a token of it.
+"""ServiceAccount: assigns a ServiceAccount to every Pod, and mounts its token.
 
-A Pod that names no account gets `default`. Until that account exists the Pod is refused, which is why the first Pods of
-a new namespace may fail for a moment. Unless automounting is off, the Pod gets a projected volume with a token, the
-cluster's CA certificate and the name of the namespace, mounted into its containers. An account can restrict its Pods to
-the Secrets that it lists.
+A Pod without a serviceAccountName gets `default`. The Pod is rejected until that ServiceAccount exists, which is why
+the first Pods in a new namespace may fail briefly. Unless automounting is off, the Pod gets a projected volume with a
+token, the cluster's CA certificate and the namespace name, mounted into its containers. A ServiceAccount can restrict
+its Pods to the Secrets that it lists.
 Upstream: plugin/pkg/admission/serviceaccount.
 """
 
@@ -27,7 +27,7 @@ ENFORCE_ANNOTATION = "kubernetes.io/enforce-mountable-secrets"
 
 
 class ServiceAccount(AdmissionPlugin):
-    """Sets a Pod's account and mounts its token."""
+    """Sets a Pod's ServiceAccount and mounts its token."""
 
     name = "ServiceAccount"
 
@@ -36,8 +36,9 @@ class ServiceAccount(AdmissionPlugin):
         return target == (CREATE, PODS, "")
 
     def mutate(self, attributes: Attributes) -> Object:
-        """The Pod with its account, pull secrets and token volume."""
-        context, obj = attributes.context, attributes.obj
+        """Sets the Pod's ServiceAccount, imagePullSecrets and token volume."""
+        context = attributes.context
+        obj = attributes.obj
         spec: Object = obj.get("spec") or {}
         if MIRROR_POD in (obj["metadata"].get("annotations") or {}):
             _check_mirror(attributes, spec)
@@ -50,18 +51,18 @@ class ServiceAccount(AdmissionPlugin):
                 f'error looking up service account {namespace}/{name}: serviceaccount "{name}" not found'
             )
         if (account.object["metadata"].get("annotations") or {}).get(ENFORCE_ANNOTATION) == "true":
-            for problem in foreign_secrets(spec, account.object):
+            for problem in limit_secret_references(spec, account.object):
                 raise attributes.refuse(problem)
         changes: dict[str, Any] = {"serviceAccountName": name, "serviceAccount": name}
         if account.object.get("imagePullSecrets") and not spec.get("imagePullSecrets"):
             changes["imagePullSecrets"] = account.object["imagePullSecrets"]
-        if _automounts(spec, account.object):
-            changes |= _mounted(spec, VOLUME_PREFIX + context.sim.chance.name_suffix())
+        if _should_automount(spec, account.object):
+            changes |= _mount_token(spec, VOLUME_PREFIX + context.sim.chance.name_suffix())
         return with_fields(obj, changes, "spec")
 
 
 def _check_mirror(attributes: Attributes, spec: Object) -> None:
-    """A mirror Pod has neither an account nor Secrets."""
+    """A mirror Pod may not reference a ServiceAccount or Secrets."""
     if spec.get("serviceAccountName"):
         raise attributes.refuse("a mirror pod may not reference service accounts")
     if next(_secrets_of(spec), None) is not None:
@@ -82,8 +83,8 @@ def _secrets_of(spec: Object) -> Iterator[tuple[str, str]]:
                     yield where, source.get("name", "")
 
 
-def foreign_secrets(spec: Object, account: Object) -> Iterator[str]:
-    """What is wrong with a Pod whose account restricts it to certain Secrets."""
+def limit_secret_references(spec: Object, account: Object) -> Iterator[str]:
+    """Yields an error for each Secret that the Pod references and its ServiceAccount does not list."""
     name = account["metadata"]["name"]
     listed = {each.get("name") for each in account.get("secrets") or ()}
     for where, secret in _secrets_of(spec):
@@ -97,16 +98,16 @@ def foreign_secrets(spec: Object, account: Object) -> Iterator[str]:
             yield f"{what} is not allowed because service account {name} does not reference that imagePullSecret"
 
 
-def _automounts(spec: Object, account: Object) -> bool:
-    """The field of the Pod counts first, then that of the account; by default it is true."""
+def _should_automount(spec: Object, account: Object) -> bool:
+    """The Pod's automountServiceAccountToken overrides the ServiceAccount's. The default is true."""
     for holder in (spec, account):
         if holder.get("automountServiceAccountToken") is not None:
             return bool(holder["automountServiceAccountToken"])
     return True
 
 
-def _mounted(spec: Object, volume: str) -> dict[str, Any]:
-    """The changed lists of a Pod's spec: the volume, and a mount in every container that has none of its own."""
+def _mount_token(spec: Object, volume: str) -> dict[str, Any]:
+    """Returns the spec changes: the token volume, and a mount in every container that has none at that path."""
     changes: dict[str, Any] = {}
     mount = {"name": volume, "readOnly": True, "mountPath": MOUNT_PATH}
     needed = False

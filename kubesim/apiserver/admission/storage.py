@@ -1,7 +1,7 @@
-"""DefaultStorageClass, StorageObjectInUseProtection and PersistentVolumeClaimResize: defaults and limits for volumes.
+"""The admission plugins for storage: DefaultStorageClass, StorageObjectInUseProtection, PersistentVolumeClaimResize.
 
-A claim without a class gets the default class. Claims, volumes and volume attributes classes get a finalizer that keeps
-them while they are in use. A bound claim can ask for more only if its class allows expansion.
+A PersistentVolumeClaim (PVC) without a StorageClass gets the default one. PVCs, PVs and VolumeAttributesClasses get a
+finalizer that protects them while they are in use. A bound PVC can be expanded only if its StorageClass allows it.
 Upstream: plugin/pkg/admission/storage.
 """
 
@@ -33,16 +33,16 @@ CANNOT_GROW = (
 
 
 class DefaultStorageClass(AdmissionPlugin):
-    """Sets the class of claims."""
+    """Sets the default StorageClass on PVCs."""
 
     name = "DefaultStorageClass"
 
     def handles(self, target: Target) -> bool:
-        """New claims."""
+        """New PVCs."""
         return target == (CREATE, PERSISTENT_VOLUME_CLAIMS, "")
 
     def mutate(self, attributes: Attributes) -> Object:
-        """The claim with the newest default class, unless it names a class."""
+        """Sets storageClassName to the newest default StorageClass, unless the PVC names a class."""
         obj = attributes.obj
         annotations = obj["metadata"].get("annotations") or {}
         if STORAGE_CLASS_ANNOTATION in annotations or (obj.get("spec") or {}).get("storageClassName") is not None:
@@ -52,16 +52,16 @@ class DefaultStorageClass(AdmissionPlugin):
 
 
 class StorageObjectInUseProtection(AdmissionPlugin):
-    """Adds finalizers to claims and volumes."""
+    """Adds the protection finalizers."""
 
     name = "StorageObjectInUseProtection"
 
     def handles(self, target: Target) -> bool:
-        """New claims, volumes and attributes classes."""
+        """New PVCs, PVs and VolumeAttributesClasses."""
         return target.operation == CREATE and not target.subresource and target.resource in FINALIZERS
 
     def mutate(self, attributes: Attributes) -> Object:
-        """The object with its finalizer, last of all."""
+        """Appends the finalizer if it is missing."""
         finalizer = FINALIZERS[attributes.context.request.resource]
         present = attributes.obj["metadata"].get("finalizers") or []
         if finalizer in present:
@@ -70,16 +70,16 @@ class StorageObjectInUseProtection(AdmissionPlugin):
 
 
 class PersistentVolumeClaimResize(AdmissionPlugin):
-    """Refuses to expand claims whose class does not allow it."""
+    """Rejects the expansion of a PVC whose StorageClass does not allow it."""
 
     name = "PersistentVolumeClaimResize"
 
     def handles(self, target: Target) -> bool:
-        """Changed claims."""
+        """PVC updates."""
         return target == (UPDATE, PERSISTENT_VOLUME_CLAIMS, "")
 
     def validate(self, attributes: Attributes) -> None:
-        """Only bound claims of a class that allows it."""
+        """Allows a larger request only for a bound PVC whose StorageClass has allowVolumeExpansion."""
         old = attributes.old
         assert old is not None, "this is an update"
         sizes = [field(obj, "spec.resources.requests") or {} for obj in (attributes.obj, old)]
@@ -95,14 +95,14 @@ class PersistentVolumeClaimResize(AdmissionPlugin):
 
 
 def class_of(claim: Object) -> str:
-    """The name of a claim's storage class, "" if it has none."""
+    """Returns the name of a PVC's StorageClass, or "" if it has none."""
     annotations = claim["metadata"].get("annotations") or {}
     name: str = annotations.get(STORAGE_CLASS_ANNOTATION) or (claim.get("spec") or {}).get("storageClassName") or ""
     return name
 
 
 def newest_default(classes: Iterable[Stored], annotations: tuple[str, ...]) -> Stored | None:
-    """The default class: of several the newest, and of equally old ones the first by name."""
+    """Returns the newest class that is marked as default. Ties are broken by name."""
     marked = [
         stored
         for stored in classes

@@ -1,7 +1,9 @@
 """TaintNodesByCondition: taints a new node as not ready.
 
-Otherwise the scheduler could place Pods on it before the node lifecycle controller has looked at it. That controller
-removes the taint. Upstream: plugin/pkg/admission/nodetaint.
+Otherwise the scheduler could place Pods on it before the node lifecycle controller has checked its conditions. That
+controller removes the taint when the node is Ready.
+
+Upstream: plugin/pkg/admission/nodetaint.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ class TaintNodesByCondition(AdmissionPlugin):
         return target == (CREATE, NODES, "")
 
     def mutate(self, attributes: Attributes) -> Object:
-        """The Node with the taint not-ready."""
+        """Adds the not-ready taint."""
         obj = attributes.obj
         taints = (obj.get("spec") or {}).get("taints") or []
         if any(taint.get("key") == NOT_READY_TAINT["key"] and taint.get("effect") == "NoSchedule" for taint in taints):

@@ -1,7 +1,7 @@
 """Type checking of validating policies: `object` has the type of the kinds that the policy matches.
 
-What is found does not keep the policy from working: it becomes `status.typeChecking.expressionWarnings`. Rules with
-wildcards are not checked, since their kinds are unknown; of the others, at most ten kinds.
+Type errors do not disable the policy; they are reported in `status.typeChecking.expressionWarnings`. Rules with
+wildcards are not checked, since their kinds are unknown. At most ten kinds are checked.
 
 Upstream: k8s.io/apiserver/pkg/admission/plugin/policy/validating/typechecking.go, pkg/cel/common/schemas.go.
 """
@@ -36,7 +36,7 @@ class PolicyTypeChecker:
         self._schema = schema
 
     def warnings(self, policy: Object) -> list[Object]:
-        """expressionWarnings: what is wrong with which expression."""
+        """Returns the policy's expressionWarnings."""
         spec: Object = policy.get("spec") or {}
         found = []
         for index, validation in enumerate(spec.get("validations") or ()):
@@ -59,7 +59,7 @@ class PolicyTypeChecker:
                 try:
                     compiler.store(variable["name"], variable["expression"])
                 except ValueError:
-                    continue  # Then it is dyn for what names it.
+                    continue  # The variable then has the type dyn.
             try:
                 compiler.compile(expression)
             except ValueError as error:
@@ -76,7 +76,8 @@ def kinds_of(spec: Object) -> list[Resource]:
     """The kinds that the policy's rules name, by group, version and kind."""
     found: set[Resource] = set()
     for rule in (spec.get("matchConstraints") or {}).get("resourceRules") or ():
-        groups, versions = rule.get("apiGroups") or (), rule.get("apiVersions") or ()
+        groups = rule.get("apiGroups") or ()
+        versions = rule.get("apiVersions") or ()
         if "*" in groups or "*" in versions:
             continue
         plurals = [one for one in rule.get("resources") or () if "*" not in one and "/" not in one]
@@ -97,7 +98,7 @@ def type_of_node(node: Node, name: str) -> Type:
 
 
 class _Fields(Mapping[str, Type]):
-    """The fields of an object, each typed at its first use: schemas may contain themselves."""
+    """The fields of an object type. Their types are computed lazily, because schemas can be recursive."""
 
     def __init__(self, node: Node, name: str) -> None:
         self._node = node

@@ -1,7 +1,8 @@
-"""ValidatingAdmissionPolicy: refuses objects for which a CEL expression is false.
+"""ValidatingAdmissionPolicy: rejects objects for which a CEL expression is false.
 
-The binding decides whether the request is denied, answered with a warning, or noted for the audit. An error counts as a
-denial unless failurePolicy is Ignore. Audit annotations are evaluated for their errors only: there is no audit log.
+The binding's validationActions decide whether the request is denied or gets a warning. An evaluation error counts as a
+failed validation unless failurePolicy is Ignore. Audit annotations are evaluated only for their errors, and the action
+Audit has no effect.
 
 Upstream: k8s.io/apiserver/pkg/admission/plugin/policy/validating.
 """
@@ -27,7 +28,7 @@ REASONS: dict[str, type[ApiError]] = {
     "RequestEntityTooLarge": RequestEntityTooLargeError,
     "Unauthorized": UnauthorizedError,
 }
-Compiled = Program | str  # A text is why it does not compile.
+Compiled = Program | str  # A string is a compile error.
 
 
 class Rule(NamedTuple):
@@ -48,7 +49,7 @@ class CompiledPolicy(msgspec.Struct, frozen=True):
 
 
 class Decision(msgspec.Struct, frozen=True):
-    """Something is wrong: a message, and the reason that the error shall have."""
+    """A failed validation: its message, and the reason for the error's Status."""
 
     message: str
     reason: str = "Invalid"
@@ -62,19 +63,19 @@ class ValidatingPolicies(PolicyPlugin[CompiledPolicy]):
     bindings = idle_without = VALIDATING_POLICY_BINDINGS
 
     def validate(self, attributes: Attributes) -> None:
-        """Denies, in upstream's words, or warns."""
+        """Denies the request or adds warnings, according to the matching bindings."""
         if self.lookup_all(self.bindings):
             self._validate(attributes)
 
     def validate_deletion(self, attributes: Attributes) -> None:
-        """The same."""
+        """Validates a delete in the same way."""
         self.validate(attributes)
 
     def _validate(self, attributes: Attributes) -> None:
         denials: list[tuple[Invocation[CompiledPolicy], Decision]] = []
         for invocation in self.invocations(attributes):
             if invocation.problem or invocation.binding is None:
-                if invocation.fails:
+                if invocation.fails_closed:
                     denials.append((invocation, Decision(invocation.problem)))
                 continue
             actions = (invocation.binding.object.get("spec") or {}).get("validationActions") or ()
@@ -89,12 +90,12 @@ class ValidatingPolicies(PolicyPlugin[CompiledPolicy]):
                         attributes.context.warnings.append(warning)
             denials += [(invocation, decision) for decision in failures]
         if denials:
-            raise _denial(attributes, *denials[0])
+            raise _denial_error(attributes, *denials[0])
 
     def _decide(
         self, attributes: Attributes, invocation: Invocation[CompiledPolicy]
     ) -> tuple[list[Decision], list[Decision]]:
-        """What is wrong, and which audit annotations failed."""
+        """Returns the failed validations, and the errors of audit annotations."""
         compiled = invocation.compiled
         budget = Budget(COST_MAX)
         bindings = bindings_of(attributes, self.namespace_object(attributes), self.authorize)
@@ -104,7 +105,7 @@ class ValidatingPolicies(PolicyPlugin[CompiledPolicy]):
             if not conditions_hold(compiled.conditions, bindings, budget, evaluate):
                 return [], []
         except EvaluationError as error:
-            return ([Decision(error.text)] if invocation.fails else []), []
+            return ([Decision(error.text)] if invocation.fails_closed else []), []
         decisions = []
         for rule in compiled.rules:
             try:
@@ -112,14 +113,14 @@ class ValidatingPolicies(PolicyPlugin[CompiledPolicy]):
                     reason = rule.validation.get("reason") or "Invalid"
                     decisions.append(Decision(_message(rule, bindings, budget), reason))
             except EvaluationError as error:
-                if invocation.fails:
+                if invocation.fails_closed:
                     decisions.append(Decision(error.text))
         failures = []
         for expression, program in compiled.annotations:
             try:
                 evaluate(program, bindings, budget, expression)
             except EvaluationError as error:
-                if invocation.fails:
+                if invocation.fails_closed:
                     failures.append(Decision(error.text.replace("expression", "valueExpression", 1)))
         return decisions, failures
 
@@ -128,7 +129,8 @@ class ValidatingPolicies(PolicyPlugin[CompiledPolicy]):
         has_params = spec.get("paramKind") is not None
         plain = Compiler(has_params=has_params)
         conditions = [
-            (one["expression"], _attempt(plain, one["expression"].strip())) for one in spec.get("matchConditions") or ()
+            (one["expression"], _compile_or_error(plain, one["expression"].strip()))
+            for one in spec.get("matchConditions") or ()
         ]
         compiler = Compiler(has_params=has_params)
         variables: dict[str, Compiled] = {}
@@ -140,22 +142,22 @@ class ValidatingPolicies(PolicyPlugin[CompiledPolicy]):
         rules = [
             Rule(
                 one,
-                _attempt(compiler, one["expression"]),
-                _attempt(compiler, one["messageExpression"], authorizes=False)
+                _compile_or_error(compiler, one["expression"]),
+                _compile_or_error(compiler, one["messageExpression"], authorizes=False)
                 if one.get("messageExpression")
                 else None,
             )
             for one in spec.get("validations") or ()
         ]
         annotations = [
-            (one["valueExpression"], _attempt(compiler, one["valueExpression"]))
+            (one["valueExpression"], _compile_or_error(compiler, one["valueExpression"]))
             for one in spec.get("auditAnnotations") or ()
         ]
         return CompiledPolicy(conditions, variables, rules, annotations)
 
 
-def _attempt(compiler: Compiler, expression: str, *, authorizes: bool = True) -> Compiled:
-    """A stored policy compiled when it was written; still, nothing here may fail."""
+def _compile_or_error(compiler: Compiler, expression: str, *, authorizes: bool = True) -> Compiled:
+    """Compiles an expression, or returns the error. Stored policies are validated, so an error is unexpected."""
     try:
         return compiler.compile(expression, authorizes=authorizes)
     except ValueError as error:
@@ -163,7 +165,7 @@ def _attempt(compiler: Compiler, expression: str, *, authorizes: bool = True) ->
 
 
 def _message(rule: Rule, bindings: dict[str, Any], budget: Budget) -> str:
-    """messageExpression if it gives one line of text, else message, else the expression itself."""
+    """Returns the result of messageExpression if it is a single line, otherwise message, otherwise the expression."""
     message = ""
     if isinstance(rule.message, Program):
         try:
@@ -178,11 +180,11 @@ def _message(rule: Rule, bindings: dict[str, Any], budget: Budget) -> str:
     return message or f"failed expression: {rule.validation['expression'].strip()}"
 
 
-def _denial(attributes: Attributes, invocation: Invocation[CompiledPolicy], decision: Decision) -> ApiError:
+def _denial_error(attributes: Attributes, invocation: Invocation[CompiledPolicy], decision: Decision) -> ApiError:
     names = f"'{invocation.policy.name}'"
     if invocation.binding is not None:
         names += f" with binding '{invocation.binding.name}'"
     message = f"ValidatingAdmissionPolicy {names} denied request: {decision.message}"
-    refusal = attributes.refuse(message)
-    details = {**(refusal.details or {}), "causes": [{"message": message}]}
-    return REASONS.get(decision.reason, InvalidError)(refusal.message, details)
+    forbidden = attributes.refuse(message)
+    details = {**(forbidden.details or {}), "causes": [{"message": message}]}
+    return REASONS.get(decision.reason, InvalidError)(forbidden.message, details)

@@ -1,10 +1,10 @@
-"""One call of one webhook: an AdmissionReview there, an AdmissionReview back.
+"""Calls one admission webhook: sends an AdmissionReview and parses the response.
 
-Where it goes: an endpoint `webhook/HOST[:PORT]` of the simulated network if there is one, so that a scenario can
-have webhooks in virtual time; else a Pod behind the Service that is named, or, in a cluster that is served, the real
-host of that name, unless `Network.host_call_refusal` refuses. A reference to a Service means the host
-`NAME.NAMESPACE.svc`. The certificate of a Pod must be signed by an authority in the caBundle and name that host; where
-it is not known which certificate a program has, any caBundle will do.
+If the simulated network has an endpoint `webhook/HOST[:PORT]`, the call goes there, so that a scenario can have
+webhooks in virtual time. Otherwise it goes to a Pod behind the referenced Service or, in a served cluster, to the real
+host of the URL, unless `Network.host_call_refusal` blocks that. A Service reference has the host `NAME.NAMESPACE.svc`.
+A Pod's certificate must be signed by a CA in the caBundle and be valid for that host. If the simulation does not know
+which certificate a container uses, any caBundle is accepted.
 
 Upstream: k8s.io/apiserver/pkg/util/webhook, pkg/admission/plugin/webhook/request.
 """
@@ -25,7 +25,7 @@ from kubesim.api.resources import SERVICES
 from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, NO_TLS, UNTRUSTED, HttpCall
 from kubesim.apiserver.admission.plugin import Lookup, LookupAll
-from kubesim.apiserver.admission.webhook_errors import CallError, InvalidAnswerError, status_words
+from kubesim.apiserver.admission.webhook_errors import CallError, InvalidResponseError, status_message
 from kubesim.apiserver.service_call import endpoint_of, send
 from kubesim.sim import NetworkError, Simulation
 from kubesim.sim.clock import date_of
@@ -38,36 +38,40 @@ GROUP = "admission.k8s.io"
 EXPIRED = "context deadline exceeded"
 
 
-class Answer(NamedTuple):
-    """The answer of a webhook: `denial` is the Status of a refusal, None if it allows the request."""
+class AdmissionResponse(NamedTuple):
+    """A webhook's response. `denial` is the Status of a rejection, or None if the request is allowed."""
 
     denial: Object | None
     patch: list[Any]
     warnings: tuple[str, ...]
 
 
-async def call(sim: Simulation, lookup: Lookup, lookup_all: LookupAll, hook: Object, request: Object) -> Answer:
-    """Asks one webhook. CallError if it cannot be asked, InvalidAnswerError if it talks nonsense."""
+async def call_webhook(
+    sim: Simulation, lookup: Lookup, lookup_all: LookupAll, hook: Object, request: Object
+) -> AdmissionResponse:
+    """Calls one webhook. Raises CallError if the call fails, and InvalidResponseError if the response is invalid."""
     accepted = hook.get("admissionReviewVersions") or VERSIONS[:1]
     version = next((one for one in accepted if one in VERSIONS), VERSIONS[0])
     api_version = f"{GROUP}/{version}"
     review = {"kind": "AdmissionReview", "apiVersion": api_version, "request": request}
-    return _read(await send_review(sim, lookup, lookup_all, hook, review), request["uid"], api_version)
+    return _verify_admission_response(
+        await send_review(sim, lookup, lookup_all, hook, review), request["uid"], api_version
+    )
 
 
 async def send_review(sim: Simulation, lookup: Lookup, lookup_all: LookupAll, hook: Object, review: Object) -> Any:
-    """What the `clientConfig` of a webhook answers to a review; CallError if it cannot be asked."""
+    """Sends a review to a webhook's `clientConfig` and returns the decoded body. Raises CallError if that fails."""
     seconds: int = hook.get("timeoutSeconds") or TIMEOUT_SECONDS
     url = _url(hook)
-    shown = f'Post "{url}?timeout={seconds}s": '
+    prefix = f'Post "{url}?timeout={seconds}s": '
     try:
         return await _send(sim, (lookup, lookup_all), hook, url, review, seconds)
     except CallError as error:
-        raise CallError(shown + error.text if error.is_transport else error.text) from None
+        raise CallError(prefix + error.text if error.is_transport else error.text) from None
     except NetworkError as error:
-        raise CallError(shown + str(error)) from None
+        raise CallError(prefix + str(error)) from None
     except TimeoutError:
-        raise CallError(shown + EXPIRED) from None
+        raise CallError(prefix + EXPIRED) from None
 
 
 def _url(hook: Object) -> str:
@@ -92,24 +96,25 @@ async def _send(
     config: Object = hook.get("clientConfig") or {}
     if config.get("service"):
         async with asyncio.timeout(seconds):
-            return _decoded(await _ask_service(sim, *lookups, config, url, orjson.dumps(review)))
+            return _decode_json(await _post_to_service(sim, *lookups, config, url, orjson.dumps(review)))
     no_such_host = f"dial tcp: lookup {urlsplit(url).hostname}: no such host"
     if not sim.loop.reaches_outside:
         raise CallError(no_such_host)
     if refusal := sim.network.host_call_refusal(hook):
         raise CallError(f"{no_such_host} (kubesim blocks this call to the network of your machine: {refusal})")
-    from kubesim.apiserver.admission.webhook_https import post  # Nothing of a virtual run needs TLS.
+    from kubesim.apiserver.admission.webhook_https import post  # Virtual runs need not import TLS.
 
-    return _decoded(
+    return _decode_json(
         await post(sim.loop, f"{url}?timeout={seconds}s", orjson.dumps(review), config.get("caBundle"), seconds)
     )
 
 
-async def _ask_service(
+async def _post_to_service(
     sim: Simulation, lookup: Lookup, lookup_all: LookupAll, config: Object, url: str, body: bytes
 ) -> bytes:
-    """The answer of a Pod behind a Service."""
-    name, port = config["service"].get("name"), config["service"].get("port") or 443
+    """Posts to a Pod behind a Service, and returns the response body."""
+    name = config["service"].get("name")
+    port = config["service"].get("port") or 443
     service = lookup(SERVICES, name, config["service"].get("namespace"))
     if service is None:
         raise CallError(f'service "{name}" not found')
@@ -121,13 +126,14 @@ async def _ask_service(
         "content-type": "application/json",
         "user-agent": "kube-apiserver-admission",
     }
-    host, bundle = urlsplit(url).hostname or "", config.get("caBundle") or ""
+    host = urlsplit(url).hostname or ""
+    bundle = config.get("caBundle") or ""
     now = date_of(sim.clock.unix_ns())
     check = partial(go_problem, authorities=bundle_of(bundle) or bundle, host=host, now=now)
     call = HttpCall("POST", urlsplit(url).path, headers, body, tls=True, server_name=host, check=check)
     reply = await send(sim.network, endpoint, call)
     if reply.outcome == LOST:
-        await asyncio.Event().wait()  # Nothing comes any more; the deadline ends it.
+        await asyncio.Event().wait()  # The packet was dropped: block until the caller's timeout.
     if reply.outcome == UNTRUSTED:
         raise CallError(f"tls: failed to verify certificate: {reply.reason}")
     if reply.outcome == NO_TLS:
@@ -137,45 +143,46 @@ async def _ask_service(
     if reply.outcome == CONNECTED:
         raise CallError("EOF")
     if reply.code != HTTP_OK:
-        raise CallError(status_words(reply.code, reply.body), is_transport=False)
+        raise CallError(status_message(reply.code, reply.body), is_transport=False)
     return reply.body
 
 
-def _decoded(body: bytes) -> Any:
+def _decode_json(body: bytes) -> Any:
     try:
         return orjson.loads(body)
     except orjson.JSONDecodeError:
-        words = "couldn't get version/kind; json parse error: invalid character in the answer"
-        raise CallError(words, is_transport=False) from None
+        message = "couldn't get version/kind; json parse error: invalid character in the answer"
+        raise CallError(message, is_transport=False) from None
 
 
-def _read(review: Any, uid: str, api_version: str) -> Answer:
+def _verify_admission_response(review: Any, uid: str, api_version: str) -> AdmissionResponse:
     response = review.get("response") if isinstance(review, dict) else None
     if not isinstance(response, dict):
-        raise InvalidAnswerError("webhook response was absent")
+        raise InvalidResponseError("webhook response was absent")
     if review.get("apiVersion") != api_version or review.get("kind") != "AdmissionReview":
         got = f"{review.get('apiVersion') or '/'}, Kind={review.get('kind') or ''}"
-        raise InvalidAnswerError(f"expected webhook response of {api_version}, Kind=AdmissionReview, got {got}")
+        raise InvalidResponseError(f"expected webhook response of {api_version}, Kind=AdmissionReview, got {got}")
     if response.get("uid") != uid and api_version.endswith("/v1"):
-        raise InvalidAnswerError(f'expected response.uid="{uid}", got "{response.get("uid", "")}"')
+        raise InvalidResponseError(f'expected response.uid="{uid}", got "{response.get("uid", "")}"')
     warnings = tuple(one for one in response.get("warnings") or () if isinstance(one, str))
     if response.get("allowed") is not True:
-        return Answer(response.get("status") or {}, [], warnings)
-    return Answer(None, _patch(response), warnings)
+        return AdmissionResponse(response.get("status") or {}, [], warnings)
+    return AdmissionResponse(None, _decode_patch(response), warnings)
 
 
-def _patch(response: Object) -> list[Any]:
-    patch, kind = response.get("patch"), response.get("patchType")
+def _decode_patch(response: Object) -> list[Any]:
+    patch = response.get("patch")
+    kind = response.get("patchType")
     if not patch:
         if kind:
-            raise InvalidAnswerError("webhook returned response.patchType but not response.patch")
+            raise InvalidResponseError("webhook returned response.patchType but not response.patch")
         return []
     if not kind:
-        raise InvalidAnswerError("webhook returned response.patch but not response.patchType")
+        raise InvalidResponseError("webhook returned response.patch but not response.patchType")
     if kind != "JSONPatch":
-        raise InvalidAnswerError(f'invalid value of response.patchType: "{kind}"')
+        raise InvalidResponseError(f'invalid value of response.patchType: "{kind}"')
     try:
         operations = orjson.loads(base64.b64decode(patch))
     except (binascii.Error, ValueError, TypeError):
-        raise InvalidAnswerError("received undecodable patch in webhook response") from None
+        raise InvalidResponseError("received undecodable patch in webhook response") from None
     return operations if isinstance(operations, list) else []

@@ -1,8 +1,8 @@
-"""HTTPS to the world outside of a served cluster, for webhooks.
+"""Calls webhooks outside a served cluster, over real HTTPS.
 
-Sockets live in wall time: the simulated clock may run fast or stand still. So each call has a thread of its own that
-waits in real seconds and hands its result to the loop; a webhook that hangs delays no other request. Errors come in the
-words of Go's net package.
+Sockets work in real time, while the simulated clock may run fast or be paused. Each call therefore runs in a separate
+thread with a real timeout, so a webhook that hangs delays no other request. Error messages are those of Go's net
+package.
 """
 
 from __future__ import annotations
@@ -15,17 +15,17 @@ import ssl
 import threading
 from urllib.parse import urlsplit
 
-from kubesim.apiserver.admission.webhook_errors import CallError, status_words
+from kubesim.apiserver.admission.webhook_errors import CallError, status_message
 from kubesim.sim.wall_timers import wall_time
 
-ANSWER_BYTES_MAX = 8 * 1024 * 1024
+RESPONSE_BYTES_MAX = 8 * 1024 * 1024
 DEFAULT_PORT = 443
 HTTP_OK = 200
 _CHUNK = 65536
 
 
 async def post(loop: asyncio.AbstractEventLoop, url: str, body: bytes, ca_bundle: str | None, seconds: float) -> bytes:
-    """The body of the answer; CallError if there is none within real seconds."""
+    """Posts `body` and returns the response body. Raises CallError on failure, or after `seconds` of real time."""
     done: asyncio.Future[bytes] = loop.create_future()
 
     def settle(result: bytes | CallError) -> None:
@@ -52,15 +52,16 @@ async def post(loop: asyncio.AbstractEventLoop, url: str, body: bytes, ca_bundle
 
 def _post(url: str, body: bytes, ca_bundle: str | None, deadline: float) -> bytes:
     parts = urlsplit(url)
-    host, port = parts.hostname or "", parts.port or DEFAULT_PORT
+    host = parts.hostname or ""
+    port = parts.port or DEFAULT_PORT
     context = ssl.create_default_context(cadata=base64.b64decode(ca_bundle).decode() if ca_bundle else None)
-    connection = http.client.HTTPSConnection(host, port, timeout=_left(deadline), context=context)
+    connection = http.client.HTTPSConnection(host, port, timeout=_seconds_left(deadline), context=context)
     try:
         connection.request("POST", f"{parts.path}?{parts.query}", body, {"Content-Type": "application/json"})
-        answer = connection.getresponse()
-        return _body(answer, connection, deadline)
+        response = connection.getresponse()
+        return _read_body(response, connection, deadline)
     except ssl.SSLCertVerificationError as error:
-        raise CallError(_certificate_words(error)) from None
+        raise CallError(_certificate_error(error)) from None
     except ssl.SSLError as error:
         raise CallError(f"tls: {(error.reason or 'handshake failure').lower().replace('_', ' ')}") from None
     except TimeoutError:
@@ -75,33 +76,33 @@ def _post(url: str, body: bytes, ca_bundle: str | None, deadline: float) -> byte
         connection.close()
 
 
-def _left(deadline: float) -> float:
+def _seconds_left(deadline: float) -> float:
     left = deadline - wall_time()
     if left <= 0:
         raise TimeoutError
     return left
 
 
-def _body(answer: http.client.HTTPResponse, connection: http.client.HTTPSConnection, deadline: float) -> bytes:
-    """Read in pieces, so that one that drips does not outlast the deadline."""
-    gathered = b""
-    while len(gathered) < ANSWER_BYTES_MAX:
+def _read_body(response: http.client.HTTPResponse, connection: http.client.HTTPSConnection, deadline: float) -> bytes:
+    """Reads the body in chunks, so that a slow sender cannot exceed the deadline."""
+    body = b""
+    while len(body) < RESPONSE_BYTES_MAX:
         if connection.sock is not None:
-            connection.sock.settimeout(_left(deadline))
-        piece = answer.read1(_CHUNK)
-        if not piece:
+            connection.sock.settimeout(_seconds_left(deadline))
+        chunk = response.read1(_CHUNK)
+        if not chunk:
             break
-        gathered += piece
-    if answer.status != HTTP_OK:
-        raise CallError(status_words(answer.status, gathered), is_transport=False)
-    return gathered
+        body += chunk
+    if response.status != HTTP_OK:
+        raise CallError(status_message(response.status, body), is_transport=False)
+    return body
 
 
-def _certificate_words(error: ssl.SSLCertVerificationError) -> str:
+def _certificate_error(error: ssl.SSLCertVerificationError) -> str:
     reason = error.verify_message or ""
-    words = "x509: certificate signed by unknown authority"
+    message = "x509: certificate signed by unknown authority"
     if "expired" in reason:
-        words = "x509: certificate has expired or is not yet valid"
+        message = "x509: certificate has expired or is not yet valid"
     elif "mismatch" in reason or "not valid for" in reason:
-        words = f"x509: certificate is not valid for the requested name: {reason}"
-    return f"tls: failed to verify certificate: {words}"
+        message = f"x509: certificate is not valid for the requested name: {reason}"
+    return f"tls: failed to verify certificate: {message}"

@@ -1,13 +1,12 @@
-"""MutatingAdmissionWebhook and ValidatingAdmissionWebhook: let HTTPS servers change or refuse objects.
+"""MutatingAdmissionWebhook and ValidatingAdmissionWebhook: let external HTTPS servers modify or reject objects.
 
-Mutating webhooks are called one after another, each with the object that the one before returned. After a change all
-plugins run once more, and those webhooks whose reinvocationPolicy is IfNeeded. Validating webhooks are called last.
-Upstream calls them in parallel; here they are called one after another, so that the order of two refusals does not
-depend on chance.
+Mutating webhooks are called in sequence, each with the result of the previous one. After a change, the built-in plugins
+and the webhooks with reinvocationPolicy IfNeeded run once more. Validating webhooks are called last. Upstream calls
+them in parallel; here they are called in sequence, so that the reported rejection is deterministic.
 
-A change is computed without waiting (registry/update.py). If it needs mutating webhooks, WebhooksNeededError interrupts
-it; the answers are fetched and kept with the request, and the computation starts again. If the object has changed
-meanwhile, the answers do not fit and the webhooks are called again.
+An update is computed synchronously (registry/update.py). If it needs mutating webhooks, WebhooksNeededError interrupts
+it, the results are fetched and cached in the request context, and the computation restarts. If the object has changed
+meanwhile, the cached results do not apply and the webhooks are called again.
 
 Upstream: k8s.io/apiserver/pkg/admission/plugin/webhook/{mutating,validating,generic,errors}.
 """
@@ -25,27 +24,27 @@ from kubesim.apiserver.admission.matching import EQUIVALENT, is_exempt, matches_
 from kubesim.apiserver.admission.plugin import DELETE, AdmissionPlugin, Attributes, Target
 from kubesim.apiserver.admission.policy import conditions_hold
 from kubesim.apiserver.admission.policy_expressions import Compiler, bindings_of, evaluate
-from kubesim.apiserver.admission.review import admission_request, shown
-from kubesim.apiserver.admission.webhook_call import Answer, call
-from kubesim.apiserver.admission.webhook_errors import CallError, InvalidAnswerError
+from kubesim.apiserver.admission.review import admission_request, request_view
+from kubesim.apiserver.admission.webhook_call import AdmissionResponse, call_webhook
+from kubesim.apiserver.admission.webhook_errors import CallError, InvalidResponseError
 from kubesim.apiserver.cel import COST_MAX, Budget, EvaluationError, Program
 from kubesim.apiserver.kinds.columns import Kind
 
 IF_NEEDED = "IfNeeded"
-HARMLESS = ("None", "NoneOnDryRun")
+DRY_RUN_SIDE_EFFECTS = ("None", "NoneOnDryRun")
 CODE_MIN = 400
 
 
 class WebhooksNeededError(Exception):
-    """A change needs answers of webhooks, which it has to wait for."""
+    """An update needs the results of mutating webhooks. Await `fetch()` and compute the update again."""
 
-    def __init__(self, answer: Callable[[], Awaitable[None]]) -> None:
-        super().__init__("webhooks must be asked")
-        self.answer = answer
+    def __init__(self, fetch: Callable[[], Awaitable[None]]) -> None:
+        super().__init__("webhooks must be called")
+        self.fetch = fetch
 
 
 class _Webhooks(AdmissionPlugin):
-    """What both kinds have in common."""
+    """The matching and calling that mutating and validating webhooks share."""
 
     configurations: Resource
 
@@ -54,10 +53,10 @@ class _Webhooks(AdmissionPlugin):
         self._conditions: dict[str, tuple[int, list[tuple[str, Program | str]]]] = {}
 
     def handles(self, target: Target) -> bool:
-        """Everything but the configuration of admission itself."""
+        """Everything except admission policies and webhook configurations."""
         return not is_exempt(target.resource)
 
-    def hooks(self, attributes: Attributes) -> Iterator[Object]:
+    def matching_hooks(self, attributes: Attributes) -> Iterator[Object]:
         """The webhooks that match the request, ordered by the names of their configurations."""
         for configuration in sorted(self.lookup_all(self.configurations), key=lambda one: one.name):
             for index, hook in enumerate(configuration.object.get("webhooks") or ()):
@@ -74,39 +73,39 @@ class _Webhooks(AdmissionPlugin):
         conditions = hook.get("matchConditions")
         if not conditions:
             return True
-        known = self._conditions.get(key)
-        if known is None or known[0] != revision:
-            compiled = [(one["expression"], _compiled(one["expression"].strip())) for one in conditions]
-            known = self._conditions[key] = revision, compiled
+        cached = self._conditions.get(key)
+        if cached is None or cached[0] != revision:
+            compiled = [(one["expression"], _compile_or_error(one["expression"].strip())) for one in conditions]
+            cached = self._conditions[key] = revision, compiled
         bindings = bindings_of(attributes, None, self.authorize)
         try:
-            return conditions_hold(known[1], bindings, Budget(COST_MAX), evaluate)
+            return conditions_hold(cached[1], bindings, Budget(COST_MAX), evaluate)
         except EvaluationError as error:
             if hook.get("failurePolicy") == "Ignore":
                 return False
             raise forbidden(attributes.context.request.resource, attributes.name, error.text) from None
 
-    async def ask(self, attributes: Attributes, hook: Object) -> Answer | None:
-        """The answer of one webhook; None if the call failed and failurePolicy is Ignore."""
+    async def call_hook(self, attributes: Attributes, hook: Object) -> AdmissionResponse | None:
+        """Calls one webhook. Returns None if the call failed and failurePolicy is Ignore."""
         name = hook["name"]
         context = attributes.context
-        if context.request.options.dry_run and hook.get("sideEffects") not in HARMLESS:
+        if context.request.options.dry_run and hook.get("sideEffects") not in DRY_RUN_SIDE_EFFECTS:
             raise BadRequestError(f'admission webhook "{name}" does not support dry run')
         request = admission_request(attributes, context.sim.chance.uid())
-        request["object"] = shown(attributes, attributes.new)
-        request["oldObject"] = shown(attributes, attributes.old)
+        request["object"] = request_view(attributes, attributes.new)
+        request["oldObject"] = request_view(attributes, attributes.old)
         try:
-            answer = await call(context.sim, self.lookup, self.lookup_all, hook, request)
+            response = await call_webhook(context.sim, self.lookup, self.lookup_all, hook, request)
         except CallError as error:
-            _failed(hook, f"failed to call webhook: {error.text}")
+            _apply_failure_policy(hook, f"failed to call webhook: {error.text}")
             return None
-        except InvalidAnswerError as error:
-            _failed(hook, f"received invalid webhook response: {error}")
+        except InvalidResponseError as error:
+            _apply_failure_policy(hook, f"received invalid webhook response: {error}")
             return None
-        context.warnings += [text for text in answer.warnings if text not in context.warnings]
-        if answer.denial is not None:
-            raise _denied(name, answer.denial)
-        return answer
+        context.warnings += [text for text in response.warnings if text not in context.warnings]
+        if response.denial is not None:
+            raise _denial_error(name, response.denial)
+        return response
 
 
 class ValidatingWebhooks(_Webhooks):
@@ -116,10 +115,10 @@ class ValidatingWebhooks(_Webhooks):
     configurations = idle_without = VALIDATING_WEBHOOKS
 
     async def reserve(self, attributes: Attributes) -> None:
-        """Raises the error of the first webhook that refuses the request."""
+        """Calls the matching webhooks. Raises the error of the first one that rejects the request."""
         if self.lookup_all(self.configurations):
-            for hook in list(self.hooks(attributes)):
-                await self.ask(attributes, hook)
+            for hook in list(self.matching_hooks(attributes)):
+                await self.call_hook(attributes, hook)
 
 
 class MutatingWebhooks(_Webhooks):
@@ -128,40 +127,45 @@ class MutatingWebhooks(_Webhooks):
     name = "MutatingAdmissionWebhook"
     configurations = MUTATING_WEBHOOKS
 
-    async def change(self, attributes: Attributes) -> bool:
-        """Lets them change `attributes.obj`; returns whether one did."""
+    async def dispatch(self, attributes: Attributes) -> bool:
+        """Applies the patches of the matching webhooks to `attributes.obj`. Returns whether it changed."""
         changed = False
-        for hook in self._configured():
-            # Each one decides by the object as it is by now whether it wants to hear of it.
-            if not any(one is hook for one in self.hooks(attributes)):
+        for hook in self._all_hooks():
+            # Match again for each webhook, because an earlier one may have changed the object.
+            if not any(one is hook for one in self.matching_hooks(attributes)):
                 continue
             if attributes.is_reinvocation and hook.get("reinvocationPolicy") != IF_NEEDED:
                 continue
-            answer = await self.ask(attributes, hook)
-            if answer is not None and answer.patch:
+            response = await self.call_hook(attributes, hook)
+            if response is not None and response.patch:
                 if attributes.operation == DELETE:
-                    words = f'admission webhook "{hook["name"]}" attempted to modify the object, which is not supported'
-                    raise _internal(f"{words} for this operation")
-                changed = _patch(attributes, answer.patch, self.kind_of(attributes.context.request.resource)) or changed
+                    message = (
+                        f'admission webhook "{hook["name"]}" attempted to modify the object, which is not supported'
+                    )
+                    raise _internal_error(f"{message} for this operation")
+                changed = (
+                    _apply_patch(attributes, response.patch, self.kind_of(attributes.context.request.resource))
+                    or changed
+                )
         return changed
 
-    def _configured(self) -> list[Object]:
+    def _all_hooks(self) -> list[Object]:
         configurations = sorted(self.lookup_all(self.configurations), key=lambda one: one.name)
         return [hook for one in configurations for hook in one.object.get("webhooks") or ()]
 
 
-def _compiled(expression: str) -> Program | str:
+def _compile_or_error(expression: str) -> Program | str:
     try:
         return Compiler(has_params=False).compile(expression)
     except ValueError as error:
         return str(error)
 
 
-def _patch(attributes: Attributes, operations: list[Any], kind: Kind) -> bool:
+def _apply_patch(attributes: Attributes, operations: list[Any], kind: Kind) -> bool:
     try:
         patched = apply_json_patch(attributes.obj, operations)
     except ApiError as error:
-        raise _internal(str(error.__cause__ or error)) from None
+        raise _internal_error(str(error.__cause__ or error)) from None
     patched = kind.with_defaults({**patched, "metadata": dict(patched.get("metadata") or {})})
     if patched == attributes.obj:
         return False
@@ -169,16 +173,16 @@ def _patch(attributes: Attributes, operations: list[Any], kind: Kind) -> bool:
     return True
 
 
-def _failed(hook: Object, why: str) -> None:
+def _apply_failure_policy(hook: Object, why: str) -> None:
     if hook.get("failurePolicy") != "Ignore":
-        raise _internal(f'failed calling webhook "{hook["name"]}": {why}')
+        raise _internal_error(f'failed calling webhook "{hook["name"]}": {why}')
 
 
-def _internal(why: str) -> InternalError:
+def _internal_error(why: str) -> InternalError:
     return InternalError(f"Internal error occurred: {why}", {"causes": [{"message": why}]})
 
 
-def _denied(name: str, status: Object) -> ApiError:
+def _denial_error(name: str, status: Object) -> ApiError:
     """The webhook's Status, with the webhook's name before the message."""
     denied = f'admission webhook "{name}" denied the request'
     why = status.get("message") or status.get("reason")
@@ -187,8 +191,9 @@ def _denied(name: str, status: Object) -> ApiError:
     reason_ = str(status.get("reason") or "")
 
     class DeniedError(ApiError):
-        """A refusal by a webhook."""
+        """A rejection by a webhook."""
 
-        reason, code = reason_, code_
+        reason = reason_
+        code = code_
 
     return DeniedError(f"{denied}: {why}" if why else f"{denied} without explanation", status.get("details"))

@@ -1,4 +1,4 @@
-"""Authentication and authorization: tokens, certificates, RBAC, the Node authorizer, escalation checks, audit.
+"""Authentication and authorization: users, ServiceAccount tokens, RBAC, the Node authorizer and escalation checks.
 
-Upstream: pkg/kubeapiserver/{authenticator,authorizer}, plugin/pkg/auth, k8s.io/apiserver/pkg/audit.
+Upstream: pkg/kubeapiserver/{authenticator,authorizer}, plugin/pkg/auth.
 """

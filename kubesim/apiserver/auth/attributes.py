@@ -1,4 +1,4 @@
-"""The attributes that authorization decides by (a verb on a resource or a path), and the words of a refusal.
+"""The attributes of a request that authorization uses, and the error message when it is denied.
 
 Upstream: k8s.io/apiserver/pkg/authorization/authorizer, RequestInfo in k8s.io/apiserver/pkg/endpoints/request.
 """
@@ -17,7 +17,7 @@ NAME_SELECTOR = "metadata.name="
 
 
 class Attributes(NamedTuple):
-    """One action to authorize. For a path that is no resource, `path` is set instead of the rest."""
+    """One action to authorize. A non-resource URL has only `verb` and `path`."""
 
     verb: str
     namespace: str = ""
@@ -29,19 +29,19 @@ class Attributes(NamedTuple):
 
     @property
     def what(self) -> str:
-        """`pods/log`: the resource as rules name it."""
+        """The resource as RBAC rules name it, such as `pods/log`."""
         return f"{self.resource}/{self.subresource}" if self.subresource else self.resource
 
 
 class Decision(NamedTuple):
-    """The answer and its reason."""
+    """An authorization decision and its reason."""
 
     allowed: bool
     reason: str = ""
 
 
 def attributes_of(request: Request) -> Attributes:
-    """The attributes of a request. A Namespace counts as inside itself; a field selector can give the name."""
+    """Returns the authorization attributes of a request."""
     resource = request.resource
     return Attributes(
         request.verb, namespace_of(request), resource.group, resource.plural, request.subresource, name_of(request)
@@ -49,7 +49,7 @@ def attributes_of(request: Request) -> Attributes:
 
 
 def namespace_of(request: Request) -> str:
-    """The namespace whose roles count."""
+    """Returns the namespace whose RoleBindings apply. For a Namespace object, that is the namespace itself."""
     if request.resource.plural == "namespaces" and not request.resource.group:
         return request.name
     return request.namespace
@@ -65,7 +65,7 @@ def name_of(request: Request) -> str:
     return request.name
 
 
-def describe(user: User, attributes: Attributes) -> str:
+def forbidden_message(user: User, attributes: Attributes) -> str:
     """`User "x" cannot list resource "pods" in API group "" in the namespace "default"`."""
     if attributes.path:
         return f'User "{user.name}" cannot {attributes.verb} path "{attributes.path}"'
@@ -74,9 +74,9 @@ def describe(user: User, attributes: Attributes) -> str:
     return f'User "{user.name}" cannot {attributes.verb} {what} {scope}'
 
 
-def refusal(user: User, attributes: Attributes, reason: str) -> ForbiddenError:
-    """The 403 of a decision."""
-    words = describe(user, attributes) + (f": {reason}" if reason else "")
+def forbidden_error(user: User, attributes: Attributes, reason: str) -> ForbiddenError:
+    """The 403 error for a denied request."""
+    message = forbidden_message(user, attributes) + (f": {reason}" if reason else "")
     if attributes.path:
-        return ForbiddenError(f"forbidden: {words}", {})
-    return forbidden(Resource(attributes.group, "", "", attributes.resource), attributes.name, words)
+        return ForbiddenError(f"forbidden: {message}", {})
+    return forbidden(Resource(attributes.group, "", "", attributes.resource), attributes.name, message)

@@ -1,7 +1,7 @@
-"""Tokens of service accounts: issued by TokenRequest, and checked in every request that uses one.
+"""ServiceAccount tokens: issued by the TokenRequest API, and validated on every request that carries one.
 
-A bound token says for how long it is good, for whom (audiences), whose it is, and to which Pod, Secret or Node it
-belongs: it ends with that object. A legacy token lies in a Secret and is good as long as the Secret has it.
+A bound token is a JWT with an expiry, audiences, its ServiceAccount, and optionally a Pod, Secret or Node; deleting
+that object invalidates the token. A legacy token is stored in a Secret and is valid as long as the Secret contains it.
 Upstream: pkg/registry/core/serviceaccount/storage/token.go, pkg/serviceaccount/{claims,legacy,jwt}.go.
 """
 
@@ -18,18 +18,21 @@ from kubesim.api.tokens import ISSUER, LEGACY, LEGACY_ISSUER, Token, TokenSigner
 from kubesim.api.validation.field import invalid as invalid_field
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
-from kubesim.apiserver.auth.rbac import quoted
+from kubesim.apiserver.auth.policy_rule import quote_slice
 from kubesim.apiserver.auth.users import CREDENTIAL_ID, BadTokenError, User, service_account_user
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 from kubesim.sim.clock import format_seconds
 
 PRIVATE = "kubernetes.io"
-SECONDS_DEFAULT, SECONDS_MIN, SECONDS_MAX = 3600, 600, 1 << 32
-# This is the default lifetime of a Pod's token: such a token is valid for a year, and is to be renewed after this time.
-PROJECTED_SECONDS, YEAR_SECONDS = 3607, 365 * 24 * 3600
+SECONDS_DEFAULT = 3600
+SECONDS_MIN = 600
+SECONDS_MAX = 1 << 32
+# A projected token with exactly this lifetime is extended to a year; its `warnafter` claim has the nominal expiry.
+PROJECTED_SECONDS = 3607
+YEAR_SECONDS = 365 * 24 * 3600
 TOKEN_REQUESTS = Resource("authentication.k8s.io", "v1", "TokenRequest", "tokenrequests")
-BOUND = {"Pod": PODS, "Secret": SECRETS, "Node": NODES}
+BINDABLE_KINDS = {"Pod": PODS, "Secret": SECRETS, "Node": NODES}
 EXTRA = "authentication.kubernetes.io/"
 TOKENS_MAX = 4096
 INVALIDATED = "service account token has been invalidated"
@@ -38,60 +41,63 @@ Latest = Callable[[Resource, str, str], Stored | None]
 
 
 class ServiceAccountTokens:
-    """Issues and checks the tokens of one server."""
+    """Issues and validates the ServiceAccount tokens of one API server."""
 
     def __init__(self, sim: Simulation, signer: TokenSigner, latest: Latest) -> None:
         self.signer = signer
         self._sim = sim
         self._latest = latest
-        self._signed: dict[str, Token] = {}  # Tokens whose signature was found to be ours.
+        self._signed: dict[str, Token] = {}  # A cache of tokens with a verified signature.
 
     # -- issuing --------------------------------------------------------------------------------------
 
     async def request(self, registry: Registry, context: RequestContext) -> Response:
-        """POST to serviceaccounts/NAME/token."""
-        asked, name, namespace = context.request.body, context.request.name, context.request.namespace
-        if not isinstance(asked, dict):
+        """Handles a TokenRequest: POST to serviceaccounts/NAME/token."""
+        body = context.request.body
+        name = context.request.name
+        namespace = context.request.namespace
+        if not isinstance(body, dict):
             raise BadRequestError("the object provided is unrecognized (must be of type TokenRequest)")
-        given: Object = asked.get("metadata") or {}
+        given: Object = body.get("metadata") or {}
         for field, wanted in (("name", name), ("namespace", namespace)):
             if given.get(field, wanted) not in ("", wanted):
-                words = f"must match the service account {field} if specified"
-                raise invalid(TOKEN_REQUESTS, name, [invalid_field(f"metadata.{field}", given[field], words)])
+                message = f"must match the service account {field} if specified"
+                raise invalid(TOKEN_REQUESTS, name, [invalid_field(f"metadata.{field}", given[field], message)])
         account = registry.storage.find(name, namespace)
         if account is None:
             raise not_found(SERVICE_ACCOUNTS, name)
         if (uid := given.get("uid")) and uid != account.uid:
-            words = (
+            message = (
                 f"the UID in the token request ({uid}) does not match the UID of the service account ({account.uid})"
             )
-            raise conflict(Resource(TOKEN_REQUESTS.group, "v1", "TokenRequest", "TokenRequest"), name, words)
-        spec: Object = dict(asked.get("spec") or {})
+            raise conflict(Resource(TOKEN_REQUESTS.group, "v1", "TokenRequest", "TokenRequest"), name, message)
+        spec: Object = dict(body.get("spec") or {})
         spec["audiences"] = list(spec.get("audiences") or (ISSUER,))
         if spec.get("expirationSeconds") is None:
             spec["expirationSeconds"] = SECONDS_DEFAULT
-        if problems := lifetime_problems(spec["expirationSeconds"]):
+        if problems := validate_expiration(spec["expirationSeconds"]):
             raise invalid(TOKEN_REQUESTS, "", problems)
-        bound = self._bound(name, namespace, spec.get("boundObjectRef"))
+        bound = self._bound_object_claims(name, namespace, spec.get("boundObjectRef"))
         now = self._sim.clock.unix_ns() // NANOSECONDS_PER_SECOND
         claims = self._claims(account, spec, bound, now)
-        ends = format_seconds(now + spec["expirationSeconds"])
+        expiry = format_seconds(now + spec["expirationSeconds"])
         created = self._sim.clock.timestamp()
-        answer = {
+        token_request = {
             "kind": "TokenRequest",
             "apiVersion": TOKEN_REQUESTS.api_version,
             "metadata": {"name": name, "namespace": namespace, "uid": account.uid, "creationTimestamp": created},
             "spec": {**spec, "boundObjectRef": spec.get("boundObjectRef")},
-            "status": {"token": make_token(self.signer, claims), "expirationTimestamp": ends},
+            "status": {"token": make_token(self.signer, claims), "expirationTimestamp": expiry},
         }
-        return Response(201, status=answer)
+        return Response(201, status=token_request)
 
-    def _bound(self, account: str, namespace: str, reference: Object | None) -> dict[str, Object]:
+    def _bound_object_claims(self, account: str, namespace: str, reference: Object | None) -> dict[str, Object]:
         """The claims about the object that the token is bound to."""
         if not reference:
             return {}
-        kind, name = reference.get("kind", ""), reference.get("name", "")
-        resource = BOUND.get(kind) if reference.get("apiVersion", "v1") in ("v1", "") else None
+        kind = reference.get("kind", "")
+        name = reference.get("name", "")
+        resource = BINDABLE_KINDS.get(kind) if reference.get("apiVersion", "v1") in ("v1", "") else None
         if resource is None:
             group, _, version = reference.get("apiVersion", "").rpartition("/")
             raise BadRequestError(f"cannot bind token to object of type {group}/{version}, Kind={kind}")
@@ -102,15 +108,17 @@ class ServiceAccountTokens:
         if resource is PODS:
             spec: Object = stored.object.get("spec") or {}
             if spec.get("serviceAccountName") != account:
-                words = f'cannot bind token for serviceaccount "{account}" to pod running with different serviceaccount'
-                raise BadRequestError(f"{words} name.")
+                message = (
+                    f'cannot bind token for serviceaccount "{account}" to pod running with different serviceaccount'
+                )
+                raise BadRequestError(f"{message} name.")
             if node := spec.get("nodeName"):
-                machine = self._latest(NODES, node, "")
-                found["node"] = {"name": node} | ({"uid": machine.uid} if machine else {})
+                node_object = self._latest(NODES, node, "")
+                found["node"] = {"name": node} | ({"uid": node_object.uid} if node_object else {})
         if (uid := reference.get("uid")) and uid != stored.uid:
-            words = f"the UID in the bound object reference ({uid}) does not match the UID in record. "
-            words += "The object might have been deleted and then recreated"
-            raise conflict(Resource("", "v1", kind, kind), name, words)
+            message = f"the UID in the bound object reference ({uid}) does not match the UID in record. "
+            message += "The object might have been deleted and then recreated"
+            raise conflict(Resource("", "v1", kind, kind), name, message)
         return found
 
     def _claims(self, account: Stored, spec: Object, bound: dict[str, Object], now: int) -> Object:
@@ -120,44 +128,44 @@ class ServiceAccountTokens:
             "serviceaccount": {"name": account.name, "uid": account.uid},
             **bound,
         }
-        ends = now + seconds
+        expiry = now + seconds
         if seconds == PROJECTED_SECONDS and "pod" in bound and spec["audiences"] == [ISSUER]:
-            private["warnafter"] = ends
-            ends = now + YEAR_SECONDS
+            private["warnafter"] = expiry
+            expiry = now + YEAR_SECONDS
         return {
-            "aud": spec["audiences"], "exp": ends, "iat": now, "iss": ISSUER, "jti": self._sim.chance.uid(),
+            "aud": spec["audiences"], "exp": expiry, "iat": now, "iss": ISSUER, "jti": self._sim.chance.uid(),
             PRIVATE: private, "nbf": now, "sub": service_account_user(account.namespace, account.name).name,
         }  # fmt: skip
 
-    # -- recognising ----------------------------------------------------------------------------------
+    # -- validation -----------------------------------------------------------------------------------
 
     def authenticate(self, text: str, audiences: tuple[str, ...] = ()) -> tuple[User, tuple[str, ...]]:
-        """The token's user, and the audiences (by default the server) for which it is valid; or UnauthorizedError."""
-        token = self._verified(text)
+        """Returns the token's user and its valid audiences (by default the API server). Raises UnauthorizedError."""
+        token = self._verify_signature(text)
         claims = token.claims
         if claims.get("iss") == LEGACY_ISSUER:
             return self._legacy_user(claims, text), audiences
         wanted = audiences or (ISSUER,)
         given = claims.get("aud") or []
-        good_for = tuple(audience for audience in wanted if audience in given)
-        if not good_for:
-            words = f"token audiences {quoted(given)} is invalid for the target audiences {quoted(wanted)}"
-            raise refused(words)
+        valid_audiences = tuple(audience for audience in wanted if audience in given)
+        if not valid_audiences:
+            message = f"token audiences {quote_slice(given)} is invalid for the target audiences {quote_slice(wanted)}"
+            raise invalid_token_error(message)
         now = self._sim.clock.unix_ns() // NANOSECONDS_PER_SECOND
         if now < claims.get("nbf", 0):
-            raise refused("service account token is not valid yet")
+            raise invalid_token_error("service account token is not valid yet")
         if now >= claims.get("exp", 0):
-            raise refused("service account token has expired")
-        return self._bound_user(claims), good_for
+            raise invalid_token_error("service account token has expired")
+        return self._bound_user(claims), valid_audiences
 
-    def _verified(self, text: str) -> Token:
+    def _verify_signature(self, text: str) -> Token:
         token = self._signed.get(text)
         if token is None:
             token = parse_token(text)
             if token is None or token.claims.get("iss") not in (ISSUER, LEGACY_ISSUER):
-                raise refused("")
+                raise invalid_token_error("")
             if token.algorithm != self.signer.algorithm or not self.signer.verify(token.message, token.signature):
-                raise refused("go-jose/go-jose: error in cryptographic primitive")
+                raise invalid_token_error("go-jose/go-jose: error in cryptographic primitive")
             if len(self._signed) >= TOKENS_MAX:
                 self._signed.clear()
             self._signed[text] = token
@@ -165,7 +173,8 @@ class ServiceAccountTokens:
 
     def _bound_user(self, claims: Object) -> User:
         private: Object = claims.get(PRIVATE) or {}
-        namespace, account = private.get("namespace", ""), private.get("serviceaccount") or {}
+        namespace = private.get("namespace", "")
+        account = private.get("serviceaccount") or {}
         user, uid = self._account(namespace, account.get("name", ""), account.get("uid", ""))
         extra = {CREDENTIAL_ID: (f"JTI={claims['jti']}",)} if claims.get("jti") else {}
         for kind, resource in (("node", NODES), ("pod", PODS), ("secret", SECRETS)):
@@ -175,7 +184,7 @@ class ServiceAccountTokens:
             is_bound_to = kind != "node" or "pod" not in private
             stored = self._latest(resource, reference["name"], namespace if resource.namespaced else "")
             if is_bound_to and (stored is None or stored.uid != reference.get("uid")):
-                raise refused(INVALIDATED)
+                raise invalid_token_error(INVALIDATED)
             if kind != "secret":
                 extra[f"{EXTRA}{kind}-name"] = (reference["name"],)
                 if reference.get("uid"):
@@ -185,31 +194,32 @@ class ServiceAccountTokens:
     def _account(self, namespace: str, name: str, uid: str) -> tuple[User, str]:
         account = self._latest(SERVICE_ACCOUNTS, name, namespace)
         if account is None:
-            raise refused(f'serviceaccounts "{name}" not found')
+            raise invalid_token_error(f'serviceaccounts "{name}" not found')
         if account.uid != uid:
-            raise refused(f"service account UID ({account.uid}) does not match claim ({uid})")
+            raise invalid_token_error(f"service account UID ({account.uid}) does not match claim ({uid})")
         return service_account_user(namespace, name), account.uid
 
     def _legacy_user(self, claims: Object, text: str) -> User:
         namespace = claims.get(f"{LEGACY}namespace", "")
         secret = self._latest(SECRETS, claims.get(f"{LEGACY}secret.name", ""), namespace)
         if secret is None:
-            raise refused("service account token has been invalidated")
+            raise invalid_token_error("service account token has been invalidated")
         data: dict[str, Any] = secret.object.get("data") or {}
         if b64decode(data.get("token", "")) != text.encode():
-            raise refused(INVALIDATED)
-        name, uid = claims.get(f"{LEGACY}service-account.name", ""), claims.get(f"{LEGACY}service-account.uid", "")
+            raise invalid_token_error(INVALIDATED)
+        name = claims.get(f"{LEGACY}service-account.name", "")
+        uid = claims.get(f"{LEGACY}service-account.uid", "")
         user, uid = self._account(namespace, name, uid)
         return User(user.name, user.groups, uid)
 
 
-def refused(why: str) -> BadTokenError:
-    """The refusal of a token."""
+def invalid_token_error(why: str) -> BadTokenError:
+    """The error for an invalid token."""
     return BadTokenError(f"[invalid bearer token, {why}]" if why else "invalid bearer token")
 
 
-def lifetime_problems(seconds: int) -> list[FieldError]:
-    """What is wrong with a token's lifetime."""
+def validate_expiration(seconds: int) -> list[FieldError]:
+    """Validates `spec.expirationSeconds`."""
     path = "spec.expirationSeconds"
     if seconds < SECONDS_MIN:
         return [invalid_field(path, seconds, "may not specify a duration less than 10 minutes")]

@@ -1,4 +1,4 @@
-"""Users and their groups: all that authorization and admission know of who sends a request.
+"""Users and groups: the identity of a request's sender, as authorization and admission see it.
 
 Upstream: k8s.io/apiserver/pkg/authentication/user, serviceaccount/util.go.
 """
@@ -19,7 +19,7 @@ CREDENTIAL_ID = "authentication.kubernetes.io/credential-id"
 
 
 class User(msgspec.Struct, frozen=True, cache_hash=True):
-    """A name and its groups. `uid` and `extra` (keys in order, each with its values) are shown in reviews only."""
+    """An authenticated user. `extra` has its keys sorted. Authorization uses only the name and the groups."""
 
     name: str
     groups: tuple[str, ...] = ()
@@ -40,7 +40,7 @@ class BadTokenError(UnauthorizedError):
 
 
 def with_standard_groups(user: User) -> User:
-    """The same user in the groups of every authenticated user, and of every service account if it is one."""
+    """Adds system:authenticated to a user's groups, and the ServiceAccount groups if it is a ServiceAccount."""
     more: tuple[str, ...] = ()
     if user.name.startswith(SERVICE_ACCOUNT_PREFIX):
         more = service_account_groups(user.name.removeprefix(SERVICE_ACCOUNT_PREFIX).partition(":")[0])
@@ -58,7 +58,7 @@ def service_account_groups(namespace: str) -> tuple[str, ...]:
 
 
 def node_name(user: User) -> str:
-    """The node whose kubelet this user is; "" for any other user."""
+    """Returns the node name if the user is a kubelet, otherwise ""."""
     if NODES in user.groups and user.name.startswith(NODE_PREFIX):
         return user.name[len(NODE_PREFIX) :]
     return ""

@@ -50,17 +50,17 @@ from kubesim.apiserver.crd.structural import (
 )
 from kubesim.apiserver.crd.version import CustomVersion, versions_of
 from kubesim.apiserver.decoding import Decoder
-from kubesim.apiserver.host import Host
+from kubesim.apiserver.host import ServerInterface
 from kubesim.apiserver.kinds.columns import Kind
 from kubesim.apiserver.managed_fields.custom_types import custom_type
 from kubesim.apiserver.registry.delete import delete
 from kubesim.apiserver.registry.get import list_objects
-from kubesim.apiserver.registry.patch import apply
+from kubesim.apiserver.registry.patch import apply_patch
 from kubesim.apiserver.registry.registry import CustomKind, Handler, Registry
-from kubesim.apiserver.registry.strategy import Strategy, keep
+from kubesim.apiserver.registry.strategy import Strategy, reset_field
 from kubesim.apiserver.registry.update import update, update_status
 from kubesim.apiserver.registry.watch import watch
-from kubesim.apiserver.selection import Selection
+from kubesim.apiserver.selection import SelectionPredicate
 from kubesim.apiserver.watcher import Matches
 from kubesim.etcd.client import EtcdClient
 
@@ -104,7 +104,7 @@ class CustomDecoder(Decoder):
         self._check_version(body)
         return self._clean(body, context)
 
-    def decode_change(self, wanted: Object, old: Object, context: RequestContext) -> Object:
+    def decode_update(self, wanted: Object, old: Object, context: RequestContext) -> Object:
         """The wanted object."""
         if wanted is not old and wanted.get("apiVersion") != old.get("apiVersion"):
             self._check_version(wanted)
@@ -112,7 +112,7 @@ class CustomDecoder(Decoder):
 
     def decode_status(self, wanted: Object, old: Object, context: RequestContext) -> Object:
         """The wanted object; changes outside the status are reverted later."""
-        return self.decode_change(wanted, old, context)
+        return self.decode_update(wanted, old, context)
 
     def _check_version(self, body: Object) -> None:
         found = body.get("apiVersion", self.api_version)
@@ -185,7 +185,7 @@ class CustomStrategy(Strategy):
         """Keeps everything but the status, labels included."""
         for name in (*obj, *old):
             if name not in ("status", "metadata"):
-                keep(obj, old, name)
+                reset_field(obj, old, name)
         managed = obj["metadata"].get("managedFields")
         obj["metadata"].clear()
         obj["metadata"].update(old["metadata"])
@@ -307,7 +307,7 @@ def value_at(obj: Object, path: str) -> Any:
     return value
 
 
-def custom_registries(server: Host, definition: Object) -> Registry | None:
+def custom_registries(server: ServerInterface, definition: Object) -> Registry | None:
     """The registry of the storage version, with those of all served versions; None if a built-in kind is in the way."""
     row = storage_row(definition)
     known = server.registries.get((row.group, row.plural))
@@ -326,7 +326,7 @@ def custom_registries(server: Host, definition: Object) -> Registry | None:
     return stored
 
 
-def _registry(server: Host, version: CustomVersion, shares: Registry | None, kind: CustomKind) -> Registry:
+def _registry(server: ServerInterface, version: CustomVersion, shares: Registry | None, kind: CustomKind) -> Registry:
     return server.make_registry(CustomStrategy(version), CustomDecoder(version, server.schema), shares, kind)
 
 
@@ -384,7 +384,7 @@ TIMEOUT_SECONDS = 30
 ATTEMPTS_MAX = 5
 
 
-def converter_of(server: Host, definition: Object) -> Converter | None:
+def converter_of(server: ServerInterface, definition: Object) -> Converter | None:
     """What converts the objects of a definition; None if only apiVersion differs."""
     conversion = definition["spec"].get("conversion") or {}
     return Converter(server, definition) if conversion.get("strategy") == WEBHOOK else None
@@ -398,7 +398,7 @@ def conversion_hook(webhook: Object) -> Object:
 class Converter:
     """The webhook of one definition."""
 
-    def __init__(self, server: Host, definition: Object) -> None:
+    def __init__(self, server: ServerInterface, definition: Object) -> None:
         self._server = server
         webhook: Object = definition["spec"]["conversion"]["webhook"]
         accepted = webhook.get("conversionReviewVersions") or VERSIONS
@@ -426,7 +426,7 @@ class Converter:
     async def _selected(self, registry: Registry, context: RequestContext) -> Response:
         """Lists or deletes what matches in the version of the request: its fields may be called otherwise there."""
         request = context.request
-        matches = Selection(request.resource, request.namespace, request.options).matches
+        matches = SelectionPredicate(request.resource, request.namespace, request.options).matches
         listed = await list_objects(registry, self._stored_context(registry, without_fields(context), None))
         seen = await self._shown(listed.items, request.resource.api_version)
         items = [each for each in seen if matches is None or matches(each.object)]
@@ -445,7 +445,7 @@ class Converter:
             if current is None:
                 break
             (seen,) = await self._shown([current], request.resource.api_version)
-            made = {"metadata": {}, **apply(registry, seen, request.body, request.patch_type)}
+            made = {"metadata": {}, **apply_patch(registry, seen, request.body, request.patch_type)}
             made["metadata"] = {"resourceVersion": str(current.revision), **made["metadata"]}
             (body,) = await self.convert([made], registry.resource.api_version)
             write = update_status if request.subresource == "status" else update
@@ -496,7 +496,7 @@ class Converter:
     async def watch(self, registry: Registry, context: RequestContext, etcd: EtcdClient) -> WatchStream:
         """A watch whose objects are converted, and selected as they are then."""
         request = context.request
-        matches = Selection(request.resource, request.namespace, request.options).matches
+        matches = SelectionPredicate(request.resource, request.namespace, request.options).matches
         stream = await watch(registry, self._stored_context(registry, without_fields(context), None), etcd)
         return _ConvertedStream(self, stream, request.resource.api_version, matches)
 

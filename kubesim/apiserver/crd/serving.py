@@ -24,10 +24,10 @@ from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.auth.users import API_SERVER
 from kubesim.apiserver.crd.catalogue import Catalogue
 from kubesim.apiserver.crd.conditions import established, with_approval, with_condition, with_names
-from kubesim.apiserver.host import Host
+from kubesim.apiserver.host import ServerInterface
 from kubesim.apiserver.kinds.apiextensions import CLEANUP
 from kubesim.apiserver.registry.delete import delete_collection
-from kubesim.apiserver.registry.update import always, change, finish_status_update, finish_update
+from kubesim.apiserver.registry.update import before_status_update, before_update, guaranteed_update, replace_with
 from kubesim.etcd.errors import EtcdError
 from kubesim.sim import Tasks
 
@@ -41,7 +41,7 @@ BACKGROUND: Object = {"kind": "DeleteOptions", "apiVersion": "v1", "propagationP
 class Definitions:
     """The custom resource definitions of one server."""
 
-    def __init__(self, server: Host, catalogue: Catalogue, tasks: Tasks) -> None:
+    def __init__(self, server: ServerInterface, catalogue: Catalogue, tasks: Tasks) -> None:
         self._server = server
         self._catalogue = catalogue
         self._tasks = tasks
@@ -144,7 +144,7 @@ class Definitions:
         if outcome[0] == "True":
             return False
         held = [entry for entry in definition["metadata"].get("finalizers") or () if entry != CLEANUP]
-        await self._write(with_fields(definition, {"finalizers": held or None}, "metadata"), finish_update, "")
+        await self._write(with_fields(definition, {"finalizers": held or None}, "metadata"), before_update, "")
         return True
 
     async def _delete_instances(self, definition: Object) -> tuple[str, str, str]:
@@ -157,7 +157,7 @@ class Definitions:
         for namespace in namespaces:
             await delete_collection(registry, self._context("deletecollection", row, namespace, body=BACKGROUND))
         for _ in range(CHECKS_MAX):
-            await registry.cache.wait_for(await registry.storage.revision())
+            await registry.cache.wait_until_fresh(await registry.storage.revision())
             if not registry.cache.state:
                 return "False", "InstanceDeletionCompleted", "removed all instances"
             await asyncio.sleep(CHECK_SECONDS)
@@ -176,11 +176,11 @@ class Definitions:
         return RequestContext(self._server.sim, request, API_SERVER)
 
     async def _write(
-        self, definition: Object, finish: Callable[..., Object] = finish_status_update, subresource: str = "status"
+        self, definition: Object, finish: Callable[..., Object] = before_status_update, subresource: str = "status"
     ) -> Object:
         """Writes what was computed; ConflictError if the object has changed meanwhile."""
         name = definition["metadata"]["name"]
         context = self._context("update", CUSTOM_RESOURCE_DEFINITIONS, name=name, subresource=subresource)
-        response: Response = await change(self._registry, context, always(definition), finish)
+        response: Response = await guaranteed_update(self._registry, context, replace_with(definition), finish)
         assert response.stored is not None, "a change answers with the object"
         return response.stored.object

@@ -1,7 +1,8 @@
-"""The Kubernetes API over HTTP, for kubectl, helm and all client libraries.
+"""The Kubernetes API over HTTP, for kubectl, Helm and the client libraries.
 
-An adapter in front of `ApiServer`, as the in-process transport is: it parses paths, queries and bodies into
-`kubesim.api.wire.Request` and writes answers as JSON. A virtual run never imports it (nor aiohttp).
+Like the in-process transport, it is an adapter in front of `ApiServer`: it parses paths, queries and bodies into a
+`kubesim.api.wire.Request`, and encodes the response. A request passes through server.py (the HTTP server), handler.py
+(routing) and api.py (decoding and encoding). The in-process kubectl uses local.py, which needs no aiohttp.
 """
 
 from typing import TYPE_CHECKING
@@ -9,8 +10,8 @@ from typing import TYPE_CHECKING
 from kubesim.by_need import by_need
 
 if TYPE_CHECKING:
-    from kubesim.apiserver.http.front import HttpFront
+    from kubesim.apiserver.http.server import HttpServer
 else:  # So that `local` can be imported without aiohttp.
-    __getattr__ = by_need(__name__, front="HttpFront")
+    __getattr__ = by_need(__name__, server="HttpServer")
 
-__all__ = ["HttpFront"]
+__all__ = ["HttpServer"]

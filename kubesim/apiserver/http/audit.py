@@ -1,8 +1,10 @@
-"""The audit log: a line of JSON for every request, who asked for what and what came of it.
+"""The audit log: one line of JSON per request, with the user, the action and the result.
 
-The level is Metadata: neither bodies nor answers are written. Who asked and why he might is worked out again when the
-line is written, so that a server without an audit log pays nothing.
-Left out: policies, the stages RequestReceived and ResponseStarted (a watch is written when it ends), other levels.
+The level is Metadata, so request and response bodies are not logged. The user and the authorization decision are
+recomputed when the line is written, so that a server without an audit log has no overhead.
+
+Left out: audit policies, other levels, and the stages RequestReceived and ResponseStarted (a watch is logged when it
+ends).
 Upstream: k8s.io/apiserver/pkg/audit, k8s.io/apiserver/pkg/endpoints/filters/audit.go.
 """
 
@@ -20,7 +22,7 @@ from kubesim.api.wire import Credential
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.users import User
 from kubesim.apiserver.http.credentials import CredentialSource, impersonations
-from kubesim.apiserver.http.paths import Target, parse_path, verb_of
+from kubesim.apiserver.http.paths import RequestInfo, parse_path, verb_of
 from kubesim.apiserver.reviews import user_info
 from kubesim.apiserver.server import ApiServer
 
@@ -28,7 +30,7 @@ Sink = Callable[[bytes], Any]
 
 
 class AuditLog:
-    """Writes to `sink` what one server was asked."""
+    """Writes the audit events of one API server to `sink`."""
 
     def __init__(self, server: ApiServer, credentials: CredentialSource, sink: Sink) -> None:
         self._server = server
@@ -36,26 +38,26 @@ class AuditLog:
         self._sink = sink
 
     def record(self, request: web.BaseRequest, audit_id: str, received: str, code: int, body: bytes) -> None:
-        """One request that has been answered; `body` is looked at only if it is a refusal."""
-        user, acts_as = self._users(request)
+        """Logs a completed request. `body` is used only for errors."""
+        user, impersonated = self._users(request)
         target = parse_path(request.rel_url.raw_path, self._server.catalogue.find)
-        wish = wish_of(request, target)
+        attributes = request_attributes(request, target)
         event: Object = {
             "kind": "Event", "apiVersion": "audit.k8s.io/v1", "level": "Metadata", "auditID": audit_id,
-            "stage": "ResponseComplete", "requestURI": str(request.rel_url), "verb": wish.verb,
+            "stage": "ResponseComplete", "requestURI": str(request.rel_url), "verb": attributes.verb,
             "user": user_info(user),
         }  # fmt: skip
-        if acts_as is not None:
-            event["impersonatedUser"] = user_info(acts_as)
+        if impersonated is not None:
+            event["impersonatedUser"] = user_info(impersonated)
         event["sourceIPs"] = [request.remote or "127.0.0.1"]
         event["userAgent"] = request.headers.get("User-Agent", "")
         if target is not None:
-            event["objectRef"] = reference(target)
-        event["responseStatus"] = status_of(code, body)
+            event["objectRef"] = object_reference(target)
+        event["responseStatus"] = response_status(code, body)
         event["requestReceivedTimestamp"] = received
         event["stageTimestamp"] = self._server.sim.clock.micro_timestamp()
         if code != 401:
-            decision = self._server.authorizer.decide(acts_as or user, wish)
+            decision = self._server.authorizer.decide(impersonated or user, attributes)
             event["annotations"] = {
                 "authorization.k8s.io/decision": "allow" if decision.allowed else "forbid",
                 "authorization.k8s.io/reason": decision.reason,
@@ -73,11 +75,11 @@ class AuditLog:
         try:
             return self._server.authenticate(credential)
         except ApiError:
-            return User("")  # Wrong credentials give no user, not even the anonymous one.
+            return User("")  # Invalid credentials have no user, not even system:anonymous.
 
 
-def wish_of(request: web.BaseRequest, target: Target | None) -> Attributes:
-    """What was asked for, as authorization sees it."""
+def request_attributes(request: web.BaseRequest, target: RequestInfo | None) -> Attributes:
+    """Returns the authorization attributes of a request."""
     if target is None:
         return Attributes({"HEAD": "get"}.get(request.method, request.method.lower()), path=request.path)
     try:
@@ -88,8 +90,8 @@ def wish_of(request: web.BaseRequest, target: Target | None) -> Attributes:
     return Attributes(verb, target.namespace, resource.group, resource.plural, target.subresource, target.name)
 
 
-def reference(target: Target) -> Object:
-    """The object of a request."""
+def object_reference(target: RequestInfo) -> Object:
+    """Returns the objectRef of an audit event."""
     resource = target.resource
     parts = {
         "resource": resource.plural, "namespace": target.namespace, "name": target.name, "apiGroup": resource.group,
@@ -98,13 +100,13 @@ def reference(target: Target) -> Object:
     return {name: value for name, value in parts.items() if value}
 
 
-def status_of(code: int, body: bytes) -> Object:
-    """The status of an answer; of a refusal with its words."""
+def response_status(code: int, body: bytes) -> Object:
+    """Returns the responseStatus of an audit event, with the reason and message of an error."""
     status: Object = {"metadata": {}, "code": code}
     if code < 400:
         return status
     try:
-        told = orjson.loads(body)
+        decoded = orjson.loads(body)
     except orjson.JSONDecodeError:
         return status
-    return status | {key: told[key] for key in ("status", "message", "reason") if told.get(key)}
+    return status | {key: decoded[key] for key in ("status", "message", "reason") if decoded.get(key)}

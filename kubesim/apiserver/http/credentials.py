@@ -13,7 +13,7 @@ from weakref import WeakKeyDictionary
 
 from kubesim.api.errors import InternalError
 from kubesim.api.wire import BearerToken, ClientCertificate, Credential, Identity
-from kubesim.apiserver.auth.attributes import Attributes, refusal
+from kubesim.apiserver.auth.attributes import Attributes, forbidden_error
 from kubesim.apiserver.auth.users import (
     ANONYMOUS,
     AUTHENTICATED,
@@ -28,19 +28,20 @@ if TYPE_CHECKING:
     from multidict import CIMultiDictProxy
 
 BEARER = "bearer "
-IMPERSONATE, EXTRA = "Impersonate-", "impersonate-extra-"
+IMPERSONATE = "Impersonate-"
+EXTRA = "impersonate-extra-"
 AUTHENTICATION = "authentication.k8s.io"
 
-# From an HTTP request to the credential that it brings; tests on plain HTTP bring one of their own.
+# Extracts the credential of an HTTP request. Tests over plain HTTP supply a custom one.
 CredentialSource = Callable[["web.BaseRequest"], Credential]
-_Known = WeakKeyDictionary[Any, ClientCertificate]
+_CertificateCache = WeakKeyDictionary[Any, ClientCertificate]
 
 
 class Credentials:
-    """Finds the credential of a request; what a connection's certificate says is read once."""
+    """Extracts the credential of a request. A client certificate is parsed once per connection."""
 
     def __init__(self) -> None:
-        self._known: _Known = WeakKeyDictionary()
+        self._certificates: _CertificateCache = WeakKeyDictionary()
 
     def __call__(self, request: web.BaseRequest) -> Credential:
         """The token in the Authorization header, else the certificate of the connection, else None."""
@@ -50,13 +51,13 @@ class Credentials:
         connection = request.transport.get_extra_info("ssl_object") if request.transport is not None else None
         if connection is None:
             return None
-        found = self._known.get(connection)
+        found = self._certificates.get(connection)
         if found is None:
             certificate = connection.getpeercert()
             if not certificate:
                 return None
             digest = hashlib.sha256(connection.getpeercert(binary_form=True) or b"").hexdigest()
-            found = self._known[connection] = certificate_user(certificate, digest)
+            found = self._certificates[connection] = certificate_user(certificate, digest)
         return found
 
 
@@ -69,13 +70,14 @@ def token_of(request: web.BaseRequest) -> BearerToken | None:
 
 
 def credential_of(request: web.BaseRequest) -> Credential:
-    """The same without a memory, for who is asked rarely."""
+    """Extracts the credential without caching, for occasional use."""
     return Credentials()(request)
 
 
 def certificate_user(certificate: Mapping[str, Any], digest: str = "") -> ClientCertificate:
-    """The common name and the organisations of a verified certificate, as Python's ssl module shows it."""
-    common_name, organizations = "", []
+    """Reads the common name and organizations of a verified certificate, as returned by `ssl`."""
+    common_name = ""
+    organizations = []
     for relative_name in certificate.get("subject", ()):
         for key, value in relative_name:
             if key == "commonName":
@@ -87,7 +89,8 @@ def certificate_user(certificate: Mapping[str, Any], digest: str = "") -> Client
 
 def impersonations(headers: CIMultiDictProxy[str]) -> tuple[Identity, list[Attributes]] | None:
     """The impersonated user, and the permissions that this needs; None without impersonation."""
-    name, uid = headers.get(IMPERSONATE + "User", ""), headers.get(IMPERSONATE + "Uid", "")
+    name = headers.get(IMPERSONATE + "User", "")
+    uid = headers.get(IMPERSONATE + "Uid", "")
     groups = tuple(headers.getall(IMPERSONATE + "Group", ()))
     extra = extras(headers)
     if not name:
@@ -122,16 +125,16 @@ def impersonation_of(
         checks.append(Attributes("impersonate", group=AUTHENTICATION, resource="uids", name=uid))
     if is_account and not groups:
         groups = service_account_groups(namespace)
-    return Identity(name, with_known_or_not(name, groups), uid, extra), checks
+    return Identity(name, with_authentication_group(name, groups), uid, extra), checks
 
 
-def check_allowed(server: ApiServer, credential: Credential, wishes: list[Attributes]) -> None:
-    """Raises ForbiddenError unless the user of a credential may do all of this."""
+def check_allowed(server: ApiServer, credential: Credential, permissions: list[Attributes]) -> None:
+    """Raises ForbiddenError unless the credential's user has all these permissions."""
     user = server.authenticate(credential)
-    for wish in wishes:
-        decision = server.authorizer.decide(user, wish)
+    for permission in permissions:
+        decision = server.authorizer.decide(user, permission)
         if not decision.allowed:
-            raise refusal(user, wish, decision.reason)
+            raise forbidden_error(user, permission, decision.reason)
 
 
 def extras(headers: CIMultiDictProxy[str]) -> tuple[tuple[str, tuple[str, ...]], ...]:
@@ -143,8 +146,8 @@ def extras(headers: CIMultiDictProxy[str]) -> tuple[tuple[str, tuple[str, ...]],
     return tuple((key, tuple(values)) for key, values in sorted(found.items()))
 
 
-def with_known_or_not(name: str, groups: tuple[str, ...]) -> tuple[str, ...]:
-    """Whoever is impersonated is authenticated, but the anonymous one; unless the caller says which."""
+def with_authentication_group(name: str, groups: tuple[str, ...]) -> tuple[str, ...]:
+    """Adds system:authenticated (system:unauthenticated for the anonymous user), unless either is present."""
     if AUTHENTICATED in groups or UNAUTHENTICATED in groups:
         return groups
     return (*groups, UNAUTHENTICATED if name == ANONYMOUS.name else AUTHENTICATED)

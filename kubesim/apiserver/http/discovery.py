@@ -1,6 +1,6 @@
-"""Discovery: which groups, versions and resources there are, and what can be done with each.
+"""API discovery: the groups, versions and resources that the server has, and the verbs of each.
 
-kubectl asks for everything at once (aggregated discovery); older clients ask group by group.
+kubectl fetches everything in one request (aggregated discovery); older clients fetch each group version separately.
 Upstream: k8s.io/apiserver/pkg/endpoints/discovery, and .../discovery/aggregated.
 """
 
@@ -21,8 +21,8 @@ PROXY = ("create", "delete", "get", "patch", "update")
 STREAM = ("create", "get")
 
 
-class Part(msgspec.Struct, frozen=True):
-    """A subresource: its verbs, and the kind that it speaks where that is not the resource's own."""
+class Subresource(msgspec.Struct, frozen=True):
+    """A subresource's verbs, and its kind if that differs from the resource's."""
 
     verbs: tuple[str, ...]
     kind: str = ""
@@ -30,53 +30,53 @@ class Part(msgspec.Struct, frozen=True):
     version: str = ""
 
 
-PARTS: dict[str, Part] = {
-    "status": Part(CHANGE),
-    "scale": Part(CHANGE, "Scale", "autoscaling", "v1"),
-    "approval": Part(CHANGE),
-    "ephemeralcontainers": Part(CHANGE),
-    "resize": Part(CHANGE),
-    "finalize": Part(("update",)),
-    "log": Part(("get",)),
-    "binding": Part(("create",), "Binding"),
-    "eviction": Part(("create",), "Eviction", "policy", "v1"),
-    "token": Part(("create",), "TokenRequest", "authentication.k8s.io", "v1"),
-    "attach": Part(STREAM, "PodAttachOptions"),
-    "exec": Part(STREAM, "PodExecOptions"),
-    "portforward": Part(STREAM, "PodPortForwardOptions"),
+SUBRESOURCES: dict[str, Subresource] = {
+    "status": Subresource(CHANGE),
+    "scale": Subresource(CHANGE, "Scale", "autoscaling", "v1"),
+    "approval": Subresource(CHANGE),
+    "ephemeralcontainers": Subresource(CHANGE),
+    "resize": Subresource(CHANGE),
+    "finalize": Subresource(("update",)),
+    "log": Subresource(("get",)),
+    "binding": Subresource(("create",), "Binding"),
+    "eviction": Subresource(("create",), "Eviction", "policy", "v1"),
+    "token": Subresource(("create",), "TokenRequest", "authentication.k8s.io", "v1"),
+    "attach": Subresource(STREAM, "PodAttachOptions"),
+    "exec": Subresource(STREAM, "PodExecOptions"),
+    "portforward": Subresource(STREAM, "PodPortForwardOptions"),
 }
 
 
-def part_of(resource: Resource, subresource: str) -> Part:
-    """A subresource of a resource."""
+def subresource_of(resource: Resource, subresource: str) -> Subresource:
+    """Returns the discovery information of a subresource."""
     if subresource == "proxy":
-        return Part(PROXY, f"{resource.kind}ProxyOptions")
-    return PARTS[subresource]
+        return Subresource(PROXY, f"{resource.kind}ProxyOptions")
+    return SUBRESOURCES[subresource]
 
 
 def verbs_of(resource: Resource) -> list[str]:
-    """Sorted, but for custom resources; a namespace is never deleted with all others."""
+    """Returns a resource's verbs, sorted unless it is a custom resource. Namespaces have no deletecollection."""
     if resource.custom:
         return list(resource.verbs)
     return sorted(verb for verb in resource.verbs if (resource.plural, verb) != ("namespaces", "deletecollection"))
 
 
 class Discovery:
-    """The documents for one set of resources, which may change while the server runs (custom resources)."""
+    """Builds the discovery documents. They change when CRDs or APIServices do."""
 
     def __init__(self, address: str, catalogue: Catalogue) -> None:
         self._address = address
         self._catalogue = catalogue
 
     def groups(self) -> Sequence[tuple[str, tuple[str, ...]]]:
-        """All groups but the core one, with their versions, the preferred one first."""
+        """All groups except the core group, each with its versions, the preferred one first."""
         return self._catalogue.groups()
 
     def resources(self, group: str, version: str) -> tuple[Resource, ...]:
         """All resources of a group and version."""
         return self._catalogue.resources(group, version)
 
-    # -- the older documents --------------------------------------------------------------------------
+    # -- unaggregated discovery -----------------------------------------------------------------------
 
     def versions(self) -> Object:
         """`/api`."""
@@ -97,17 +97,17 @@ class Discovery:
 
     def resource_list(self, group: str, version: str) -> Object | None:
         """`/api/v1`, `/apis/apps/v1`."""
-        rows = self.resources(group, version)
-        if not rows:
+        resources = self.resources(group, version)
+        if not resources:
             return None
-        entries = [entry for resource in rows for entry in _entries(resource)]
+        entries = [entry for resource in resources for entry in _entries(resource)]
         group_version = f"{group}/{version}" if group else version
         head: Object = {"kind": "APIResourceList"}
         if group:
             head["apiVersion"] = "v1"
         return {**head, "groupVersion": group_version, "resources": entries}
 
-    # -- everything at once ---------------------------------------------------------------------------
+    # -- aggregated discovery -------------------------------------------------------------------------
 
     def aggregated(self, *, core: bool) -> Object:
         """`/api` or `/apis` as an APIGroupDiscoveryList."""
@@ -150,12 +150,13 @@ def _entries(resource: Resource) -> list[Object]:
         entry["storageVersionHash"] = storage_version_hash(resource)
     entries = [entry]
     for name in sorted(resource.subresources):
-        part = part_of(resource, name)
+        info = subresource_of(resource, name)
         more: Object = {"name": f"{resource.plural}/{name}", "singularName": "", "namespaced": resource.namespaced}
-        if part.version:
-            more["group"], more["version"] = part.group, part.version
-        more["kind"] = part.kind or resource.kind
-        more["verbs"] = list(part.verbs)
+        if info.version:
+            more["group"] = info.group
+            more["version"] = info.version
+        more["kind"] = info.kind or resource.kind
+        more["verbs"] = list(info.verbs)
         entries.append(more)
     return entries
 
@@ -174,18 +175,18 @@ def _aggregated(resource: Resource) -> Object:
     if resource.categories:
         entry["categories"] = list(resource.categories)
     if resource.subresources:
-        entry["subresources"] = [_aggregated_part(resource, name) for name in sorted(resource.subresources)]
+        entry["subresources"] = [_aggregated_subresource(resource, name) for name in sorted(resource.subresources)]
     return entry
 
 
-def _aggregated_part(resource: Resource, name: str) -> Object:
-    part = part_of(resource, name)
-    group, version = (part.group, part.version) if part.version else (resource.group, resource.version)
-    kind = {"group": group, "version": version, "kind": part.kind or resource.kind}
-    return {"subresource": name, "responseKind": kind, "verbs": list(part.verbs)}
+def _aggregated_subresource(resource: Resource, name: str) -> Object:
+    info = subresource_of(resource, name)
+    group, version = (info.group, info.version) if info.version else (resource.group, resource.version)
+    kind = {"group": group, "version": version, "kind": info.kind or resource.kind}
+    return {"subresource": name, "responseKind": kind, "verbs": list(info.verbs)}
 
 
 def storage_version_hash(resource: Resource) -> str:
-    """By which a migrator sees that the stored form of a kind has changed."""
+    """The hash by which a storage migrator detects that a kind's storage version has changed."""
     text = f"{resource.stored_as or resource.api_version}/{resource.kind}"
     return base64.b64encode(hashlib.sha256(text.removeprefix("/").encode()).digest()[:8]).decode()

@@ -1,8 +1,8 @@
-"""Sockets that are listened at: accepting, the TLS handshake, and hanging up on who takes nothing.
+"""The listening socket: accepts connections, performs TLS handshakes, and disconnects clients that stop reading.
 
-asyncio's own server counts a handshake's patience in the loop's time, which here runs at any speed or stands still;
-so connections are accepted one by one and their patience is counted in real seconds. Go's server has the same limits:
-a handshake must be over in half a minute, and a response that its client does not read is not kept for ever.
+asyncio's server measures the handshake timeout in loop time, which here runs at any speed or is paused. This module
+therefore accepts connections itself and times them in real seconds. Go's server has similar limits: about half a minute
+for a handshake, and a limit on unread responses.
 Upstream: k8s.io/apiserver/pkg/server/secure_serving.go.
 """
 
@@ -23,21 +23,21 @@ from kubesim.sim.wall_timers import WallTimer, WallTimers
 
 HANDSHAKE_SECONDS = 32.0
 TURN_SECONDS = 0.05
-# asyncio's own patience, in the loop's seconds: long enough at any speed.
-FOR_EVER_SECONDS = 1e9
+# Effectively disables a timeout that is measured in virtual time.
+NO_TIMEOUT_SECONDS = 1e9
 BACKLOG = 1024
 WRITE_BUFFER_BYTES_MAX = 64 * 1024
 READ_BUFFER_BYTES = 16 * 1024
-SCARCE = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
-SCARCE_SECONDS = 1.0
-LOOK_SECONDS = 5.0
-STUCK_LOOKS_MAX = 12  # A minute.
+RESOURCE_ERRORS = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
+ACCEPT_RETRY_SECONDS = 1.0
+CHECK_SECONDS = 5.0
+STUCK_CHECKS_MAX = 12  # A minute.
 
 MakeProtocol = Callable[[], asyncio.Protocol]
 
 
 class Listener:
-    """One socket, and the connections that come through it."""
+    """Accepts the connections of one socket."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, timers: WallTimers, make_protocol: MakeProtocol) -> None:
         self._loop = loop
@@ -48,7 +48,7 @@ class Listener:
         self._tasks = Tasks("listener")
 
     def open(self, host: str, port: int, context: ssl.SSLContext | None) -> int:
-        """Listens; returns the port. OSError if that is not possible."""
+        """Starts listening and returns the port. Raises OSError if the socket cannot be bound."""
         self._context = context
         family = socket.AF_INET6 if ":" in host else socket.AF_INET
         self._socket = socket.create_server((host, port), family=family, backlog=BACKLOG)
@@ -58,9 +58,9 @@ class Listener:
         return bound
 
     async def close(self) -> None:
-        """Listens no longer; handshakes that are under way end."""
+        """Stops listening, and cancels handshakes in progress."""
         if self._socket is not None:
-            self._loop.remove_reader(self._socket)  # Or one who comes at this moment is accepted for nothing.
+            self._loop.remove_reader(self._socket)  # Otherwise one more connection could be accepted and dropped.
         await self._tasks.stop()
         if self._socket is not None:
             self._socket.close()
@@ -71,30 +71,30 @@ class Listener:
             try:
                 accepted, _ = await self._loop.sock_accept(listening)
             except ConnectionError:
-                continue  # It was gone before we came.
+                continue  # The client disconnected before it was accepted.
             except OSError as error:
-                if error.errno not in SCARCE:
+                if error.errno not in RESOURCE_ERRORS:
                     raise
-                await self._real_seconds(SCARCE_SECONDS)
+                await self._sleep_real_time(ACCEPT_RETRY_SECONDS)
                 continue
-            await self._turn_of(self._tasks.spawn(self._greet(accepted), "greet"))
+            await self._wait_for_handshake(self._tasks.spawn(self._handshake(accepted), "greet"))
 
-    async def _turn_of(self, greeting: asyncio.Task[None]) -> None:
-        """Does handshakes one by one, since each costs a millisecond. A slow client delays the others only briefly."""
-        over = self._loop.create_future()
-        timer = self._timers.call_later(TURN_SECONDS, settle, over)
-        greeting.add_done_callback(lambda _: settle(over))
+    async def _wait_for_handshake(self, handshake: asyncio.Task[None]) -> None:
+        """Serializes handshakes, since each costs a millisecond. A slow client delays the others only briefly."""
+        done = self._loop.create_future()
+        timer = self._timers.call_later(TURN_SECONDS, settle, done)
+        handshake.add_done_callback(lambda _: settle(done))
         try:
-            await over
+            await done
         finally:
             timer.cancel()
 
-    async def _greet(self, accepted: socket.socket) -> None:
-        """The handshake. Who cannot speak TLS, or takes too long, is hung up on."""
+    async def _handshake(self, accepted: socket.socket) -> None:
+        """Performs the handshake. Closes the connection if it fails or times out."""
         task = asyncio.current_task()
         assert task is not None, "this is a task"
-        patience = self._timers.call_later(HANDSHAKE_SECONDS, task.cancel)
-        seconds = None if self._context is None else FOR_EVER_SECONDS
+        timeout = self._timers.call_later(HANDSHAKE_SECONDS, task.cancel)
+        seconds = None if self._context is None else NO_TIMEOUT_SECONDS
         try:
             accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             transport, _ = await self._loop.connect_accepted_socket(
@@ -102,28 +102,28 @@ class Listener:
                 ssl_handshake_timeout=seconds, ssl_shutdown_timeout=seconds,
             )  # fmt: skip
             transport.set_write_buffer_limits(WRITE_BUFFER_BYTES_MAX)
-            make_small(transport)
-        except OSError:  # An error of TLS is one, too.
+            shrink_tls_buffer(transport)
+        except OSError:  # Includes ssl.SSLError.
             accepted.close()
         except asyncio.CancelledError:
             accepted.close()
             raise
         finally:
-            patience.cancel()
+            timeout.cancel()
 
-    async def _real_seconds(self, seconds: float) -> None:
-        over = self._loop.create_future()
-        timer = self._timers.call_later(seconds, over.set_result, None)
+    async def _sleep_real_time(self, seconds: float) -> None:
+        done = self._loop.create_future()
+        timer = self._timers.call_later(seconds, done.set_result, None)
         try:
-            await over
+            await done
         finally:
             timer.cancel()
 
 
-def make_small(transport: asyncio.Transport) -> None:
-    """asyncio keeps 256 KiB to receive into for every connection with TLS: too much for a thousand idle watches.
+def shrink_tls_buffer(transport: asyncio.Transport) -> None:
+    """Shrinks asyncio's 256 KiB TLS read buffer, which adds up over a thousand idle watches.
 
-    It grows this buffer up to `max_size` again when it is next read; if CPython renames these, nothing is saved.
+    This uses private attributes. If CPython renames them, it has no effect.
     """
     protocol = getattr(transport, "_ssl_protocol", None)
     if protocol is not None and hasattr(protocol, "_ssl_buffer_view"):
@@ -133,60 +133,60 @@ def make_small(transport: asyncio.Transport) -> None:
 
 
 def below_tls(transport: asyncio.Transport) -> asyncio.Transport | None:
-    """The transport of the socket itself, if this one speaks TLS."""
+    """Returns the socket transport under a TLS transport, or None without TLS."""
     return getattr(getattr(transport, "_ssl_protocol", None), "_transport", None)
 
 
 def unsent_bytes(transport: asyncio.Transport) -> int:
-    """What a client has not taken yet. With TLS it waits, encrypted, in the transport below."""
+    """Returns the number of buffered bytes, including the encrypted ones in the transport under TLS."""
     below = below_tls(transport)
     return transport.get_write_buffer_size() + (0 if below is None else below.get_write_buffer_size())
 
 
-class Stuck(msgspec.Struct, frozen=True):
-    """What a transport had not sent when it was last looked at, and for how many looks that has been so."""
+class WriteBacklog(msgspec.Struct, frozen=True):
+    """A transport's unsent bytes at the last check, and for how many checks that number has not changed."""
 
     unsent_bytes: int
-    looks: int
+    checks: int
 
 
 class SlowReaders:
-    """Hangs up on clients that have taken nothing of what waits for them for a minute.
+    """Disconnects clients that have read nothing of a pending response for a minute.
 
-    `transports` says which there are.
+    `transports` returns the open connections.
     """
 
     def __init__(self, timers: WallTimers, transports: Callable[[], Iterable[asyncio.Transport]]) -> None:
         self._timers = timers
         self._transports = transports
-        self._seen: dict[asyncio.Transport, Stuck] = {}
+        self._seen: dict[asyncio.Transport, WriteBacklog] = {}
         self._next: WallTimer | None = None
 
     def start(self) -> None:
-        """Looks now and then from here on, in real time."""
-        self._next = self._timers.call_later(LOOK_SECONDS, self._look_again)
+        """Starts checking periodically, in real time."""
+        self._next = self._timers.call_later(CHECK_SECONDS, self._check_and_reschedule)
 
     def stop(self) -> None:
-        """Looks no more."""
+        """Stops checking."""
         if self._next is not None:
             self._next.cancel()
 
-    def look(self) -> None:
-        """Looks once."""
-        seen: dict[asyncio.Transport, Stuck] = {}
+    def check(self) -> None:
+        """Checks all connections once."""
+        seen: dict[asyncio.Transport, WriteBacklog] = {}
         for transport in self._transports():
             unsent = unsent_bytes(transport)
             if not unsent:
                 continue
             before = self._seen.get(transport)
-            looks = before.looks + 1 if before is not None and before.unsent_bytes == unsent else 1
-            if looks > STUCK_LOOKS_MAX:
+            checks = before.checks + 1 if before is not None and before.unsent_bytes == unsent else 1
+            if checks > STUCK_CHECKS_MAX:
                 with suppress(OSError):
                     transport.abort()
             else:
-                seen[transport] = Stuck(unsent, looks)
+                seen[transport] = WriteBacklog(unsent, checks)
         self._seen = seen
 
-    def _look_again(self) -> None:
-        self.look()
+    def _check_and_reschedule(self) -> None:
+        self.check()
         self.start()

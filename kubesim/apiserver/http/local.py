@@ -1,7 +1,8 @@
-"""The front for a kubectl in this process: what the HTTPS front answers, without sockets, TLS or aiohttp.
+"""The API for the in-process kubectl: the same responses as over HTTPS, without sockets, TLS or aiohttp.
 
-Objects go through the caller's transport, so faults of the network and of the apiserver reach kubectl, too.
-Left out: the proof that the caller has the key of its certificate.
+Requests for objects go through the caller's transport, so network and API server faults also affect kubectl.
+
+Left out: checking that the caller has the private key of its certificate.
 """
 
 from __future__ import annotations
@@ -21,15 +22,15 @@ from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import BearerToken, ClientCertificate, Credential, Request, Response, Transport, WatchStream
 from kubesim.apiserver.auth.attributes import Attributes
-from kubesim.apiserver.http import answers
+from kubesim.apiserver.http import encoding
 from kubesim.apiserver.http.api import (
-    Api,
-    Call,
-    as_asked,
+    ResourceCall,
+    ResourceHandler,
     call_for,
     deprecations,
-    in_stored_version,
-    in_version,
+    reformat_response,
+    to_requested_version,
+    to_storage_version,
     with_body,
 )
 from kubesim.apiserver.http.credentials import check_allowed, impersonation_of
@@ -42,7 +43,7 @@ from kubesim.sim.clock import date_of
 
 
 class LocalFront:
-    """`running` returns the apiserver; `own` is the credential that OWN_CERTIFICATE stands for."""
+    """An in-process `Front`. `running` returns the API server; `own` is the credential for OWN_CERTIFICATE."""
 
     def __init__(
         self, sim: Simulation, running: Callable[[], ApiServer], transport: Transport, own: Credential, login: Login
@@ -54,51 +55,53 @@ class LocalFront:
         self._login = login
 
     def now_ns(self) -> int:
-        """The time of the cluster."""
+        """Returns the cluster's current time."""
         return self._sim.clock.unix_ns()
 
     async def close(self) -> None:
-        """There is no connection."""
+        """Does nothing, since there is no connection."""
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch; also reviews, and versions that are not the stored one."""
-        api = Api(self._running(), self._handle)
-        response = await api.ask(replace(request, credential=self._credential()))
+        """Sends a request with any verb except watch, including reviews and non-storage versions."""
+        api = ResourceHandler(self._running(), self._handle)
+        response = await api.send(replace(request, credential=self._credential()))
         if request.resource.stored_as and request.subresource != "scale":
-            response = in_version(request.resource, response)
+            response = to_requested_version(request.resource, response)
         return replace(response, warnings=response.warnings + api.deprecations(request))
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch; its objects are in the stored version."""
-        request = in_stored_version(request) if request.resource.stored_as else request
+        """Starts a watch. Its objects are in the storage version."""
+        request = to_storage_version(request) if request.resource.stored_as else request
         return await self._transport.watch(replace(request, credential=self._credential()))
 
     async def connect(self, request: Request) -> Session:
-        """Connects to a process behind the apiserver."""
+        """Opens a session for a connect subresource."""
         return await self._transport.connect(replace(request, credential=self._credential()))
 
     async def open(self, http: HttpRequest) -> Reply:
-        """Answers any path."""
-        server, credential = self._running(), self._credential()
+        """Handles a raw HTTP request for any path."""
+        server = self._running()
+        credential = self._credential()
         query: dict[str, list[str]] = {}
         for name, value in http.query:
             query.setdefault(name, []).append(value)
         target = parse_path(http.path, server.catalogue.find)
         if target is None:
             return self._page(http, query, credential)
-        api, content_type = Api(server, self._handle), http.headers.get("Content-Type", "")
+        api = ResourceHandler(server, self._handle)
+        content_type = http.headers.get("Content-Type", "")
         call = call_for(http.method, target, query, http.headers, content_type, credential)
         call = with_body(call, http.body or b"", content_type, query)
         call = call._replace(request=replace(call.request, causes=CAUSES.get()))
         if call.request.verb == "watch":
             stream = await self.watch(call.request)
             return Reply(partial(_events, stream, api, call), stream.close, api.deprecations(call.request))
-        answer = as_asked(await api.answer(call), http.headers, dict(http.query).get("pretty", ""))
-        return _whole(b"".join((answer.body, *answer.more)), answer.warnings)
+        response = reformat_response(await api.respond(call), http.headers, dict(http.query).get("pretty", ""))
+        return _complete_reply(b"".join((response.body, *response.more)), response.warnings)
 
     def _running(self) -> ApiServer:
         server = self._latest()
-        if self._sim.network.is_down(server.name):  # Pages and reviews do not go through the transport.
+        if self._sim.network.is_down(server.name):  # Non-resource URLs and reviews bypass the transport.
             raise TransportError(f"dial {server.name}: connect: connection refused", definite=True)
         return server
 
@@ -110,28 +113,29 @@ class LocalFront:
             raise
 
     def _page(self, http: HttpRequest, query: dict[str, list[str]], credential: Credential) -> Reply:
-        from kubesim.apiserver.http.pages import Pages  # Most commands need no page.
+        from kubesim.apiserver.http.non_resource import NonResourceHandler  # Most commands do not need it.
 
-        server, path = self._running(), unquote(http.path)
+        server = self._running()
+        path = unquote(http.path)
         check_allowed(server, credential, [Attributes(http.method.lower(), path=path)])
-        pages = Pages(server, None)
+        pages = NonResourceHandler(server, None)
         pages.bind(self._login.cluster["server"].partition("://")[2])
-        answer = pages.answer(http.method, path, query, http.headers)
-        if answer is None:
+        response = pages.respond(http.method, path, query, http.headers)
+        if response is None:
             raise NotFoundError(UNKNOWN_RESOURCE)
-        if answer.code >= 400:
-            raise error_of(answer.code, answer.body)
-        return _whole(answer.body)
+        if response.code >= 400:
+            raise error_of(response.code, response.body)
+        return _complete_reply(response.body)
 
     def _credential(self) -> Credential:
-        """The user of the login, or the one that it impersonates if it may."""
+        """Returns the kubeconfig user's credential, or the impersonated identity if that is authorized."""
         user = self._login.user
         certificate = user.get("client-certificate-data")
         credential: Credential = None
         if user.get("token"):
             credential = BearerToken(user["token"])
         elif certificate:
-            credential = self._own if certificate == OWN_CERTIFICATE else self._owner(certificate)
+            credential = self._own if certificate == OWN_CERTIFICATE else self._certificate_user(certificate)
         if not user.get("as"):
             return credential
         extra = tuple((key, tuple(values)) for key, values in sorted(user.get("as-user-extra", {}).items()))
@@ -139,16 +143,17 @@ class LocalFront:
         check_allowed(self._running(), credential, checks)
         return identity
 
-    def _owner(self, data: str) -> ClientCertificate:
-        """The user of a certificate that the cluster's authority has signed."""
-        chain, now = certificates.bundle_of(data), date_of(self.now_ns())
+    def _certificate_user(self, data: str) -> ClientCertificate:
+        """Returns the user of a client certificate. Raises UnauthorizedError unless the cluster's CA signed it."""
+        chain = certificates.bundle_of(data)
+        now = date_of(self.now_ns())
         if not certificates.loaded(chain) or certificates.openssl_problem(chain, self._running().authority, now):
             raise UnauthorizedError("Unauthorized")
         subject = [(part.rfc4514_attribute_name, str(part.value)) for part in certificates.loaded(chain)[0].subject]
         return ClientCertificate(dict(subject).get("CN", ""), tuple(value for key, value in subject if key == "O"))
 
 
-async def _events(stream: WatchStream, api: Api, call: Call) -> bytes:
+async def _events(stream: WatchStream, api: ResourceHandler, call: ResourceCall) -> bytes:
     resource = call.request.resource
 
     def render(stored: Stored) -> Object:
@@ -157,16 +162,16 @@ async def _events(stream: WatchStream, api: Api, call: Call) -> bytes:
         return (from_stored(resource, stored) if resource.stored_as else stored).object
 
     try:
-        return answers.watch_lines(await stream.next(), render)
+        return encoding.watch_lines(await stream.next(), render)
     except ApiError as error:
         stream.close()
-        return answers.error_line(error)
+        return encoding.error_line(error)
 
 
-def _whole(body: bytes, warnings: tuple[str, ...] = ()) -> Reply:
-    pieces = [body]
+def _complete_reply(body: bytes, warnings: tuple[str, ...] = ()) -> Reply:
+    chunks = [body]
 
     async def read() -> bytes:
-        return pieces.pop() if pieces else b""
+        return chunks.pop() if chunks else b""
 
-    return Reply(read, pieces.clear, warnings)
+    return Reply(read, chunks.clear, warnings)

@@ -1,9 +1,10 @@
 """`/metrics`: the real server's stable metrics, under their real names and labels, for Prometheus.
 
-Requests of components in this process count, too, so that dashboards show the traffic of a whole cluster. `collectors`
-add the metrics of those components: as on k3s, one process serves them all.
-Upstream: k8s.io/apiserver/pkg/endpoints/metrics. Left out: histograms of admission, sizes of answers, API Priority and
-Fairness.
+Requests from in-process components are counted too, so that dashboards show the traffic of the whole cluster.
+`collectors` add the metrics of those components: as on k3s, one process serves them all.
+
+Left out: admission histograms, response sizes, API Priority and Fairness.
+Upstream: k8s.io/apiserver/pkg/endpoints/metrics.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from prometheus_client.registry import Collector
 from kubesim import KUBERNETES_MINOR, KUBERNETES_VERSION
 from kubesim.api.errors import ApiError
 from kubesim.api.wire import APPLY_PATCH, Request, Response
-from kubesim.apiserver.server import Answer, ApiServer
+from kubesim.apiserver.server import ApiServer, RequestHandler
 
 REQUEST = ("verb", "group", "version", "resource", "subresource", "scope", "component")
 SECONDS = (0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60)
@@ -29,7 +30,7 @@ COMPONENT = "apiserver"
 
 
 class Series(msgspec.Struct, frozen=True):
-    """What is counted of requests that have their labels in common."""
+    """The cached metric children for one combination of request labels."""
 
     durations: Histogram
     sli_durations: Histogram
@@ -37,7 +38,7 @@ class Series(msgspec.Struct, frozen=True):
 
 
 class Metrics:
-    """What one front has counted. `clock` gives the seconds that requests take."""
+    """The Prometheus metrics of one API server. `clock` measures request durations, in seconds."""
 
     def __init__(self, server: ApiServer, clock: Callable[[], float], collectors: Sequence[Collector] = ()) -> None:
         self._server = server
@@ -64,7 +65,8 @@ class Metrics:
         )  # fmt: skip
         in_flight = Gauge("apiserver_current_inflight_requests", "Requests that are being answered, per kind.",
                           ("request_kind",), registry=registry)  # fmt: skip
-        self._reading, self._mutating = in_flight.labels("readOnly"), in_flight.labels("mutating")
+        self._reading = in_flight.labels("readOnly")
+        self._mutating = in_flight.labels("mutating")
         self._long_running = Gauge(
             "apiserver_longrunning_requests",
             "Gauge of all active long-running apiserver requests broken out by verb, group, version, resource, scope "
@@ -82,14 +84,14 @@ class Metrics:
         for collector in collectors:
             registry.register(collector)
 
-    async def measured(self, answer: Answer, request: Request) -> Response:
-        """Answers a request, and counts it."""
-        began = self._clock()
+    async def instrument(self, handle: RequestHandler, request: Request) -> Response:
+        """Handles a request and records its metrics."""
+        started = self._clock()
         in_flight = self._reading if request.verb in READING else self._mutating
         in_flight.inc()
         code = 500
         try:
-            response = await answer(request)
+            response = await handle(request)
             code = response.code
             return response
         except ApiError as error:
@@ -97,11 +99,12 @@ class Metrics:
             raise
         finally:
             in_flight.dec()
-            self.answered(request, code, self._clock() - began)
+            self.record_request(request, code, self._clock() - started)
 
-    def answered(self, request: Request, code: int, seconds: float = 0) -> None:
-        """Counts one request."""
-        dry_run, labels = "All" if request.options.dry_run else "", labels_of(request)
+    def record_request(self, request: Request, code: int, seconds: float = 0) -> None:
+        """Records one completed request."""
+        dry_run = "All" if request.options.dry_run else ""
+        labels = labels_of(request)
         series = self._series.get((dry_run, *labels))
         if series is None:
             made = self._durations.labels(dry_run, *labels), self._sli_durations.labels(*labels)
@@ -114,7 +117,7 @@ class Metrics:
         series.sli_durations.observe(seconds)
 
     def text(self) -> bytes:
-        """All of them, as Prometheus reads them."""
+        """Returns all metrics in the Prometheus text format."""
         self._long_running.clear()
         for registry in self._server.registries.values():
             resource = registry.resource
@@ -125,21 +128,24 @@ class Metrics:
         return generate_latest(self)
 
     def collect(self) -> Iterator[Metric]:
-        """As Go's library tells them: without when each series began, and whole bounds without a fraction."""
+        """Yields the metrics as Go's client does: without `_created` series, and with integer bucket bounds."""
         for metric in self._registry.collect():
-            metric.samples = [whole(sample) for sample in metric.samples if not sample.name.endswith("_created")]
+            metric.samples = [
+                with_integer_bound(sample) for sample in metric.samples if not sample.name.endswith("_created")
+            ]
             yield metric
 
 
-def whole(sample: Sample) -> Sample:
+def with_integer_bound(sample: Sample) -> Sample:
     """`le="1"` instead of `le="1.0"`: queries compare the text."""
     bound = sample.labels.get("le", "")
     return sample._replace(labels={**sample.labels, "le": bound[:-2]}) if bound.endswith(".0") else sample
 
 
 def labels_of(request: Request) -> tuple[str, ...]:
-    """The values of `REQUEST`."""
-    resource, verb = request.resource, request.verb
+    """Returns a request's values for the labels in `REQUEST`."""
+    resource = request.resource
+    verb = request.verb
     reported = VERBS.get(verb) or verb.upper()
     if request.subresource in CONNECTED:
         reported = "CONNECT"
@@ -147,5 +153,10 @@ def labels_of(request: Request) -> tuple[str, ...]:
         reported = "APPLY"
     elif verb == "deletecollection":
         reported = "DELETE"
-    scope = "resource" if request.name or verb == "create" else "namespace" if request.namespace else "cluster"
+    if request.name or verb == "create":
+        scope = "resource"
+    elif request.namespace:
+        scope = "namespace"
+    else:
+        scope = "cluster"
     return (reported, resource.group, resource.version, resource.plural, request.subresource, scope, COMPONENT)

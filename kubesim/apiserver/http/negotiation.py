@@ -1,48 +1,51 @@
-"""In which form a client wants its answer: JSON, YAML or protobuf; plain, a table for humans, or only metadata.
+"""Content negotiation: JSON, YAML or protobuf, and the full object, a Table or only metadata.
 
     Accept: application/vnd.kubernetes.protobuf;q=0.9,application/json;as=Table;v=v1;g=meta.k8s.io
 
-The first form that we can serve wins, the most wanted first. Tables are never protobuf, nor are custom resources: who
-also takes JSON gets that. Upstream: k8s.io/apiserver/pkg/endpoints/handlers/negotiation.
+The client's most preferred format that the server supports is used. Tables and custom resources are never protobuf.
+
+Upstream: k8s.io/apiserver/pkg/endpoints/handlers/negotiation.
 """
 
 from __future__ import annotations
 
-import platform
 from collections.abc import Iterator
 
 import msgspec
 
-from kubesim import KUBERNETES_MINOR, KUBERNETES_VERSION
 from kubesim.api.errors import NotAcceptableError
 from kubesim.api.protobuf import MEDIA_TYPE
-from kubesim.api.stored import Object
 
-META, DISCOVERY = "meta.k8s.io", "apidiscovery.k8s.io"
-TABLE, PARTIAL, PARTIAL_LIST = "Table", "PartialObjectMetadata", "PartialObjectMetadataList"
+META = "meta.k8s.io"
+DISCOVERY = "apidiscovery.k8s.io"
+TABLE = "Table"
+PARTIAL = "PartialObjectMetadata"
+PARTIAL_LIST = "PartialObjectMetadataList"
 GROUP_DISCOVERY = "APIGroupDiscoveryList"
-JSON_TYPE, YAML_TYPE, PROTOBUF_TYPE = "application/json", "application/yaml", MEDIA_TYPE
+JSON_TYPE = "application/json"
+YAML_TYPE = "application/yaml"
+PROTOBUF_TYPE = MEDIA_TYPE
 JSON_TYPES = (JSON_TYPE, "application/*", "*/*")
 
 
-class Form(msgspec.Struct, frozen=True):
-    """`as_`: Table, PartialObjectMetadata, …, or "" for the object as it is."""
+class ResponseFormat(msgspec.Struct, frozen=True):
+    """A negotiated format. `as_` is Table, PartialObjectMetadata, …, or "" for the full object."""
 
     as_: str = ""
     version: str = ""
     media: str = JSON_TYPE
 
 
-PLAIN = Form()
+PLAIN = ResponseFormat()
 NOT_ACCEPTABLE = f"only the following media types are accepted: {JSON_TYPE}, {YAML_TYPE}, {PROTOBUF_TYPE}"
 
 
 def negotiate(
     accept: str, group: str = META, known: tuple[str, ...] = (TABLE, PARTIAL, PARTIAL_LIST), *, messages: bool = True
-) -> Form:
-    """The form to answer in; NotAcceptableError if the client wants only what we do not have.
+) -> ResponseFormat:
+    """Chooses the response format. Raises NotAcceptableError if the client accepts no supported one.
 
-    Without `messages` an object can only be JSON or YAML; its metadata may still be protobuf.
+    If `messages` is false, the kind has no protobuf encoding; its metadata can still be sent as protobuf.
     """
     if not accept or accept in JSON_TYPES:
         return PLAIN
@@ -50,19 +53,20 @@ def negotiate(
         media = JSON_TYPE if accepted in JSON_TYPES else accepted
         if media not in (JSON_TYPE, YAML_TYPE, PROTOBUF_TYPE) or parameters.get("stream", "watch") != "watch":
             continue
-        wanted, is_protobuf = parameters.get("as", ""), media == PROTOBUF_TYPE
+        wanted = parameters.get("as", "")
+        is_protobuf = media == PROTOBUF_TYPE
         if not wanted:
             if messages or not is_protobuf:
-                return Form(media=media)
+                return ResponseFormat(media=media)
         elif is_protobuf and wanted == TABLE:
             continue
         elif wanted in known and parameters.get("g") == group and parameters.get("v") in ("v1", "v1beta1", "v2"):
-            return Form(wanted, parameters["v"], media)
+            return ResponseFormat(wanted, parameters["v"], media)
     raise NotAcceptableError(NOT_ACCEPTABLE)
 
 
 def wants_protobuf(accept: str) -> bool:
-    """Whether what has no other forms, a Status or a page of discovery, should be in protobuf."""
+    """Whether the client prefers protobuf for a Status or a discovery document."""
     if PROTOBUF_TYPE not in accept:
         return False
     try:
@@ -72,20 +76,20 @@ def wants_protobuf(accept: str) -> bool:
 
 
 class Clause(msgspec.Struct, frozen=True):
-    """One media type that a client takes."""
+    """One media range of an Accept header."""
 
     media: str
     weight: float
     parameters: dict[str, str]
 
     def comes_before(self, other: Clause) -> bool:
-        """Heavier ones come first, and so do types before wildcards, even heavier ones."""
+        """Whether this clause sorts before `other`: it has a higher weight, or is specific where `other` has `*`."""
         mine, others = ([part == "*" for part in clause.media.partition("/")[::2]] for clause in (self, other))
         return self.weight > other.weight or any(not own and wild for own, wild in zip(mine, others, strict=True))
 
 
 def _clauses(accept: str) -> Iterator[tuple[str, dict[str, str]]]:
-    """The media types of a header with their parameters, the most wanted first."""
+    """Yields the media types of an Accept header with their parameters, in order of preference."""
     found: list[Clause] = []
     for text in accept.split(","):
         media, *parameters = (part.strip() for part in text.split(";"))
@@ -101,27 +105,3 @@ def _clauses(accept: str) -> Iterator[tuple[str, dict[str, str]]]:
         found.insert(place, clause)
     for clause in found:
         yield clause.media, clause.parameters
-
-
-# Which Kubernetes this is. Upstream: k8s.io/component-base/version.
-
-MACHINES = {"x86_64": "amd64", "aarch64": "arm64"}
-
-
-def version_info() -> Object:
-    """`/version`."""
-    return {
-        "major": "1",
-        "minor": str(KUBERNETES_MINOR),
-        "emulationMajor": "1",
-        "emulationMinor": str(KUBERNETES_MINOR),
-        "minCompatibilityMajor": "1",
-        "minCompatibilityMinor": str(KUBERNETES_MINOR - 1),
-        "gitVersion": KUBERNETES_VERSION,
-        "gitCommit": "kubesim",
-        "gitTreeState": "clean",
-        "buildDate": "1970-01-01T00:00:00Z",
-        "goVersion": "none",
-        "compiler": "none",
-        "platform": f"{platform.system().lower()}/{MACHINES.get(platform.machine(), platform.machine())}",
-    }

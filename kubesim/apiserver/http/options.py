@@ -1,7 +1,8 @@
-"""From a query string to `Options` and DeleteOptions.
+"""Parses query strings into `Options`, DeleteOptions, PodLogOptions and PodExecOptions.
 
-Values that cannot be understood are refused in the words of the real server.
-Upstream: ListOptions, CreateOptions, … of k8s.io/apimachinery/pkg/apis/meta/v1 and their validation.
+Invalid values are rejected with the real server's messages.
+
+Upstream: k8s.io/apimachinery/pkg/apis/meta/v1 and its validation, and the url.Values conversions in pkg/apis/core/v1.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ from kubesim.sim.clock import parse_timestamp_ns
 
 ALL = "All"
 FIELD_VALIDATIONS = ("Ignore", "Strict", "Warn")
-INTEGER, DIGITS_MAX = re.compile(r"[+-]?[0-9]+"), 20
+INTEGER = re.compile(r"[+-]?[0-9]+")
+DIGITS_MAX = 20
 OPTIONS_KINDS = {"create": "CreateOptions", "update": "UpdateOptions", "patch": "PatchOptions"}
 
 Query = Mapping[str, Sequence[str]]
@@ -32,31 +34,31 @@ def parse_options(verb: str, query: Query, patch_type: str = "") -> Options:
     problems = []
     if verb in OPTIONS_KINDS:
         problems = _patch_problems(query, patch_type) if verb == "patch" else []
-        problems += manager_problems(_one(query, "fieldManager"))
-    _check(verb, problems, dry_run, _one(query, "fieldValidation"))
+        problems += manager_problems(_first_value(query, "fieldManager"))
+    _validate_options(verb, problems, dry_run, _first_value(query, "fieldValidation"))
     return Options(
-        label_selector=_one(query, "labelSelector"),
-        field_selector=_one(query, "fieldSelector"),
-        limit=max(number(query, "limit") or 0, 0),
-        continue_=_one(query, "continue"),
-        resource_version=_one(query, "resourceVersion"),
-        resource_version_match=_one(query, "resourceVersionMatch"),
-        timeout_seconds=number(query, "timeoutSeconds"),
+        label_selector=_first_value(query, "labelSelector"),
+        field_selector=_first_value(query, "fieldSelector"),
+        limit=max(parse_integer(query, "limit") or 0, 0),
+        continue_=_first_value(query, "continue"),
+        resource_version=_first_value(query, "resourceVersion"),
+        resource_version_match=_first_value(query, "resourceVersionMatch"),
+        timeout_seconds=parse_integer(query, "timeoutSeconds"),
         allow_watch_bookmarks=is_set(query, "allowWatchBookmarks"),
         send_initial_events=is_set(query, "sendInitialEvents") if "sendInitialEvents" in query else None,
         dry_run=ALL in dry_run,
-        field_manager=_one(query, "fieldManager"),
-        field_validation=_one(query, "fieldValidation"),
+        field_manager=_first_value(query, "fieldManager"),
+        field_validation=_first_value(query, "fieldValidation"),
         force=is_set(query, "force"),
     )
 
 
 def delete_options(query: Query) -> dict[str, Any]:
-    """What DELETE may say in its query instead of in a body."""
+    """Parses DeleteOptions from the query, for a delete without a body."""
     options: dict[str, Any] = {}
-    if (grace := number(query, "gracePeriodSeconds")) is not None:
+    if (grace := parse_integer(query, "gracePeriodSeconds")) is not None:
         options["gracePeriodSeconds"] = grace
-    if policy := _one(query, "propagationPolicy"):
+    if policy := _first_value(query, "propagationPolicy"):
         options["propagationPolicy"] = policy
     if "orphanDependents" in query:
         options["orphanDependents"] = is_set(query, "orphanDependents")
@@ -66,33 +68,33 @@ def delete_options(query: Query) -> dict[str, Any]:
 
 
 def _patch_problems(query: Query, patch_type: str) -> list[FieldError]:
-    """Only who applies may use force, and must say who he is."""
+    """`force` is allowed only for apply, and apply requires `fieldManager`."""
     if patch_type != APPLY_PATCH:
-        words = "may not be specified for non-apply patch"
-        return [forbidden("force", words)] if "force" in query else []
-    return [] if _one(query, "fieldManager") else [required("fieldManager", "is required for apply patch")]
+        message = "may not be specified for non-apply patch"
+        return [forbidden("force", message)] if "force" in query else []
+    return [] if _first_value(query, "fieldManager") else [required("fieldManager", "is required for apply patch")]
 
 
-def _check(verb: str, problems: list[FieldError], dry_run: Sequence[str], field_validation: str) -> None:
+def _validate_options(verb: str, problems: list[FieldError], dry_run: Sequence[str], field_validation: str) -> None:
     kind = OPTIONS_KINDS.get(verb, "DeleteOptions")
     if any(value != ALL for value in dry_run):
         problems.append(not_supported("dryRun", list(dry_run), (ALL,)))
     if field_validation and field_validation not in FIELD_VALIDATIONS:
         choices = ", ".join(f'"{choice}"' for choice in FIELD_VALIDATIONS)
-        words = f'Invalid value: "{field_validation}": supported values: {choices}'
-        problems.append(FieldError("FieldValueInvalid", "fieldValidation", words))
+        message = f'Invalid value: "{field_validation}": supported values: {choices}'
+        problems.append(FieldError("FieldValueInvalid", "fieldValidation", message))
     if problems:
         raise invalid(Resource("meta.k8s.io", "v1", kind, ""), "", problems)
 
 
-def _one(query: Query, name: str) -> str:
+def _first_value(query: Query, name: str) -> str:
     values = query.get(name)
     return values[0] if values else ""
 
 
-def number(query: Query, name: str) -> int | None:
-    """An integer of 64 bits, None if it is not given."""
-    text = _one(query, name)
+def parse_integer(query: Query, name: str) -> int | None:
+    """Parses a 64-bit integer parameter. Returns None if it is absent."""
+    text = _first_value(query, name)
     if not text:
         return None
     if INTEGER.fullmatch(text) is None:
@@ -103,13 +105,9 @@ def number(query: Query, name: str) -> int | None:
 
 
 def is_set(query: Query, name: str) -> bool:
-    """A flag is set by being named, unless its value says no."""
-    return name in query and flag(_one(query, name))
+    """A boolean parameter is true if it is present, unless its value is 0 or false."""
+    return name in query and flag(_first_value(query, name))
 
-
-# From a query string to PodLogOptions and PodExecOptions.
-#
-# Upstream: the conversions of url.Values in pkg/apis/core/v1.
 
 LOG_FLAGS = ("follow", "previous", "timestamps", "insecureSkipTLSVerifyBackend")
 LOG_NUMBERS = ("sinceSeconds", "tailLines", "limitBytes")
@@ -120,17 +118,17 @@ def log_options(query: Query) -> dict[str, Any]:
     """PodLogOptions."""
     options: dict[str, Any] = {name: True for name in LOG_FLAGS if is_set(query, name)}
     for name in LOG_NUMBERS:
-        if (value := number(query, name)) is not None:
+        if (value := parse_integer(query, name)) is not None:
             options[name] = value
     for name in ("container", "stream"):
-        if text := _one_option(query, name):
+        if text := _first_value(query, name):
             options[name] = text
-    if text := _one_option(query, "sinceTime"):
+    if text := _first_value(query, "sinceTime"):
         try:
             parse_timestamp_ns(text)
         except ValueError:
-            words = f'parsing time "{text}" as "2006-01-02T15:04:05Z07:00": cannot parse "{text}" as "2006"'
-            raise BadRequestError(words) from None
+            message = f'parsing time "{text}" as "2006-01-02T15:04:05Z07:00": cannot parse "{text}" as "2006"'
+            raise BadRequestError(message) from None
         options["sinceTime"] = text
     return options
 
@@ -138,13 +136,8 @@ def log_options(query: Query) -> dict[str, Any]:
 def exec_options(query: Query) -> dict[str, Any]:
     """PodExecOptions, and PodAttachOptions, which have no command."""
     options: dict[str, Any] = {name: True for name in EXEC_FLAGS if is_set(query, name)}
-    if text := _one_option(query, "container"):
+    if text := _first_value(query, "container"):
         options["container"] = text
     if command := query.get("command"):
         options["command"] = list(command)
     return options
-
-
-def _one_option(query: Query, name: str) -> str:
-    values = query.get(name)
-    return values[0] if values else ""

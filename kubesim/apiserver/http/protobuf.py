@@ -1,6 +1,8 @@
-"""Request and response bodies in protobuf, the default of Go clients, encoded by `kubesim.api.protobuf`.
+"""Decodes protobuf request bodies and encodes protobuf responses, which Go clients use by default.
 
-The message of a revision is made once and kept beside it, as its JSON is. Upstream: k8s.io/apiserver/pkg/endpoints.
+Like its JSON, the protobuf encoding of a revision is computed once and cached.
+
+Upstream: k8s.io/apiserver/pkg/endpoints.
 """
 
 from __future__ import annotations
@@ -28,20 +30,20 @@ from kubesim.api.protobuf import has_message as is_known
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Response, WatchEvent
-from kubesim.apiserver.http import answers
+from kubesim.apiserver.http import encoding
 
 STREAM_TYPE = f"{MEDIA_TYPE};stream=watch"
 SHOWN_BYTES_MAX = 30
 
 
 def decode(body: bytes, expected: Resource | None = None) -> Object:
-    """The object in a body; one that does not say what it is counts as what is expected."""
+    """Decodes a body. If it does not name its kind, `expected` is assumed."""
     wanted = expected.kind if expected is not None else "DeleteOptions"
     try:
         api_version, kind, raw = opened(body)
     except DecodeError as error:
-        words = f"the object provided is unrecognized (must be of type {wanted}): {error} ({_beginning(body)})"
-        raise BadRequestError(words) from None
+        message = f"the object provided is unrecognized (must be of type {wanted}): {error} ({_hex_prefix(body)})"
+        raise BadRequestError(message) from None
     api_version = api_version or (expected.api_version if expected is not None else "v1")
     kind = kind or wanted
     try:
@@ -49,60 +51,61 @@ def decode(body: bytes, expected: Resource | None = None) -> Object:
     except DecodeError as error:
         advice = "; send application/json" if isinstance(error, NoMessageError) else ""
         version = api_version.rpartition("/")[2]
-        words = f'{kind} in version "{version}" cannot be handled as a {wanted}: {error}{advice}'
-        raise BadRequestError(words) from None
+        message = f'{kind} in version "{version}" cannot be handled as a {wanted}: {error}{advice}'
+        raise BadRequestError(message) from None
 
 
-def _beginning(body: bytes) -> str:
+def _hex_prefix(body: bytes) -> str:
     return body[:SHOWN_BYTES_MAX].hex() + (" ..." if len(body) > SHOWN_BYTES_MAX else "")
 
 
 def has_message(resource: Resource) -> bool:
-    """Whether answers about a resource can be in protobuf as they are; custom ones are only spoken of in JSON."""
+    """Whether a resource has a protobuf encoding. Custom resources do not."""
     return not resource.custom and is_known(resource.api_version, resource.kind)
 
 
-def one(response: Response, *, partial: bool = False) -> bytes:
-    """The answer to anything but list and watch."""
+def encode_object(response: Response, *, partial: bool = False) -> bytes:
+    """Encodes the response to any verb except list and watch."""
     if response.stored is None:
         return encode(response.status or {})
     return _body(response.stored, partial)
 
 
-def list_of(resource: Resource, response: Response, *, partial: bool = False) -> Iterator[bytes]:
-    """A list of whole objects, or of what all kinds have; a long one in pieces."""
-    kind, api_version = answers.PARTIAL_LIST if partial else (resource.list_kind, resource.api_version)
-    head, make = answers.list_head(kind, api_version, response), _partial_message if partial else _message
-    if len(response.items) <= answers.PIECE_ITEMS:
+def encode_list_chunks(resource: Resource, response: Response, *, partial: bool = False) -> Iterator[bytes]:
+    """Encodes a list of full objects or their metadata; a long list in chunks."""
+    kind, api_version = encoding.PARTIAL_LIST if partial else (resource.list_kind, resource.api_version)
+    head = encoding.list_head(kind, api_version, response)
+    make = _partial_message if partial else _message
+    if len(response.items) <= encoding.CHUNK_ITEMS:
         yield encode_list(head, resource.kind, (stored.derived(make) for stored in response.items))
         return
 
-    def pieces() -> Iterator[bytes]:
-        for batch in answers.batches(response.items):
+    def chunks() -> Iterator[bytes]:
+        for batch in encoding.batches(response.items):
             yield b"".join([list_item(stored.derived(make)) for stored in batch])
 
     size = 0
-    for piece in pieces():  # The length comes first, so all is encoded before anything is sent; others get their turn.
-        size += len(piece)
+    for chunk in chunks():  # The length comes first, so encode everything once. Empty chunks let other requests run.
+        size += len(chunk)
         yield b""
     yield list_beginning(head, resource.kind, size)
-    yield from pieces()
+    yield from chunks()
     yield END
 
 
 def watch_frames(events: Sequence[WatchEvent], *, partial: bool = False) -> bytes:
-    """Watch events as they go over the wire, each with its length before it."""
+    """Encodes watch events, each prefixed with its length."""
     return b"".join(watch_frame(event.type, _body(event.stored, partial)) for event in events)
 
 
 def error_frame(error: ApiError) -> bytes:
-    """The event that ends a watch badly."""
+    """Encodes the ERROR event that ends a watch."""
     return watch_frame("ERROR", encode(error.status()))
 
 
 def _body(stored: Stored, partial: bool) -> bytes:
     if partial:
-        return encode(answers.partial(stored))
+        return encode(encoding.partial_metadata(stored))
     return envelope(stored.object["apiVersion"], stored.object["kind"], stored.derived(_message))
 
 
@@ -111,4 +114,4 @@ def _message(stored: Stored) -> bytes:
 
 
 def _partial_message(stored: Stored) -> bytes:
-    return encode_message(answers.partial(stored))
+    return encode_message(encoding.partial_metadata(stored))

@@ -1,9 +1,10 @@
-"""SPDY/3.1 framing, as far as sessions need it: streams with headers inside of one connection.
+"""SPDY/3.1 framing, as far as exec, attach and port-forward need it: multiplexed streams with headers.
 
-kubectl before 1.31 speaks SPDY for exec, attach and port-forward; a later one for port-forward, through a WebSocket
-whose messages carry its bytes. Frames:
-SYN_STREAM, SYN_REPLY, RST_STREAM, PING, GOAWAY and data; header blocks are compressed with a dictionary that both
-sides know. Left out: flow control (the library that kubectl uses has none either), priorities, settings.
+kubectl before 1.31 uses SPDY for all three; later versions tunnel it through a WebSocket for port-forward. The
+supported frames are SYN_STREAM, SYN_REPLY, RST_STREAM, PING, GOAWAY and DATA. Header blocks are compressed with the
+specification's dictionary.
+
+Left out: flow control (which kubectl's library also lacks), priorities, settings.
 """
 
 from __future__ import annotations
@@ -15,7 +16,13 @@ from collections.abc import Iterator, Mapping
 import msgspec
 
 VERSION = 3
-DATA, SYN_STREAM, SYN_REPLY, RST_STREAM, SETTINGS, PING, GOAWAY = 0, 1, 2, 3, 4, 6, 7
+DATA = 0
+SYN_STREAM = 1
+SYN_REPLY = 2
+RST_STREAM = 3
+SETTINGS = 4
+PING = 6
+GOAWAY = 7
 FIN = 1
 HEAD_BYTES = 8
 LENGTH_MAX = (1 << 24) - 1
@@ -56,11 +63,11 @@ DICTIONARY = (
 
 
 class SpdyError(Exception):
-    """Bytes that are no SPDY."""
+    """The received bytes are not valid SPDY."""
 
 
 class SpdyFrame(msgspec.Struct, frozen=True):
-    """What a frame says. `kind` DATA is no control frame."""
+    """A decoded frame. Every `kind` except DATA is a control frame."""
 
     kind: int
     stream: int
@@ -70,7 +77,7 @@ class SpdyFrame(msgspec.Struct, frozen=True):
 
 
 class Framer:
-    """Both directions of one connection, seen from the server."""
+    """Encodes and decodes the frames of one connection."""
 
     def __init__(self) -> None:
         self._buffer = b""
@@ -78,18 +85,19 @@ class Framer:
         self._deflater = zlib.compressobj(zdict=DICTIONARY)
 
     def feed(self, data: bytes) -> Iterator[SpdyFrame]:
-        """The frames that are complete now; SpdyError if these are none."""
+        """Buffers data and yields the complete frames. Raises SpdyError for invalid data."""
         self._buffer += data
         while len(self._buffer) >= HEAD_BYTES:
             first, second = struct.unpack_from("!II", self._buffer)
             length = second & LENGTH_MAX
             if len(self._buffer) < HEAD_BYTES + length:
                 return
-            body, self._buffer = self._buffer[HEAD_BYTES : HEAD_BYTES + length], self._buffer[HEAD_BYTES + length :]
+            body = self._buffer[HEAD_BYTES : HEAD_BYTES + length]
+            self._buffer = self._buffer[HEAD_BYTES + length :]
             flags = second >> 24
             if first >> 31:
                 if (first >> 16) & 0x7FFF != VERSION:
-                    raise SpdyError("another version than 3")
+                    raise SpdyError("unsupported SPDY version, expected 3")
                 yield self._control(first & 0xFFFF, flags, body)
             else:
                 yield SpdyFrame(DATA, first, bool(flags & FIN), data=body)
@@ -111,40 +119,41 @@ class Framer:
         try:
             plain = self._inflater.decompress(block)
             (count,) = struct.unpack_from("!I", plain)
-            place, found = 4, {}
+            offset = 4
+            found = {}
             for _ in range(count):
                 texts = []
                 for _half in range(2):
-                    (length,) = struct.unpack_from("!I", plain, place)
-                    texts.append(plain[place + 4 : place + 4 + length].decode("latin-1"))
-                    place += 4 + length
+                    (length,) = struct.unpack_from("!I", plain, offset)
+                    texts.append(plain[offset + 4 : offset + 4 + length].decode("latin-1"))
+                    offset += 4 + length
                 found[texts[0].lower()] = texts[1]
         except (zlib.error, struct.error) as error:
-            raise SpdyError(f"headers cannot be read: {error}") from None
+            raise SpdyError(f"invalid header block: {error}") from None
         return found
 
     def reply(self, stream: int) -> bytes:
-        """Accepts a stream."""
+        """Encodes the SYN_REPLY that accepts a stream."""
         block = self._deflater.compress(struct.pack("!I", 0)) + self._deflater.flush(zlib.Z_SYNC_FLUSH)
         return _frame(SYN_REPLY, 0, struct.pack("!I", stream) + block)
 
     def open(self, stream: int, headers: Mapping[str, str]) -> bytes:
-        """Opens a stream: what a client does."""
+        """Encodes the SYN_STREAM with which a client opens a stream."""
         plain = struct.pack("!I", len(headers)) + b"".join(_prefixed(k) + _prefixed(v) for k, v in headers.items())
         block = self._deflater.compress(plain) + self._deflater.flush(zlib.Z_SYNC_FLUSH)
         return _frame(SYN_STREAM, 0, struct.pack("!IIH", stream, 0, 0) + block)
 
     @staticmethod
     def data(stream: int, data: bytes, *, is_last: bool = False) -> bytes:
-        """Bytes on a stream, in as many frames as it takes."""
-        pieces = [data[place : place + DATA_BYTES_MAX] for place in range(0, len(data), DATA_BYTES_MAX)] or [b""]
-        frames = [struct.pack("!II", stream, len(piece)) + piece for piece in pieces[:-1]]
-        last = (FIN << 24 if is_last else 0) | len(pieces[-1])
-        return b"".join(frames) + struct.pack("!II", stream, last) + pieces[-1]
+        """Encodes data for a stream, in as many frames as needed."""
+        chunks = [data[offset : offset + DATA_BYTES_MAX] for offset in range(0, len(data), DATA_BYTES_MAX)] or [b""]
+        frames = [struct.pack("!II", stream, len(chunk)) + chunk for chunk in chunks[:-1]]
+        last = (FIN << 24 if is_last else 0) | len(chunks[-1])
+        return b"".join(frames) + struct.pack("!II", stream, last) + chunks[-1]
 
     @staticmethod
     def ping(number: int) -> bytes:
-        """Answers a ping."""
+        """Encodes the reply to a ping."""
         return _frame(PING, 0, struct.pack("!I", number))
 
 

@@ -1,6 +1,8 @@
-"""Second versions of the same objects: autoscaling/v1 over v2, events.k8s.io/v1 over the core group's events.
+"""Converts the built-in kinds that have two versions: autoscaling/v1 and v2, events.k8s.io/v1 and core/v1 Events.
 
-Stored is one version; the other is a view of it, made at each request. Upstream: pkg/apis/*/v1/conversion.go.
+Objects are stored in one version and converted for each request.
+
+Upstream: pkg/apis/*/v1/conversion.go.
 """
 
 from __future__ import annotations
@@ -23,26 +25,26 @@ EVENT_FIELDS = {
 CPU = "cpu"
 
 
-def stored_row(resource: Resource) -> Resource:
-    """The resource as which objects of `resource` are stored."""
+def storage_resource(resource: Resource) -> Resource:
+    """Returns the storage version of a resource."""
     if not resource.stored_as or resource.custom:
-        return resource  # The versions of a custom resource are told apart by its registry.
+        return resource  # A custom resource's registry converts its versions.
     return BY_PLURAL[resource.stored_as, resource.plural]
 
 
 def to_stored(resource: Resource, body: Any) -> Any:
-    """A body in the stored version."""
+    """Converts a request body to the storage version."""
     if not resource.stored_as or resource.custom or not isinstance(body, dict):
         return body
     if resource.kind == "Event":
-        return _as(
-            stored_row(resource), {EVENT_FIELDS.get(str(name), str(name)): value for name, value in body.items()}
+        return _with_type(
+            storage_resource(resource), {EVENT_FIELDS.get(str(name), str(name)): value for name, value in body.items()}
         )
-    return _as(stored_row(resource), _autoscaler_to_v2(body))
+    return _with_type(storage_resource(resource), _autoscaler_to_v2(body))
 
 
 def from_stored(resource: Resource, stored: Stored) -> Stored:
-    """A stored object in the version asked for."""
+    """Converts a stored object to the requested version."""
     if not resource.stored_as:
         return stored
     obj = stored.object
@@ -54,11 +56,11 @@ def from_stored(resource: Resource, stored: Stored) -> Stored:
         made = {back.get(name, name): value for name, value in obj.items()}
     else:
         made = _autoscaler_to_v1(obj)
-    return Stored(stored.revision, _as(resource, made))
+    return Stored(stored.revision, _with_type(resource, made))
 
 
 def selector_to_stored(resource: Resource, field_selector: str) -> str:
-    """A field selector with the stored version's names."""
+    """Converts a field selector to the storage version's field names."""
     if resource.kind != "Event" or resource.custom or not resource.stored_as:
         return field_selector
     for name in ("regarding", "reportingController"):
@@ -66,14 +68,14 @@ def selector_to_stored(resource: Resource, field_selector: str) -> str:
     return field_selector
 
 
-def _as(resource: Resource, obj: Object) -> Object:
+def _with_type(resource: Resource, obj: Object) -> Object:
     return {**obj, "kind": resource.kind, "apiVersion": resource.api_version}
 
 
 def _autoscaler_to_v2(obj: Object) -> Object:
     given = obj.get("spec") or {}
     if not isinstance(given, dict):
-        return obj  # The decoder says what is wrong with it.
+        return obj  # The decoder reports the error.
     spec = dict(given)
     percent = spec.pop("targetCPUUtilizationPercentage", None)
     if percent is not None:
@@ -83,7 +85,8 @@ def _autoscaler_to_v2(obj: Object) -> Object:
 
 
 def _autoscaler_to_v1(obj: Object) -> Object:
-    spec, status = dict(obj.get("spec") or {}), obj.get("status") or {}
+    spec = dict(obj.get("spec") or {})
+    status = obj.get("status") or {}
     for metric in spec.pop("metrics", None) or ():
         resource = metric.get("resource") or {}
         target = resource.get("target") or {}

@@ -1,8 +1,8 @@
-"""WebSockets: `kubectl exec` and `attach`, and what browsers and other clients read that way.
+"""The WebSocket protocols for `kubectl exec`, `attach` and logs.
 
-A message of a session is one byte for the channel and its data; v5.channel.k8s.io adds a message that ends a channel.
-The kubelet's older sub-protocols count, too: those before v4 say how it ended in words instead of a Status, and those
-called base64 send text, with a digit for the channel.
+A message is one byte for the channel followed by data. v5.channel.k8s.io adds a message that closes a channel. Older
+subprotocols are supported too: those before v4 report the result as plain text instead of a Status, and the base64
+variants send text with a digit for the channel.
 Upstream: k8s.io/apiserver/pkg/util/proxy/{streamtranslator,websocket}.go, k8s.io/cri-streaming, k8s.io/streaming.
 """
 
@@ -19,7 +19,9 @@ from aiohttp import WSMsgType, web
 from kubesim.api.session import CLOSE, ERROR, STDERR, STDIN, STDOUT, Frame, Session
 from kubesim.sim import Tasks
 
-V5, V4, V4_TEXT = "v5.channel.k8s.io", "v4.channel.k8s.io", "v4.base64.channel.k8s.io"
+V5 = "v5.channel.k8s.io"
+V4 = "v4.channel.k8s.io"
+V4_TEXT = "v4.base64.channel.k8s.io"
 SESSIONS = (V5, V4, V4_TEXT, "channel.k8s.io", "base64.channel.k8s.io")
 LOGS = ("binary.k8s.io", "base64.binary.k8s.io")
 MESSAGE_BYTES_MAX = 4 << 20
@@ -27,24 +29,24 @@ EXIT_CODE = "NonZeroExitCode"
 
 
 def wants_websocket(http: web.BaseRequest) -> bool:
-    """Whether a request asks to become a WebSocket."""
+    """Whether a request asks for an upgrade to WebSocket."""
     return http.method == "GET" and http.headers.get("Upgrade", "").lower() == "websocket"
 
 
-def offered(http: web.BaseRequest) -> list[str]:
-    """The sub-protocols that the client speaks."""
+def offered_protocols(http: web.BaseRequest) -> list[str]:
+    """Returns the subprotocols that the client offers."""
     return [name.strip() for name in http.headers.get("Sec-WebSocket-Protocol", "").split(",") if name.strip()]
 
 
 async def upgrade(http: web.BaseRequest, protocols: tuple[str, ...]) -> web.WebSocketResponse:
-    """Becomes a WebSocket with one of the protocols."""
+    """Upgrades the connection to a WebSocket with one of the subprotocols."""
     socket = web.WebSocketResponse(protocols=protocols, compress=False, max_msg_size=MESSAGE_BYTES_MAX)
     await socket.prepare(http)
     return socket
 
 
 class Channels:
-    """A WebSocket as numbered channels."""
+    """Multiplexes numbered channels over a WebSocket."""
 
     def __init__(self, socket: web.WebSocketResponse) -> None:
         self._socket = socket
@@ -59,7 +61,7 @@ class Channels:
             await self._socket.send_bytes(bytes((channel,)) + data)
 
     async def receive(self) -> Frame | None:
-        """The next message that has a channel; None when the client is gone."""
+        """Returns the next non-empty message, or None once the client has disconnected."""
         async for message in self._socket:
             if message.type not in (WSMsgType.BINARY, WSMsgType.TEXT):
                 break
@@ -73,23 +75,22 @@ class Channels:
         return None
 
     async def close(self) -> None:
-        """Hangs up."""
+        """Closes the WebSocket."""
         if not self._socket.closed:
             await self._socket.close()
 
 
 async def serve_session(channels: Channels, session: Session, options: dict[str, Any], tasks: Tasks) -> None:
-    """Carries a session until the server's side ends or the client is gone."""
+    """Copies between a session and a WebSocket until the session ends or the client disconnects."""
     reading = tasks.spawn(_read(channels, session), "websocket")
     try:
-        # An empty message says that the connection stands.
-        await channels.send(STDOUT if options.get("stdout") else STDERR if options.get("stderr") else ERROR, b"")
+        await channels.send(_first_output_channel(options), b"")  # An empty message signals that the session is open.
         while (frame := await session.receive()) is not None:
-            data = ending(frame.data, channels.protocol) if frame.channel == ERROR else frame.data
+            data = final_status(frame.data, channels.protocol) if frame.channel == ERROR else frame.data
             if data or frame.channel != ERROR:
                 await channels.send(frame.channel, data)
     except ConnectionError:
-        pass  # The client is gone; so are we.
+        pass  # The client has disconnected.
     finally:
         session.close()
         try:
@@ -98,8 +99,14 @@ async def serve_session(channels: Channels, session: Session, options: dict[str,
             reading.cancel()
 
 
+def _first_output_channel(options: dict[str, Any]) -> int:
+    if options.get("stdout"):
+        return STDOUT
+    return STDERR if options.get("stderr") else ERROR
+
+
 async def _read(channels: Channels, session: Session) -> None:
-    """What the client sends, into the session."""
+    """Copies the client's messages to the session."""
     try:
         while (frame := await channels.receive()) is not None:
             if frame.channel == CLOSE:
@@ -113,7 +120,7 @@ async def _read(channels: Channels, session: Session) -> None:
 
 
 async def serve_log(socket: web.WebSocketResponse, session: Session) -> None:
-    """Sends a log, piece by piece. An empty message says that the connection stands."""
+    """Streams a log. An initial empty message signals that the connection is open."""
     is_text = socket.ws_protocol == LOGS[1]
     data = b""
     with suppress(ConnectionError):
@@ -125,26 +132,26 @@ async def serve_log(socket: web.WebSocketResponse, session: Session) -> None:
         await socket.close()
 
 
-def ending(data: bytes, protocol: str) -> bytes:
-    """How the last word of a kubelet reaches a client that speaks this protocol."""
+def final_status(data: bytes, protocol: str) -> bytes:
+    """Converts the kubelet's final Status to the form that the client's subprotocol uses."""
     if protocol == V5:
-        return translated(data)
+        return translate_status(data)
     if protocol in (V4, V4_TEXT):
         return data
     status: dict[str, Any] = orjson.loads(data)
     return b"" if status.get("status") == "Success" else str(status.get("message", "")).encode()
 
 
-def translated(data: bytes) -> bytes:
-    """What the apiserver, which stands between, makes of the kubelet's last word."""
+def translate_status(data: bytes) -> bytes:
+    """Rewrites the kubelet's final Status as upstream's WebSocket-to-SPDY stream translator does."""
     status: dict[str, Any] = orjson.loads(data)
     if status.get("status") == "Success":
         return orjson.dumps({"metadata": {}, "status": "Success"})
     if status.get("reason") == EXIT_CODE:
         code = status["details"]["causes"][0]["message"]
-        words = f"command terminated with non-zero exit code: command terminated with exit code {code}"
-        return orjson.dumps({**status, "message": words})
+        message = f"command terminated with non-zero exit code: command terminated with exit code {code}"
+        return orjson.dumps({**status, "message": message})
     if "apiVersion" in status:
-        return data  # Its own.
-    words = f"Internal error occurred: {status['message']}"
-    return orjson.dumps({**status, "message": words, "details": {"causes": [{"message": status["message"]}]}})
+        return data  # The API server created this Status itself.
+    message = f"Internal error occurred: {status['message']}"
+    return orjson.dumps({**status, "message": message, "details": {"causes": [{"message": status["message"]}]}})

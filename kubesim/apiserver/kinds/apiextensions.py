@@ -13,10 +13,10 @@ from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 from kubesim.apiserver.crd.conditions import with_condition
 from kubesim.apiserver.crd.definition_rules import validate_definition, validate_definition_update, validate_names
-from kubesim.apiserver.decoding import at, filled
+from kubesim.apiserver.defaulting import fill_defaults, map_field
 from kubesim.apiserver.kinds.columns import Kind
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion
-from kubesim.apiserver.registry.strategy import Strategy, keep
+from kubesim.apiserver.registry.strategy import Strategy, reset_field
 from kubesim.sim import Clock
 
 CLEANUP = "customresourcecleanup.apiextensions.k8s.io"
@@ -26,22 +26,22 @@ def default_definition(obj: Object) -> Object:
     """A CustomResourceDefinition: singular and list kind come from the kind, versions are not converted."""
 
     def spec(part: Object) -> Object:
-        part = at(part, "names", names)
-        part = filled(part, {"conversion": {"strategy": "None"}})
-        return at(part, "conversion", conversion)
+        part = map_field(part, "names", names)
+        part = fill_defaults(part, {"conversion": {"strategy": "None"}})
+        return map_field(part, "conversion", conversion)
 
     def names(part: Object) -> Object:
         kind = part.get("kind")
-        return filled(part, {"singular": kind.lower(), "listKind": f"{kind}List"}) if kind else part
+        return fill_defaults(part, {"singular": kind.lower(), "listKind": f"{kind}List"}) if kind else part
 
     def conversion(part: Object) -> Object:
         service = ((part.get("webhook") or {}).get("clientConfig") or {}).get("service")
         if not service or "port" in service:
             return part
-        return at(part, "webhook", lambda webhook: at(webhook, "clientConfig", lambda config: at(
-            config, "service", lambda found: filled(found, {"port": 443}))))  # fmt: skip
+        return map_field(part, "webhook", lambda webhook: map_field(webhook, "clientConfig", lambda config: map_field(
+            config, "service", lambda found: fill_defaults(found, {"port": 443}))))  # fmt: skip
 
-    return at(obj, "spec", spec)
+    return map_field(obj, "spec", spec)
 
 
 class DefinitionStrategy(Strategy):
@@ -63,7 +63,7 @@ class DefinitionStrategy(Strategy):
         """Only the status."""
         super().prepare_for_status_update(obj, old)
         for name in ("labels", "annotations", "finalizers", "ownerReferences"):
-            keep(obj["metadata"], old["metadata"], name)
+            reset_field(obj["metadata"], old["metadata"], name)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """The name is made of the plural and the group; then everything else."""
@@ -91,7 +91,7 @@ class DefinitionStrategy(Strategy):
         assert plan.update is not None, "a finalizer was added"
         return plan
 
-    def deletion_completes(self, obj: Object, old: Object) -> bool:
+    def should_delete_during_update(self, obj: Object, old: Object) -> bool:
         """The finalizer was the last thing."""
         return "deletionTimestamp" in old["metadata"] and not obj["metadata"].get("finalizers")
 

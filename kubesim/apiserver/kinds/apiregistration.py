@@ -11,7 +11,7 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import Problems, each, invalid, port_number, required
 from kubesim.api.validation.metadata import dns_1035_label, dns_subdomain, path_segment
-from kubesim.apiserver.decoding import at, completed, filled
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.registry.strategy import Strategy
 
@@ -25,15 +25,15 @@ def default_api_service(obj: Object) -> Object:
     """An APIService: what it stands for is served with TLS."""
 
     def spec(part: Object) -> Object:
-        return at(part, "service", lambda service: filled(service, {"port": HTTPS}))
+        return map_field(part, "service", lambda service: fill_defaults(service, {"port": HTTPS}))
 
-    return completed(at(obj, "spec", spec), {"status": {}})
+    return add_missing_fields(map_field(obj, "spec", spec), {"status": {}})
 
 
 class APIServiceStrategy(Strategy):
     """Its name is VERSION.GROUP; without a service it is this server that answers."""
 
-    def name_problems(self, name: str) -> Problems:
+    def validate_name(self, name: str) -> Problems:
         """A part of a path; which one, its spec says."""
         return path_segment(name)
 

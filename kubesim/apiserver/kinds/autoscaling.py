@@ -12,7 +12,7 @@ from kubesim.api.quantity import canonical, parse
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import path_segment
-from kubesim.apiserver.decoding import at, filled, made_at
+from kubesim.apiserver.defaulting import fill_defaults, map_field, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, UNKNOWN, Column, Kind, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.selectors import validate_label_selector
@@ -45,17 +45,17 @@ def default_autoscaler(obj: Object) -> Object:
     """A HorizontalPodAutoscaler: without metrics it aims at 80 % of the requested cpu."""
 
     def spec(part: Object) -> Object:
-        part = filled(part, {"minReplicas": 1})
+        part = fill_defaults(part, {"minReplicas": 1})
         if not part.get("metrics"):
             part = {**part, "metrics": [_CPU_METRIC]}
-        return at(part, "behavior", _default_behavior)
+        return map_field(part, "behavior", _default_behavior)
 
-    return made_at(obj, "spec", spec)
+    return map_field_or_empty(obj, "spec", spec)
 
 
 def _default_behavior(behavior: Object) -> Object:
-    behavior = made_at(behavior, "scaleUp", lambda rules: filled(rules, _SCALE_UP))
-    return made_at(behavior, "scaleDown", lambda rules: filled(rules, _SCALE_DOWN))
+    behavior = map_field_or_empty(behavior, "scaleUp", lambda rules: fill_defaults(rules, _SCALE_UP))
+    return map_field_or_empty(behavior, "scaleDown", lambda rules: fill_defaults(rules, _SCALE_DOWN))
 
 
 class AutoscalerStrategy(Strategy):

@@ -44,7 +44,7 @@ from kubesim.apiserver.kinds.core import (
     service,
 )
 from kubesim.apiserver.kinds.networking import ingress, network_policy, service_cidr
-from kubesim.apiserver.registry.strategy import ReturnedStrategy
+from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy
 
 NET = "networking.k8s.io"
 STORAGE = "storage.k8s.io"
@@ -62,7 +62,7 @@ KINDS: dict[tuple[str, str], Kind] = {
     ("", "Endpoints"): endpoints.ENDPOINTS,
     ("", "ConfigMap"): config_map.CONFIG_MAP,
     ("", "Secret"): secret.SECRET,
-    ("", "ServiceAccount"): Kind(strategy=ReturnedStrategy, printer=NAME_AND_AGE),
+    ("", "ServiceAccount"): Kind(strategy=ReturnDeletedStrategy, printer=NAME_AND_AGE),
     ("", "Event"): event.EVENT,
     ("", "Namespace"): namespace.NAMESPACE,
     ("", "Node"): node.NODE,

@@ -16,9 +16,9 @@ from kubesim.api.durations import duration
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, not_supported, required
-from kubesim.apiserver.decoding import writes
+from kubesim.apiserver.defaulting import always_serialized
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Kind, Moment, Printer, spec_of, status_of
-from kubesim.apiserver.registry.strategy import Strategy, keep
+from kubesim.apiserver.registry.strategy import Strategy, reset_field
 
 PEM = re.compile(rb"-----BEGIN ([A-Z ]+)-----\s.*?-----END \1-----", re.DOTALL)
 SECONDS_MIN = 600
@@ -39,7 +39,7 @@ class CertificateSigningRequestStrategy(Strategy):
     def prepare_for_update(self, obj: Object, old: Object) -> None:
         """Reverts changes of the spec."""
         super().prepare_for_update(obj, old)
-        keep(obj, old, "spec")
+        reset_field(obj, old, "spec")
 
     def validate(self, obj: Object) -> list[FieldError]:
         """A PEM request, uses, a signer."""
@@ -124,7 +124,7 @@ def _status(status: Object) -> str:
 
 
 CERTIFICATE_SIGNING_REQUEST = Kind(
-    writes(status={}),
+    always_serialized(status={}),
     CertificateSigningRequestStrategy,
     Printer(
         (

@@ -19,7 +19,8 @@ from kubesim.api.schema.definitions import descriptions
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.types import is_struct, shown
-from kubesim.apiserver.decoding import Decoder, Default
+from kubesim.apiserver.decoding import Decoder
+from kubesim.apiserver.defaulting import Default
 from kubesim.apiserver.registry.strategy import Strategy
 
 NONE = "<none>"

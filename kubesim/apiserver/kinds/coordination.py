@@ -10,7 +10,7 @@ from typing import Any, ClassVar
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid
-from kubesim.apiserver.decoding import writes
+from kubesim.apiserver.defaulting import always_serialized
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of
 from kubesim.apiserver.registry.strategy import Strategy
 
@@ -40,5 +40,7 @@ def _cells(lease: Object, _now: Moment) -> list[Any]:
 
 
 LEASE = Kind(
-    writes(spec={}), LeaseStrategy, Printer((NAME, Column("Holder", field="LeaseSpec.holderIdentity"), AGE), _cells)
+    always_serialized(spec={}),
+    LeaseStrategy,
+    Printer((NAME, Column("Holder", field="LeaseSpec.holderIdentity"), AGE), _cells),
 )

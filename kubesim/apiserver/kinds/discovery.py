@@ -10,7 +10,7 @@ from typing import Any
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, invalid, not_supported, required
-from kubesim.apiserver.decoding import completed, each_at, filled
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_items
 from kubesim.apiserver.kinds.columns import AGE, NAME, UNSET, Column, Kind, Moment, Printer, some
 from kubesim.apiserver.registry.strategy import Strategy
 
@@ -19,9 +19,11 @@ ADDRESS_TYPES = ("FQDN", "IPv4", "IPv6")
 
 def default_endpoint_slice(obj: Object) -> Object:
     """An EndpointSlice."""
-    obj = completed(obj, {"endpoints": None, "ports": None})
-    obj = each_at(obj, "ports", lambda port: completed(filled(port, {"protocol": "TCP"}), {"name": ""}))
-    return each_at(obj, "endpoints", lambda endpoint: completed(endpoint, {"conditions": {}}))
+    obj = add_missing_fields(obj, {"endpoints": None, "ports": None})
+    obj = map_field_items(
+        obj, "ports", lambda port: add_missing_fields(fill_defaults(port, {"protocol": "TCP"}), {"name": ""})
+    )
+    return map_field_items(obj, "endpoints", lambda endpoint: add_missing_fields(endpoint, {"conditions": {}}))
 
 
 class EndpointSliceStrategy(Strategy):

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from kubesim.api.stored import Object
-from kubesim.apiserver.decoding import at, completed, filled, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Kind, Moment, Printer, spec_of, status_of
 
 _QUEUING = {"queues": 64, "handSize": 8, "queueLengthLimit": 50}
@@ -17,22 +17,26 @@ _QUEUING = {"queues": 64, "handSize": 8, "queueLengthLimit": 50}
 def default_flow_schema(obj: Object) -> Object:
     """A FlowSchema."""
     precedence = {"matchingPrecedence": 1000}
-    return completed(made_at(obj, "spec", lambda spec: filled(spec, precedence)), {"status": {}})
+    return add_missing_fields(
+        map_field_or_empty(obj, "spec", lambda spec: fill_defaults(spec, precedence)), {"status": {}}
+    )
 
 
 def default_priority_level(obj: Object) -> Object:
     """A PriorityLevelConfiguration."""
 
     def limited(part: Object) -> Object:
-        part = filled(part, {"nominalConcurrencyShares": 30, "lendablePercent": 0})
-        return at(part, "limitResponse", lambda response: at(response, "queuing", lambda q: filled(q, _QUEUING)))
+        part = fill_defaults(part, {"nominalConcurrencyShares": 30, "lendablePercent": 0})
+        return map_field(
+            part, "limitResponse", lambda response: map_field(response, "queuing", lambda q: fill_defaults(q, _QUEUING))
+        )
 
     def spec(part: Object) -> Object:
         exempt = {"nominalConcurrencyShares": 0, "lendablePercent": 0}
-        part = at(part, "exempt", lambda found: filled(found, exempt))
-        return at(part, "limited", limited)
+        part = map_field(part, "exempt", lambda found: fill_defaults(found, exempt))
+        return map_field(part, "limited", limited)
 
-    return completed(made_at(obj, "spec", spec), {"status": {}})
+    return add_missing_fields(map_field_or_empty(obj, "spec", spec), {"status": {}})
 
 
 def _flow_schema(schema: Object, _now: Moment) -> list[Any]:

@@ -12,7 +12,7 @@ import orjson
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import NOT_NEGATIVE, invalid, not_supported
-from kubesim.apiserver.decoding import completed, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import NOT_PERCENT, PERCENT
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.registry.strategy import Strategy
@@ -24,7 +24,9 @@ EVICTION_POLICIES = ("AlwaysAllow", "IfHealthyBudget")
 
 def default_pod_disruption_budget(obj: Object) -> Object:
     """A PodDisruptionBudget."""
-    return made_at(completed(obj, {"spec": {}}), "status", lambda status: completed(status, _STATUS))
+    return map_field_or_empty(
+        add_missing_fields(obj, {"spec": {}}), "status", lambda status: add_missing_fields(status, _STATUS)
+    )
 
 
 class DisruptionBudgetStrategy(Strategy):

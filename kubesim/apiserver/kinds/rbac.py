@@ -11,7 +11,7 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import Problems, invalid, not_supported, required
 from kubesim.api.validation.metadata import path_segment
-from kubesim.apiserver.decoding import each_at, filled, made_at, writes
+from kubesim.apiserver.defaulting import always_serialized, fill_defaults, map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, wide
 from kubesim.apiserver.registry.strategy import Strategy
 
@@ -24,19 +24,19 @@ SUBJECT_KINDS = ("User", "Group", "ServiceAccount")
 
 def default_role_binding(obj: Object) -> Object:
     """A RoleBinding."""
-    obj = made_at(obj, "roleRef", lambda reference: filled(reference, {"apiGroup": RBAC_GROUP}))
-    return each_at(obj, "subjects", _default_subject)
+    obj = map_field_or_empty(obj, "roleRef", lambda reference: fill_defaults(reference, {"apiGroup": RBAC_GROUP}))
+    return map_field_items(obj, "subjects", _default_subject)
 
 
 def _default_subject(subject: Object) -> Object:
     """Users and groups are of the rbac group, service accounts of the core group."""
-    return filled(subject, {"apiGroup": RBAC_GROUP}) if subject.get("kind") in ("User", "Group") else subject
+    return fill_defaults(subject, {"apiGroup": RBAC_GROUP}) if subject.get("kind") in ("User", "Group") else subject
 
 
 class RoleStrategy(Strategy):
     """The rules of Roles and ClusterRoles."""
 
-    def name_problems(self, name: str) -> Problems:
+    def validate_name(self, name: str) -> Problems:
         """Any name that fits into a path, such as `system:node`."""
         return path_segment(name)
 
@@ -70,7 +70,7 @@ class RoleStrategy(Strategy):
 class RoleBindingStrategy(Strategy):
     """The rules of RoleBindings and ClusterRoleBindings."""
 
-    def name_problems(self, name: str) -> Problems:
+    def validate_name(self, name: str) -> Problems:
         """Any name that fits into a path, such as `system:node`."""
         return path_segment(name)
 
@@ -129,7 +129,7 @@ def _binding_cells(binding: Object, _now: Moment) -> list[Any]:
     return [f"{role.get('kind', '')}/{role.get('name', '')}", *texts]
 
 
-ROLE = Kind(writes(rules=None), RoleStrategy)
+ROLE = Kind(always_serialized(rules=None), RoleStrategy)
 ROLE_BINDING = Kind(
     default_role_binding,
     RoleBindingStrategy,

@@ -8,40 +8,47 @@ from __future__ import annotations
 from typing import Any, ClassVar
 
 from kubesim.api.stored import Object
-from kubesim.apiserver.decoding import at, completed, each_at, filled, made_at, writes
+from kubesim.apiserver.defaulting import (
+    add_missing_fields,
+    always_serialized,
+    fill_defaults,
+    map_field,
+    map_field_items,
+    map_field_or_empty,
+)
 from kubesim.apiserver.kinds.columns import AGE, NAME, NAME_AND_AGE, Column, Kind, Moment, Printer, spec_of, status_of
-from kubesim.apiserver.registry.strategy import ReturnedStrategy
+from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy
 
 
-class ResourceSliceStrategy(ReturnedStrategy):
+class ResourceSliceStrategy(ReturnDeletedStrategy):
     """The rules of ResourceSlices."""
 
-    field_label_refusal: ClassVar[str] = "field label not supported for resource.k8s.io/v1, Kind=ResourceSlice: {}"
+    field_label_error: ClassVar[str] = "field label not supported for resource.k8s.io/v1, Kind=ResourceSlice: {}"
 
 
 def default_resource_claim(obj: Object) -> Object:
     """A ResourceClaim: each request is for one device."""
-    return completed(at(obj, "spec", _claim_spec), {"status": {}})
+    return add_missing_fields(map_field(obj, "spec", _claim_spec), {"status": {}})
 
 
 def default_resource_claim_template(obj: Object) -> Object:
     """A ResourceClaimTemplate."""
-    obj = at(obj, "spec", lambda spec: at(spec, "spec", _claim_spec))
-    return at(obj, "spec", lambda spec: completed(spec, {"metadata": {}}))
+    obj = map_field(obj, "spec", lambda spec: map_field(spec, "spec", _claim_spec))
+    return map_field(obj, "spec", lambda spec: add_missing_fields(spec, {"metadata": {}}))
 
 
 def _claim_spec(spec: Object) -> Object:
-    return made_at(spec, "devices", lambda devices: each_at(devices, "requests", _request))
+    return map_field_or_empty(spec, "devices", lambda devices: map_field_items(devices, "requests", _request))
 
 
 def _request(request: Object) -> Object:
-    request = at(request, "exactly", _exact)
-    return each_at(request, "firstAvailable", _exact)
+    request = map_field(request, "exactly", _exact)
+    return map_field_items(request, "firstAvailable", _exact)
 
 
 def _exact(part: Object) -> Object:
-    part = filled(part, {"allocationMode": "ExactCount"})
-    return filled(part, {"count": 1}) if part["allocationMode"] == "ExactCount" else part
+    part = fill_defaults(part, {"allocationMode": "ExactCount"})
+    return fill_defaults(part, {"count": 1}) if part["allocationMode"] == "ExactCount" else part
 
 
 def _resource_claim(claim: Object, _now: Moment) -> list[Any]:
@@ -64,9 +71,11 @@ def _resource_slice(resource_slice: Object, _now: Moment) -> list[Any]:
     return [spec.get("nodeName", ""), spec.get("driver", ""), pool]
 
 
-DEVICE_CLASS = Kind(writes(spec={}), ReturnedStrategy, NAME_AND_AGE)
-RESOURCE_CLAIM = Kind(default_resource_claim, ReturnedStrategy, Printer((NAME, Column("State"), AGE), _resource_claim))
-RESOURCE_CLAIM_TEMPLATE = Kind(default_resource_claim_template, ReturnedStrategy, NAME_AND_AGE)
+DEVICE_CLASS = Kind(always_serialized(spec={}), ReturnDeletedStrategy, NAME_AND_AGE)
+RESOURCE_CLAIM = Kind(
+    default_resource_claim, ReturnDeletedStrategy, Printer((NAME, Column("State"), AGE), _resource_claim)
+)
+RESOURCE_CLAIM_TEMPLATE = Kind(default_resource_claim_template, ReturnDeletedStrategy, NAME_AND_AGE)
 RESOURCE_SLICE = Kind(
     strategy=ResourceSliceStrategy,
     printer=Printer((NAME, Column("Node"), Column("Driver"), Column("Pool"), AGE), _resource_slice),

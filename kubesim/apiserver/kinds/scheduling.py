@@ -10,7 +10,7 @@ from typing import Any
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid, not_supported
-from kubesim.apiserver.decoding import filled
+from kubesim.apiserver.defaulting import fill_defaults
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer
 from kubesim.apiserver.registry.strategy import Strategy
 
@@ -21,7 +21,7 @@ PREEMPTION_POLICIES = ("PreemptLowerPriority", "Never")
 
 def default_priority_class(obj: Object) -> Object:
     """A PriorityClass."""
-    return filled(obj, {"preemptionPolicy": "PreemptLowerPriority"})
+    return fill_defaults(obj, {"preemptionPolicy": "PreemptLowerPriority"})
 
 
 class PriorityClassStrategy(Strategy):

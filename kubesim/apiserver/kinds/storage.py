@@ -12,9 +12,9 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, each, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import qualified_name
-from kubesim.apiserver.decoding import completed, filled, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, class_name, spec_of, status_of
-from kubesim.apiserver.registry.strategy import ReturnedStrategy, Strategy
+from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy, Strategy
 
 _DRIVER: Object = {
     "attachRequired": True,
@@ -33,17 +33,17 @@ IS_DEFAULT = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.
 
 def default_storage_class(obj: Object) -> Object:
     """A StorageClass."""
-    return filled(obj, {"reclaimPolicy": "Delete", "volumeBindingMode": "Immediate"})
+    return fill_defaults(obj, {"reclaimPolicy": "Delete", "volumeBindingMode": "Immediate"})
 
 
 def default_volume_attachment(obj: Object) -> Object:
     """A VolumeAttachment."""
-    return made_at(obj, "status", lambda status: completed(status, {"attached": False}))
+    return map_field_or_empty(obj, "status", lambda status: add_missing_fields(status, {"attached": False}))
 
 
 def default_csi_driver(obj: Object) -> Object:
     """A CSIDriver."""
-    return made_at(obj, "spec", lambda spec: filled(spec, _DRIVER))
+    return map_field_or_empty(obj, "spec", lambda spec: fill_defaults(spec, _DRIVER))
 
 
 class StorageClassStrategy(Strategy):
@@ -75,7 +75,7 @@ class StorageClassStrategy(Strategy):
         return problems
 
 
-class VolumeAttachmentStrategy(ReturnedStrategy):
+class VolumeAttachmentStrategy(ReturnDeletedStrategy):
     """The rules of VolumeAttachments."""
 
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
@@ -156,7 +156,7 @@ VOLUME_ATTACHMENT = Kind(
     ),
 )
 VOLUME_ATTRIBUTES_CLASS = Kind(
-    strategy=ReturnedStrategy, printer=Printer((NAME, Column("DriverName"), AGE), _attributes_class)
+    strategy=ReturnDeletedStrategy, printer=Printer((NAME, Column("DriverName"), AGE), _attributes_class)
 )
 CSI_DRIVER = Kind(
     default_csi_driver,
@@ -175,5 +175,5 @@ CSI_DRIVER = Kind(
         _driver,
     ),
 )
-CSI_NODE = Kind(strategy=ReturnedStrategy, printer=Printer((NAME, Column("Drivers", "integer"), AGE), _csi_node))
+CSI_NODE = Kind(strategy=ReturnDeletedStrategy, printer=Printer((NAME, Column("Drivers", "integer"), AGE), _csi_node))
 CSI_STORAGE_CAPACITY = Kind(printer=Printer((NAME, Column("StorageClassName"), Column("Capacity")), _capacity))

@@ -1,1 +1,1 @@
-"""The generic registry: every verb for every kind, and the strategies in which kinds differ."""
+"""The generic registry: implements every verb for all kinds. What differs between kinds is in their strategies."""

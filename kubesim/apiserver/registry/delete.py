@@ -1,6 +1,6 @@
-"""DELETE, of one object or of all that match.
+"""Handles delete and deletecollection.
 
-The decision is in delete_plan.py; here it is carried out, and taken again if the object changed meanwhile.
+delete_plan.py decides what a delete does. This module applies that plan, and retries if the object changed meanwhile.
 Upstream: Store.Delete and Store.DeleteCollection in k8s.io/apiserver/pkg/registry/generic/registry.
 """
 
@@ -19,7 +19,7 @@ from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.registry.delete_plan import DeleteOptions
 from kubesim.apiserver.registry.get import list_objects
-from kubesim.apiserver.registry.registry import Registry, unsaved
+from kubesim.apiserver.registry.registry import Registry, dry_run_result
 from kubesim.apiserver.storage import OutdatedError
 
 ATTEMPTS_MAX = 5
@@ -28,18 +28,18 @@ POLICIES = ("Background", "Foreground", "Orphan")
 
 
 async def delete(registry: Registry, context: RequestContext) -> Response:
-    """Deletes or marks one object. Answers with the object if it still exists, else with a Status."""
+    """Deletes one object or marks it for deletion. Returns the object if it still exists, otherwise a Status."""
     return await delete_with(registry, context, context.request.body)
 
 
 async def delete_with(registry: Registry, context: RequestContext, options: Any) -> Response:
-    """Deletes one object with these options instead of the request's body."""
-    return await _delete_key(registry, context, registry.key(context), _options(options))
+    """Deletes one object with the given DeleteOptions instead of the request body."""
+    return await _delete_key(registry, context, registry.key(context), _parse_options(options))
 
 
 async def delete_collection(registry: Registry, context: RequestContext) -> Response:
     """Deletes all objects that match the selectors, one after another."""
-    options = _options(context.request.body)
+    options = _parse_options(context.request.body)
     listed = await list_objects(registry, context)
     for stored in listed.items:
         try:
@@ -59,35 +59,37 @@ async def _delete_key(registry: Registry, context: RequestContext, key: str, opt
         if current is None:
             raise not_found(registry.resource, key.rpartition("/")[2])
         try:
-            return await _carry_out(registry, context, current, options)
+            return await _apply_plan(registry, context, current, options)
         except OutdatedError as error:
-            current, is_fresh = error.actual, True
+            current = error.actual
+            is_fresh = True
         except ApiError:
             if is_fresh or (actual := await storage.get(key)) is current:
                 raise
-            current, is_fresh = actual, True
+            current = actual
+            is_fresh = True
     raise conflict(registry.resource, key.rpartition("/")[2])
 
 
-async def _carry_out(registry: Registry, context: RequestContext, current: Stored, options: DeleteOptions) -> Response:
+async def _apply_plan(registry: Registry, context: RequestContext, current: Stored, options: DeleteOptions) -> Response:
     registry.admission.validate_deletion(context, current)
-    await registry.admission.validate_deletion_remotely(context, current)
+    await registry.admission.call_deletion_webhooks(context, current)
     plan = registry.strategy.plan_deletion(current.object, options, context.sim.clock)
-    is_dry = context.request.options.dry_run or "All" in options.dry_run
+    dry_run = context.request.options.dry_run or "All" in options.dry_run
     if plan.update is not None:
         update = {**plan.update, "metadata": dict(plan.update["metadata"])}
-        current = unsaved(update) if is_dry else await registry.storage.update(current, update, context)
+        current = dry_run_result(update) if dry_run else await registry.storage.update(current, update, context)
     if not plan.removes:
         return Response(200, current)
-    if not is_dry:
+    if not dry_run:
         current = await registry.storage.delete(current, context)
         registry.strategy.release(current.object, None)
     if registry.strategy.returns_deleted:
         return Response(200, current)
-    return Response(200, status=_success(registry.resource, current))
+    return Response(200, status=_success_status(registry.resource, current))
 
 
-def _success(resource: Resource, stored: Stored) -> dict[str, Any]:
+def _success_status(resource: Resource, stored: Stored) -> dict[str, Any]:
     details = {"name": stored.name, "group": resource.group, "kind": resource.plural, "uid": stored.uid}
     return {
         "kind": "Status",
@@ -98,7 +100,7 @@ def _success(resource: Resource, stored: Stored) -> dict[str, Any]:
     }
 
 
-def _options(body: Any) -> DeleteOptions:
+def _parse_options(body: Any) -> DeleteOptions:
     if not body:
         return DeleteOptions()
     try:
@@ -109,6 +111,6 @@ def _options(body: Any) -> DeleteOptions:
     if policy and policy not in POLICIES:
         raise invalid(DELETE_OPTIONS, "", [not_supported("propagationPolicy", policy, (*POLICIES, "nil"))])
     if policy and options.orphan_dependents is not None:
-        words = "orphanDependents and deletionPropagation cannot be both set"
-        raise invalid(DELETE_OPTIONS, "", [invalid_field("propagationPolicy", policy, words)])
+        message = "orphanDependents and deletionPropagation cannot be both set"
+        raise invalid(DELETE_OPTIONS, "", [invalid_field("propagationPolicy", policy, message)])
     return options

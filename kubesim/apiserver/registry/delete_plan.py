@@ -1,9 +1,9 @@
-"""What a DELETE does to an object: a pure decision from the object, the options and the time.
+"""Decides what a delete does to an object. A pure function of the object, the DeleteOptions and the time.
 
-Three things can keep a deleted object alive: a grace period (Pods), its finalizers, and the finalizers that
-the propagation policy adds (`foregroundDeletion` until its dependents are gone, `orphan` until they are set
-free). Such an object is only *marked*: deletionTimestamp is set. It ends with the update that takes away the
-last reason, or with a second DELETE without grace, which the kubelet sends when the containers have ended.
+An object is not removed immediately if it has a grace period (Pods) or finalizers. The propagation policy can add a
+finalizer: `foregroundDeletion` waits until the dependents are deleted, and `orphan` until their ownerReferences are
+removed. In these cases the delete only sets deletionTimestamp. The object is removed by the update that removes its
+last finalizer, or by a second delete with a grace period of 0, which the kubelet sends once the containers stop.
 
 Upstream: rest.BeforeDelete, Store.updateForGracefulDeletionAndFinalizers, markAsDeleting.
 """
@@ -31,13 +31,13 @@ class DeleteOptions(msgspec.Struct, frozen=True, rename="camel"):
 
     grace_period_seconds: int | None = None
     propagation_policy: str = ""
-    orphan_dependents: bool | None = None  # What the policy was before it had a name.
+    orphan_dependents: bool | None = None  # Deprecated in favor of propagationPolicy.
     preconditions: dict[str, str] = {}
     dry_run: tuple[str, ...] = ()
 
 
 class Deletion(msgspec.Struct, frozen=True):
-    """First write `update` if there is one; then remove the object if `removes`."""
+    """A deletion plan: write `update` if it is set, then remove the object if `removes` is true."""
 
     update: Object | None
     removes: bool
@@ -49,28 +49,28 @@ NOTHING_TO_DO = Deletion(None, removes=False)
 def plan_deletion(
     resource: Resource, obj: Object, options: DeleteOptions, clock: Clock, *, grace: int | None, orphans: bool
 ) -> Deletion:
-    """Decides; ConflictError if the preconditions do not hold.
+    """Plans a deletion. Raises ConflictError if a precondition fails.
 
-    `grace` is how long the object may go on, None for a kind without grace; `orphans` whether its dependents
-    are set free when no policy is given.
+    `grace` is the grace period in seconds, or None for a kind without graceful deletion. `orphans` is whether
+    dependents are orphaned when the request has no propagation policy.
     """
     metadata = obj["metadata"]
     _check_preconditions(resource, metadata, options)
-    finalizers = _finalizers(metadata, options, orphans=orphans)
+    finalizers = _deletion_finalizers(metadata, options, orphans=orphans)
     pending = metadata.get("deletionGracePeriodSeconds")
     changes: dict[str, Any] = {}
     if grace is not None and "deletionTimestamp" not in metadata:
-        changes = _mark(metadata, _in_seconds(clock, grace), grace)
-    elif grace is not None and pending:  # Only a shorter grace can still be asked for.
+        changes = _mark_as_deleting(metadata, _timestamp_after(clock, grace), grace)
+    elif grace is not None and pending:  # A repeated delete can only shorten the grace period.
         requested = options.grace_period_seconds
         if requested is None or requested >= pending:
             return NOTHING_TO_DO
         grace = requested if requested >= 0 else 1
-        changes = {"deletionTimestamp": _in_seconds(clock, grace), "deletionGracePeriodSeconds": grace}
+        changes = {"deletionTimestamp": _timestamp_after(clock, grace), "deletionGracePeriodSeconds": grace}
     else:
         grace = None
     if grace is None and finalizers:
-        changes = _mark(metadata, metadata.get("deletionTimestamp") or clock.timestamp(), 0)
+        changes = _mark_as_deleting(metadata, metadata.get("deletionTimestamp") or clock.timestamp(), 0)
     if finalizers != (metadata.get("finalizers") or []):
         changes["finalizers"] = finalizers or None
     update = with_fields(obj, changes, "metadata") if changes else obj
@@ -78,8 +78,10 @@ def plan_deletion(
 
 
 def _check_preconditions(resource: Resource, metadata: Object, options: DeleteOptions) -> None:
-    kind, name = resource.kind, metadata["name"]
-    uid, version = options.preconditions.get("uid"), options.preconditions.get("resourceVersion")
+    kind = resource.kind
+    name = metadata["name"]
+    uid = options.preconditions.get("uid")
+    version = options.preconditions.get("resourceVersion")
     why = ""
     if uid and uid != metadata["uid"]:
         why = (
@@ -96,8 +98,8 @@ def _check_preconditions(resource: Resource, metadata: Object, options: DeleteOp
         raise ConflictError(message, {"name": name, "group": resource.group, "kind": kind})
 
 
-def _finalizers(metadata: Object, options: DeleteOptions, *, orphans: bool) -> list[str]:
-    """The finalizers with those of the propagation policy put in or taken out."""
+def _deletion_finalizers(metadata: Object, options: DeleteOptions, *, orphans: bool) -> list[str]:
+    """Returns the finalizers, with `orphan` or `foregroundDeletion` added or removed as the policy requires."""
     old: list[str] = metadata.get("finalizers") or []
     wanted = _policy_finalizer(old, options, orphans=orphans)
     if (wanted in old) == bool(wanted) and not any(f in old for f in (ORPHAN, FOREGROUND) if f != wanted):
@@ -107,7 +109,7 @@ def _finalizers(metadata: Object, options: DeleteOptions, *, orphans: bool) -> l
 
 
 def _policy_finalizer(old: list[str], options: DeleteOptions, *, orphans: bool) -> str:
-    """The finalizer that the policy asks for; "" for a deletion in the background."""
+    """Returns the finalizer of the propagation policy, or "" for background deletion."""
     if options.orphan_dependents is not None:
         return ORPHAN if options.orphan_dependents else ""
     if options.propagation_policy:
@@ -118,14 +120,14 @@ def _policy_finalizer(old: list[str], options: DeleteOptions, *, orphans: bool) 
     return ORPHAN if orphans else ""
 
 
-def _mark(metadata: Object, timestamp: str, grace: int) -> dict[str, Any]:
-    """The fields that say "is being deleted". The first mark is a new generation: something else is wanted now."""
+def _mark_as_deleting(metadata: Object, timestamp: str, grace: int) -> dict[str, Any]:
+    """Returns the metadata that marks an object as deleting. The first mark also increments the generation."""
     changes: dict[str, Any] = {"deletionTimestamp": timestamp, "deletionGracePeriodSeconds": grace}
     if "deletionTimestamp" not in metadata and metadata.get("generation"):
         changes["generation"] = metadata["generation"] + 1
     return changes
 
 
-def _in_seconds(clock: Clock, seconds: int) -> str:
+def _timestamp_after(clock: Clock, seconds: int) -> str:
     moment = datetime.fromisoformat(clock.timestamp()) + bounded_duration(seconds)
     return moment.strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -1,24 +1,19 @@
-"""GET: one object, or a list at a revision, page by page.
+"""Handles get and list, including pagination.
 
-Which revision a list shows is the client's choice. Without a resourceVersion: the latest, so the watch cache
-first catches up with etcd. "0": whatever the cache has. "Not older than N": the cache, once it has seen N.
-Exactly N, or a later page of a list that began at N: etcd's history, as long as it is not compacted.
+A list's resourceVersion decides where it is served from:
 
-A continue token says where the next page begins, in a text that clients only pass on. One that a client made up is
-refused in the words of Go's decoders.
+- Unset (most recent): the watch cache, after it has caught up with etcd.
+- "0" (any): the watch cache as it is.
+- N with NotOlderThan: the watch cache, once it has reached N.
+- N with Exact, or a later page of a list that started at N: etcd's history, unless N has been compacted.
 
-Upstream: GetList in k8s.io/apiserver/pkg/storage/cacher and .../etcd3, and .../continue.go. Left out: that the key of a
-token may not leave its prefix, for ours has none.
+Upstream: GetList in k8s.io/apiserver/pkg/storage/cacher and k8s.io/apiserver/pkg/storage/etcd3.
 """
 
 from __future__ import annotations
 
 import asyncio
-import base64
-import re
 from collections.abc import Sequence
-
-import orjson
 
 from kubesim.api.errors import ApiError, BadRequestError, ExpiredError, ServerTimeoutError, invalid, not_found
 from kubesim.api.resources import Resource
@@ -26,17 +21,23 @@ from kubesim.api.stored import Stored
 from kubesim.api.validation.field import forbidden, not_supported
 from kubesim.api.wire import Options, Response
 from kubesim.apiserver.access import RequestContext
+from kubesim.apiserver.registry.continue_token import (
+    decode_continue,
+    encode_continue,
+)
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.selection import Selection
+from kubesim.apiserver.selection import SelectionPredicate
 from kubesim.etcd.errors import CompactedError, FutureRevisionError
 from kubesim.sim import next_turn
 
-EXACT, NOT_OLDER_THAN = "Exact", "NotOlderThan"
+EXACT = "Exact"
+NOT_OLDER_THAN = "NotOlderThan"
 MATCH = "resourceVersionMatch"
 LIST_OPTIONS = Resource("meta.k8s.io", "v1", "ListOptions", "")
-VERSION_MAX, VERSION_DIGITS_MAX = (1 << 64) - 1, 20
+VERSION_MAX = (1 << 64) - 1
+VERSION_DIGITS_MAX = 20
 PAGE_KEYS_MIN = 100
-LATEST = -1  # In a token: whatever is there then.
+LATEST = -1  # In a continue token: continue at the latest revision.
 FRESHNESS_WAIT_SECONDS = 3.0
 TURNS_MAX = 100
 CONTINUE_EXPIRED = (
@@ -48,16 +49,8 @@ CONTINUE_EXPIRED = (
 LIST_EXPIRED = "The resourceVersion for the provided list is too old."
 
 
-VERSION = "meta.k8s.io/v1"
-INVALID = "continue key is not valid"
-ALPHABET = re.compile(r"[A-Za-z0-9_-]*")
-QUANTUM = 4  # Characters that stand for three bytes; one alone stands for nothing.
-# What a JSON value may begin with; a word must go on as it began.
-WORDS = {"t": "true", "f": "false", "n": "null"}
-
-
 async def get(registry: Registry, context: RequestContext) -> Response:
-    """One object, from etcd; with resourceVersion "0" from the cache."""
+    """Reads one object from etcd, or from the watch cache if resourceVersion is "0"."""
     key = registry.key(context)
     if context.request.options.resource_version == "0":
         stored = registry.cache.state.get(key)
@@ -69,41 +62,43 @@ async def get(registry: Registry, context: RequestContext) -> Response:
 
 
 async def list_objects(registry: Registry, context: RequestContext) -> Response:
-    """All objects that match, in the order of their keys."""
-    request, options = context.request, context.request.options
-    selection = Selection(registry.resource, request.namespace, options, registry.strategy.field_label_refusal)
-    _check(options)
+    """Lists the objects that match the selectors, sorted by key."""
+    request = context.request
+    options = context.request.options
+    selection = SelectionPredicate(registry.resource, request.namespace, options, registry.strategy.field_label_error)
+    _validate_list_options(options)
     if options.continue_:
         return await _next_page(registry, selection, options)
-    version = parse_version(options.resource_version, "invalid resource version: ")
+    version = parse_resource_version(options.resource_version, "invalid resource version: ")
     match = options.resource_version_match
     if version and (match == EXACT or (options.limit > 0 and not match)):
         return await _history_page(registry, selection, options, version, "")
-    await catch_up(registry, options.resource_version)
-    # As upstream: who takes any state gets all of it, whatever the limit.
+    await wait_until_fresh(registry, options.resource_version)
+    # As upstream, a list with resourceVersion "0" ignores the limit.
     return _cached_page(registry, selection, options.limit if options.resource_version != "0" else 0)
 
 
-async def catch_up(registry: Registry, resource_version: str) -> None:
-    """Waits until the cache is as new as the client asks."""
-    cache, version = registry.cache, parse_version(resource_version)
+async def wait_until_fresh(registry: Registry, resource_version: str) -> None:
+    """Waits until the watch cache has reached `resource_version`, or etcd's current revision if that is empty."""
+    cache = registry.cache
+    version = parse_resource_version(resource_version)
     if resource_version == "":
         version = await registry.storage.revision()
     if version <= cache.revision:
         return
     try:
         async with asyncio.timeout(FRESHNESS_WAIT_SECONDS):
-            await cache.wait_for(version)
+            await cache.wait_until_fresh(version)
     except TimeoutError:
-        if not await _has_come(registry, version):
-            raise too_large(version, cache.revision) from None
+        if not await _reaches_revision_soon(registry, version):
+            raise too_large_resource_version_error(version, cache.revision) from None
 
 
-async def _has_come(registry: Registry, version: int) -> bool:
-    """Whether the cache reaches the revision within a few turns of the loop.
+async def _reaches_revision_soon(registry: Registry, version: int) -> bool:
+    """Whether the cache reaches the revision within a few more iterations of the event loop.
 
-    On a clock that runs 10,000 times as fast as the wall's, three seconds are a third of a millisecond: less than
-    the loop takes to pass the news on. So it gets some turns more, which take no time.
+    At 10,000 times real speed, the three-second timeout lasts 0.3 ms, which is less than the loop needs to deliver the
+    event. The extra iterations take no virtual time.
     """
     for _ in range(TURNS_MAX):
         if version <= registry.cache.revision:
@@ -112,15 +107,15 @@ async def _has_come(registry: Registry, version: int) -> bool:
     return False
 
 
-def too_large(version: int, current: int) -> ServerTimeoutError:
+def too_large_resource_version_error(version: int, current: int) -> ServerTimeoutError:
     """The error for a revision in the future."""
     message = f"Too large resource version: {version}, current: {current}"
     causes = [{"reason": "ResourceVersionTooLarge", "message": "Too large resource version"}]
     return ServerTimeoutError(message, {"causes": causes, "retryAfterSeconds": 1})
 
 
-def parse_version(resource_version: str, prefix: str = "") -> int:
-    """A resourceVersion as a number, 0 when none is given."""
+def parse_resource_version(resource_version: str, prefix: str = "") -> int:
+    """Parses a resourceVersion. An empty one is 0."""
     if not resource_version:
         return 0
     problem = ""
@@ -129,13 +124,14 @@ def parse_version(resource_version: str, prefix: str = "") -> int:
     elif len(resource_version) > VERSION_DIGITS_MAX or int(resource_version) > VERSION_MAX:
         problem = "value out of range"
     if problem:
-        words = f'Invalid value: "{resource_version}": strconv.ParseUint: parsing "{resource_version}": {problem}'
-        raise BadRequestError(f"{prefix}resourceVersion: {words}")
+        message = f'Invalid value: "{resource_version}": strconv.ParseUint: parsing "{resource_version}": {problem}'
+        raise BadRequestError(f"{prefix}resourceVersion: {message}")
     return int(resource_version)
 
 
-def _check(options: Options) -> None:
-    match, version = options.resource_version_match, options.resource_version
+def _validate_list_options(options: Options) -> None:
+    match = options.resource_version_match
+    version = options.resource_version
     problems = []
     if match and not version:
         problems.append(forbidden(MATCH, f"{MATCH} is forbidden unless resourceVersion is provided"))
@@ -153,10 +149,11 @@ def _check(options: Options) -> None:
         raise BadRequestError("specifying resource version is not allowed when using continue")
 
 
-def _cached_page(registry: Registry, selection: Selection, limit: int) -> Response:
-    cache, matches = registry.cache, selection.matches
+def _cached_page(registry: Registry, selection: SelectionPredicate, limit: int) -> Response:
+    cache = registry.cache
+    matches = selection.matches
     items: Sequence[Stored] = ()
-    if (key := selection.only_key()) is None:
+    if (key := selection.matches_single()) is None:
         items = cache.candidates(selection.namespace, selection.index_key)
     elif key in cache.state:
         items = [cache.state[key]]
@@ -166,112 +163,58 @@ def _cached_page(registry: Registry, selection: Selection, limit: int) -> Respon
         return Response(200, items=items, revision=cache.revision)
     page = items[:limit]
     remaining = len(items) - limit if matches is None else None
-    token = continue_token(cache.revision, _after(page[-1].key, selection.namespace))
+    token = encode_continue(cache.revision, _next_key(page[-1].key, selection.namespace))
     return Response(200, items=page, revision=cache.revision, continue_=token, remaining_item_count=remaining)
 
 
-async def _next_page(registry: Registry, selection: Selection, options: Options) -> Response:
+async def _next_page(registry: Registry, selection: SelectionPredicate, options: Options) -> Response:
     try:
-        version, start = continue_from(options.continue_)
+        version, start = decode_continue(options.continue_)
     except ValueError as error:
         raise BadRequestError(f"invalid continue token: {error}") from None
-    if version < 0:  # The client accepts that the rest is newer than the beginning.
+    if version < 0:  # The client accepts an inconsistent list.
         version = await registry.storage.revision()
     return await _history_page(registry, selection, options, version, start)
 
 
 async def _history_page(
-    registry: Registry, selection: Selection, options: Options, version: int, start: str
+    registry: Registry, selection: SelectionPredicate, options: Options, version: int, start: str
 ) -> Response:
-    """A page of the list as it was at `version`: etcd still knows, unless that was compacted."""
-    storage, matches, limit = registry.storage, selection.matches, max(0, options.limit)
+    """Reads one page of the list at revision `version` from etcd. Raises ExpiredError if it has been compacted."""
+    storage = registry.storage
+    matches = selection.matches
+    limit = max(0, options.limit)
     items: list[Stored] = []
-    page_keys = 0 if not limit else limit if matches is None else max(limit, PAGE_KEYS_MIN)
+    page_keys = limit
+    if limit and matches is not None:  # The selectors may drop most keys, so read more of them at a time.
+        page_keys = max(limit, PAGE_KEYS_MIN)
     while True:
         try:
             response = await storage.page(selection.namespace, start, page_keys, version)
         except CompactedError:
-            raise (expired_page(start) if options.continue_ else ExpiredError(LIST_EXPIRED)) from None
+            raise (expired_continue_error(start) if options.continue_ else ExpiredError(LIST_EXPIRED)) from None
         except FutureRevisionError:
-            raise too_large(version, await storage.revision()) from None
+            raise too_large_resource_version_error(version, await storage.revision()) from None
         for index, kv in enumerate(response.kvs):
-            stored = storage.handle(storage.key_of(kv.key), kv)
+            stored = storage.to_stored(storage.key_of(kv.key), kv)
             if matches is not None and not matches(stored.object):
                 continue
             items.append(stored)
             rest = len(response.kvs) - index - 1
             if limit and len(items) == limit and (rest or response.more):
                 remaining = response.count - index - 1 if matches is None else None
-                token = continue_token(version, _after(stored.key, selection.namespace))
+                token = encode_continue(version, _next_key(stored.key, selection.namespace))
                 return Response(200, items=items, revision=version, continue_=token, remaining_item_count=remaining)
         if not response.more:
             return Response(200, items=items, revision=version)
-        start = _after(storage.key_of(response.kvs[-1].key), selection.namespace)
+        start = _next_key(storage.key_of(response.kvs[-1].key), selection.namespace)
 
 
-def expired_page(start: str) -> ApiError:
-    """What a client gets whose list is too old, with a token for the rest as it is by then."""
-    return ExpiredError(CONTINUE_EXPIRED, continue_=continue_token(LATEST, start))
+def expired_continue_error(start: str) -> ApiError:
+    """The 410 error for a compacted continue token, with a new token that continues at the latest revision."""
+    return ExpiredError(CONTINUE_EXPIRED, continue_=encode_continue(LATEST, start))
 
 
-def _after(key: str, namespace: str) -> str:
-    """The smallest key that follows `key`, without the namespace that the request names anyway."""
+def _next_key(key: str, namespace: str) -> str:
+    """Returns the smallest key after `key`, relative to the request's namespace."""
     return key[len(namespace) + 1 if namespace else 0 :] + "\0"
-
-
-def continue_token(version: int, start: str) -> str:
-    """The text for a list at a revision, of which what comes before the key `start` has been shown."""
-    text = orjson.dumps({"v": VERSION, "rv": version, "start": start})
-    return base64.urlsafe_b64encode(text).decode().rstrip("=")
-
-
-def continue_from(token: str) -> tuple[int, str]:
-    """The revision and the key; ValueError says what is wrong with the token."""
-    good = ALPHABET.match(token)
-    length = good.end() if good else 0
-    if length < len(token) or length % QUANTUM == 1:
-        at = length if length < len(token) else length - 1
-        raise ValueError(f"{INVALID}: illegal base64 data at input byte {at}")
-    data = base64.urlsafe_b64decode(token + "=" * (-length % QUANTUM))
-    try:
-        found = orjson.loads(data)
-    except orjson.JSONDecodeError:
-        raise ValueError(f"{INVALID}: {_json_problem(data)}") from None
-    if not isinstance(found, dict) or found.get("v") != VERSION:
-        raise ValueError(f"{INVALID}: server does not recognize this encoded version {_quoted(found)}")
-    version, start = found.get("rv"), found.get("start")
-    if not isinstance(version, int) or version == 0:
-        raise ValueError(f"{INVALID}: incorrect encoded start resourceVersion (version {VERSION})")
-    if not isinstance(start, str) or not start:
-        raise ValueError(f"{INVALID}: encoded start key empty (version {VERSION})")
-    return version, start
-
-
-def _quoted(found: object) -> str:
-    version = found.get("v") if isinstance(found, dict) else ""
-    return f'"{version if isinstance(version, str) else ""}"'
-
-
-def _json_problem(data: bytes) -> str:
-    """How encoding/json words it: where the text stops being JSON, seen byte by byte."""
-    text = data.decode("latin-1").lstrip(" \t\r\n")
-    if not text:
-        return "unexpected end of JSON input"
-    first = text[0]
-    word = WORDS.get(first, "")
-    for index in range(1, len(word)):
-        if index >= len(text):
-            return "unexpected end of JSON input"
-        if text[index] != word[index]:
-            return f"invalid character {_character(text[index])} in literal {word} (expecting '{word[index]}')"
-    if first in '{["-0123456789':
-        return "unexpected end of JSON input"
-    return f"invalid character {_character(first)} looking for beginning of value"
-
-
-def _character(character: str) -> str:
-    if character in "'\"":
-        return {"'": "'\\''", '"': "'\"'"}[character]
-    if character.isprintable():
-        return f"'{character}'"
-    return f"'\\x{ord(character):02x}'" if character.isascii() else f"'\\u{ord(character):04x}'"

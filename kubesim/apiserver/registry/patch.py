@@ -1,10 +1,10 @@
-"""PATCH: applies a JSON patch, a merge patch or a strategic merge patch to the object as it is, or a configuration.
+"""Handles PATCH: JSON patch, merge patch, strategic merge patch and server-side apply.
 
-A patch has only what is to change, so nothing is lost if another client changes another field at the same
-time: when the write comes too late, the patch is applied again to the newer object. Server-side apply
-(`kubesim.apiserver.managed_fields.applying`) also creates the object if there is none.
+A patch contains only the fields to change, so it does not overwrite concurrent changes to other fields: if the write
+conflicts, the patch is applied again to the newer object. Server-side apply
+(`kubesim.apiserver.managed_fields.applying`) also creates the object if it does not exist.
 
-Left out: who applies what does not exist is not asked whether he may create.
+Left out: an apply that creates an object is not additionally authorized for the verb create.
 Upstream: k8s.io/apiserver/pkg/endpoints/handlers/patch.go.
 """
 
@@ -32,7 +32,7 @@ from kubesim.apiserver.managed_fields.applying import apply as apply_configurati
 from kubesim.apiserver.managed_fields.applying import described
 from kubesim.apiserver.registry.create import create_applied
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.update import Finish, change, finish_status_update, finish_update
+from kubesim.apiserver.registry.update import BeforeUpdate, before_status_update, before_update, guaranteed_update
 
 PATCH_TYPES = (JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH, APPLY_PATCH)
 CUSTOM_PATCH_TYPES = (JSON_PATCH, MERGE_PATCH, APPLY_PATCH)
@@ -42,30 +42,36 @@ PATCH_OPTIONS = Resource("meta.k8s.io", "v1", "PatchOptions", "")
 async def patch(registry: Registry, context: RequestContext) -> Response:
     """PATCH of the main resource."""
     if context.request.patch_type == APPLY_PATCH:
-        return await _apply(registry, context)
-    return await patch_with(registry, context, finish_update)
+        return await _apply_or_create(registry, context)
+    return await patch_with(registry, context, before_update)
 
 
 async def patch_status(registry: Registry, context: RequestContext) -> Response:
     """PATCH of `/status`: changes of other fields are dropped."""
-    return await patch_with(registry, context, finish_status_update)
+    return await patch_with(registry, context, before_status_update)
 
 
-async def patch_with(registry: Registry, context: RequestContext, finish: Finish) -> Response:
-    """PATCH with a `finish` of its own, which completes the patched object."""
-    body, patch_type = context.request.body, context.request.patch_type
+async def patch_with(registry: Registry, context: RequestContext, finish: BeforeUpdate) -> Response:
+    """Handles a PATCH. `finish` admits and validates the patched object, and differs between subresources."""
+    body = context.request.body
+    patch_type = context.request.patch_type
     check_patch_type(patch_type, custom=registry.resource.custom)
     if patch_type == APPLY_PATCH:
-        context.owners_are_known = True
-        return await change(registry, context, lambda current: applied(registry, context, current.object), finish)
-    return await change(registry, context, lambda current: apply(registry, current, body, patch_type), finish)
+        context.managed_fields_updated = True
+        return await guaranteed_update(
+            registry, context, lambda current: server_side_apply(registry, context, current.object), finish
+        )
+    return await guaranteed_update(
+        registry, context, lambda current: apply_patch(registry, current, body, patch_type), finish
+    )
 
 
-async def _apply(registry: Registry, context: RequestContext) -> Response:
-    """Server-side apply: changes the object, or creates it."""
-    storage, key = registry.storage, registry.key(context)
+async def _apply_or_create(registry: Registry, context: RequestContext) -> Response:
+    """Server-side apply: updates the object, or creates it if it does not exist."""
+    storage = registry.storage
+    key = registry.key(context)
     if key not in storage.latest and await storage.get(key) is None:
-        obj = applied(registry, context, {})
+        obj = server_side_apply(registry, context, {})
         if uid := obj["metadata"].get("uid"):
             why = f"uid mismatch: the provided object specified uid {uid}, and no existing object was found"
             raise conflict(registry.resource, context.request.name, why)
@@ -75,32 +81,32 @@ async def _apply(registry: Registry, context: RequestContext) -> Response:
         except AlreadyExistsError:
             if await storage.get(key) is None:
                 raise
-    return await patch_with(registry, context, finish_update)
+    return await patch_with(registry, context, before_update)
 
 
-def applied(registry: Registry, context: RequestContext, live: Object) -> Object:
-    """The live object ({} if there is none) with the request's configuration applied."""
-    config = configuration(context)
+def server_side_apply(registry: Registry, context: RequestContext, live: Object) -> Object:
+    """Merges the applied configuration into the live object, which is {} if it does not exist."""
+    config = applied_configuration(context)
     obj = apply_configuration(registry.tracker, context, live, config)
     resource = registry.resource
     try:
         if not resource.custom:
             registry.decoder.schema.decode(*resource.gvk, obj, "Ignore")
     except DecodeError as error:
-        words = f"failed to convert new object ({described(config)}) to proper version ({resource.api_version})"
-        raise ApiError(f"{words}: {error.conversion}") from None
+        message = f"failed to convert new object ({described(config)}) to proper version ({resource.api_version})"
+        raise ApiError(f"{message}: {error.conversion}") from None
     _check_name(context, obj["metadata"])
     return obj
 
 
-def configuration(context: RequestContext) -> Object:
-    """The body of an apply, which must name its manager."""
+def applied_configuration(context: RequestContext) -> Object:
+    """Returns the body of an apply request, after checking that the request names a field manager."""
     body: Any = context.request.body
     if not context.request.options.field_manager:
         raise invalid(PATCH_OPTIONS, "", [required("fieldManager", "is required for apply patch")])
     if not isinstance(body, dict):
-        words = f"json: cannot unmarshal {json_type(body)} into Go value of type map[string]interface {{}}"
-        raise BadRequestError(f"error decoding YAML: {words}")
+        message = f"json: cannot unmarshal {json_type(body)} into Go value of type map[string]interface {{}}"
+        raise BadRequestError(f"error decoding YAML: {message}")
     return body
 
 
@@ -113,21 +119,21 @@ def _check_name(context: RequestContext, metadata: Object) -> None:
         raise BadRequestError("the namespace of the provided object does not match the namespace sent on the request")
 
 
-def apply(registry: Registry, current: Stored, body: Any, patch_type: str) -> Object:
-    """The object that the patch makes of `current`; nothing of `current` is changed."""
+def apply_patch(registry: Registry, current: Stored, body: Any, patch_type: str) -> Object:
+    """Returns the patched object, without modifying `current`."""
     if patch_type == JSON_PATCH:
         return apply_json_patch(current.object, body)
     if patch_type == MERGE_PATCH:
         return apply_merge_patch(current.object, body)
     patched = apply_strategic_merge_patch(current.object, body, registry.decoder.schema, registry.resource.gvk)
     if "kind" in body or "apiVersion" in body:
-        # The type is the path's: what the patch says of it is not even looked at.
+        # The URL determines the type; kind and apiVersion in the patch are ignored.
         patched |= {"kind": registry.resource.kind, "apiVersion": registry.resource.api_version}
     return patched
 
 
 def check_patch_type(patch_type: str, *, custom: bool = False) -> None:
-    """UnsupportedMediaTypeError for an unknown kind of patch; custom objects have no merge keys for strategic ones."""
+    """Raises UnsupportedMediaTypeError for an unknown patch type, or a strategic merge patch of a custom resource."""
     accepted = CUSTOM_PATCH_TYPES if custom else PATCH_TYPES
     if patch_type not in accepted:
         raise UnsupportedMediaTypeError(

@@ -1,7 +1,8 @@
-"""One resource in the server: its strategy, its storage, its watch cache and its admission chain.
+"""The registry of one resource: its strategy, decoder, admission chain, storage and watch cache.
 
-The verbs are functions over it, one module each: creation, change (update and patch), deletion, listing,
-watching. Upstream: genericregistry.Store in k8s.io/apiserver/pkg/registry/generic/registry.
+The verbs are functions that take a `Registry`: create.py, update.py, patch.py, delete.py, get.py and watch.py.
+
+Upstream: genericregistry.Store in k8s.io/apiserver/pkg/registry/generic/registry.
 """
 
 from __future__ import annotations
@@ -26,47 +27,47 @@ from kubesim.sim import Simulation
 
 
 class Peers(Protocol):
-    """The other resources of the same server."""
+    """Access to the other resources of the same API server."""
 
     def latest(self, resource: Resource, name: str, namespace: str = "") -> Stored | None:
-        """The newest revision of an object that the server knows of."""
+        """Returns the latest revision of an object that the server has seen."""
         ...
 
     def all_latest(self, resource: Resource) -> Collection[Stored]:
-        """The same of all objects of a resource."""
+        """Returns the latest revisions of all objects of a resource."""
         ...
 
     async def replace(self, context: RequestContext, resource: Resource, current: Stored, obj: Object) -> Stored:
-        """Writes an object; ConflictError if `current` is not the newest any more."""
+        """Updates an object. Raises ConflictError if `current` is outdated."""
         ...
 
     async def catch_up(self) -> None:
-        """Waits until the resources that admission plugins read are as new as etcd."""
+        """Waits until the caches that admission plugins read have caught up with etcd."""
         ...
 
 
 class Converter(Protocol):
-    """Converts between the versions of a custom resource (see crd/conversion.py)."""
+    """Converts between the versions of a custom resource."""
 
     async def handle(self, handle: Handler, registry: Registry, context: RequestContext) -> Response:
-        """Answers a request in the version that it speaks; `registry` is that of the storage version."""
+        """Handles a request in the version that it names. `registry` is that of the storage version."""
         ...
 
     async def watch(self, registry: Registry, context: RequestContext, etcd: EtcdClient) -> WatchStream:
-        """A watch whose objects are converted, and selected as they are then."""
+        """Starts a watch whose objects are converted before the selectors are applied."""
         ...
 
 
 class CustomKind(msgspec.Struct, frozen=True):
-    """What a definition says of a custom resource as a whole."""
+    """The settings of a CRD that apply to all versions of its resource."""
 
     versions: dict[str, Registry]  # A registry for each served version. They share storage and cache.
     converter: Converter | None = None  # None if nothing but apiVersion differs between versions.
-    is_terminating: bool = False  # The definition is being deleted: no objects can be created.
+    is_terminating: bool = False  # The CRD is being deleted, so creates are rejected.
 
 
 class Registry:
-    """One resource as the server sees it."""
+    """Everything needed to serve one resource. With `shares`, it uses that registry's storage and watch cache."""
 
     def __init__(
         self,
@@ -92,7 +93,8 @@ class Registry:
             self.storage = Storage(sim, etcd, self.resource, strategy.lifetime_seconds)
             self.cache = WatchCache(self.resource, self.storage, etcd)
         else:
-            self.storage, self.cache = shares.storage, shares.cache
+            self.storage = shares.storage
+            self.cache = shares.cache
 
     def key(self, context: RequestContext) -> str:
         """The storage key of the object that a request names."""
@@ -100,8 +102,8 @@ class Registry:
         return f"{request.namespace}/{request.name}" if self.resource.namespaced else request.name
 
 
-def unsaved(obj: Object, revision: int = 0) -> Stored:
-    """The answer to a dry run: an object that was not written."""
+def dry_run_result(obj: Object, revision: int = 0) -> Stored:
+    """Wraps an object that a dry run did not store, for the response."""
     return Stored(revision, obj)
 
 

@@ -1,25 +1,19 @@
-"""A strategy has the rules of one kind, which the generic registry calls.
+"""The base class of strategies: the kind-specific rules that the generic registry calls.
 
-The registry (registry/registry.py) knows how to create, update and delete anything. A strategy says what a new
-object of its kind must look like, what a client may not set or change, and what is wrong with it. Most kinds
-are content with the answers below.
+The registry can create, update and delete objects of any kind. A strategy sets the fields that the server owns, resets
+the fields that a client may not change, and validates the object. Many kinds need only the defaults below.
 
-An object that is handed to `prepare_…` is the request's own copy down to its metadata: the strategy sets
-fields of these two dicts in place. Everything deeper is shared with other revisions and must be replaced,
-never changed.
+The object passed to a `prepare_for_…` method and its metadata are copies, which the strategy modifies in place.
+Everything nested deeper is shared with other revisions, and must be replaced instead of modified.
 
-Fields of features that are off in v1.36 are accepted and forgotten: a new object loses them, an old one keeps those
-that it had. That is how an upgraded cluster treats a feature behind a gate. Left out: such fields of
-statuses.
-
-Upstream: RESTCreateStrategy, RESTUpdateStrategy and RESTDeleteStrategy in k8s.io/apiserver/pkg/registry/rest,
-pkg/registry/GROUP/KIND/strategy.go for each kind; DropDisabledPodFields and its kin in pkg/api and pkg/registry.
+Upstream: RESTCreateStrategy, RESTUpdateStrategy and RESTDeleteStrategy in k8s.io/apiserver/pkg/registry/rest, and
+pkg/registry/GROUP/KIND/strategy.go for each kind.
 """
 
-# ruff: noqa: ARG002 (the answers of a plain kind do not depend on what is asked)
+# ruff: noqa: ARG002 (the default methods ignore their arguments)
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any, ClassVar, Self
 
@@ -28,53 +22,47 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import IMMUTABLE, Problems, invalid
 from kubesim.api.validation.metadata import dns_subdomain
-from kubesim.apiserver.decoding import at, each
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion, plan_deletion
-from kubesim.sim import Clock, Simulation
-
-Path = tuple[str, ...]
-Tree = dict[str, Any]  # Name → the tree below it, which is empty where a path ends.
-ITEMS = "[]"  # In a path: every item of the list.
-# ContainerStopSignals, ClusterTrustBundleProjection, PodCertificateRequest, GenericWorkload.
-POD_SPEC = (
-    "containers.[].lifecycle.stopSignal",
-    "initContainers.[].lifecycle.stopSignal",
-    "ephemeralContainers.[].lifecycle.stopSignal",
-    "volumes.[].projected.sources.[].clusterTrustBundle",
-    "volumes.[].projected.sources.[].podCertificate",
-    "schedulingGroup",
+from kubesim.apiserver.registry.disabled_fields import (
+    Path,
+    Tree,
+    disabled_field_paths,
+    drop_disabled_fields,
+    has_any_field,
+    path_tree,
 )
+from kubesim.sim import Clock, Simulation
 
 
 class Strategy:
-    """The rules of one kind; this class is the rules of a kind without any of its own."""
+    """The rules of one kind. The base class serves kinds that have no specific rules."""
 
     # PUT to a name that does not exist creates it.
     allow_create_on_update: ClassVar[bool] = False
-    # PUT without a resourceVersion overwrites whatever is there.
+    # PUT without a resourceVersion overwrites the current object.
     allow_unconditional_update: ClassVar[bool] = True
-    # A deletion without a policy keeps the dependents (batch/v1 Jobs and v1 ReplicationControllers, for history).
+    # A delete without a propagation policy orphans the dependents (Jobs and ReplicationControllers, for compatibility).
     orphans_by_default: ClassVar[bool] = False
-    # A client may bring the status along when it creates the object; else that begins empty.
+    # A create keeps the status that the client sends; otherwise the status is dropped.
     accepts_status: ClassVar[bool] = False
-    # How long an object lives after its last write; None: until it is deleted.
+    # The TTL of an object after its last write; None if it does not expire.
     lifetime_seconds: ClassVar[int | None] = None
     # Fields of `spec` that never change.
     immutable_spec_fields: ClassVar[tuple[str, ...]] = ()
-    # Where the spec of a Pod lies: `spec.template.spec`.
+    # The path of the kind's PodSpec, such as `spec.template.spec`.
     pod_spec: ClassVar[str] = ""
-    # Fields of features that are off in v1.36, beyond those of Pods: `spec.a.[].b`, where [] is every item of a list.
+    # Feature-gated fields to drop, besides those of the PodSpec: `spec.a.[].b`, where [] is every item of a list.
     disabled_fields: ClassVar[tuple[str, ...]] = ()
 
-    # Subresource ("" for the object itself) → more fields that a write to it cannot change, and so cannot own.
+    # Subresource ("" for the main resource) → additional fields that a write to it cannot change or own.
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {}
-    # Who is deleted at once is answered with the object as it last was, not with a Status.
+    # An immediate deletion returns the deleted object instead of a Status.
     returns_deleted: ClassVar[bool] = False
-    # Objects hold addresses or ports of the server: `allocate`, `release` and `follow` keep its pools.
+    # Objects hold ClusterIPs or NodePorts, which `allocate`, `release` and `sync_pools` manage.
     uses_pools: ClassVar[bool] = False
 
-    # The error for a field selector that the kind does not support, if it has its own; {} stands for the field.
-    field_label_refusal: ClassVar[str] = ""
+    # A kind-specific error message for an unsupported field selector; {} stands for the field.
+    field_label_error: ClassVar[str] = ""
 
     def __init__(self, resource: Resource) -> None:
         self.resource = resource
@@ -82,173 +70,116 @@ class Strategy:
 
     @cached_property
     def _disabled(self) -> tuple[Path, ...]:
-        return disabled_paths(self.pod_spec, self.disabled_fields)
+        return disabled_field_paths(self.pod_spec, self.disabled_fields)
 
     @cached_property
     def _disabled_tree(self) -> Tree:
-        return tree_of(self._disabled)
+        return path_tree(self._disabled)
 
     @classmethod
-    def of_server(cls, resource: Resource, sim: Simulation) -> Self:  # noqa: ARG003
-        """A new strategy for one server."""
+    def for_server(cls, resource: Resource, sim: Simulation) -> Self:  # noqa: ARG003
+        """Creates the strategy for one API server."""
         return cls(resource)
 
-    def name_problems(self, name: str) -> Problems:
-        """What is wrong with a name."""
+    def validate_name(self, name: str) -> Problems:
+        """Validates `metadata.name`. By default it must be a DNS subdomain."""
         return dns_subdomain(name)
 
     def prepare_for_create(self, obj: Object) -> None:
-        """Sets what the server decides. (The status has been dropped already, where it is a subresource.)"""
-        if has_any(obj, self._disabled_tree):
-            drop_disabled(obj, None, self._disabled)
+        """Sets the fields that the server owns. The status has already been dropped if it is a subresource."""
+        if has_any_field(obj, self._disabled_tree):
+            drop_disabled_fields(obj, None, self._disabled)
         if self.resource.has_generation:
             obj["metadata"]["generation"] = 1
 
     def prepare_for_update(self, obj: Object, old: Object) -> None:
-        """Reverts what a client cannot change through the main resource; sets the generation."""
-        if obj.get("spec") is not old.get("spec") and has_any(obj, self._disabled_tree):
-            drop_disabled(obj, old, self._disabled)
+        """Resets the fields that cannot be changed through the main resource, and increments the generation."""
+        if obj.get("spec") is not old.get("spec") and has_any_field(obj, self._disabled_tree):
+            drop_disabled_fields(obj, old, self._disabled)
         if self.has_status:
-            keep(obj, old, "status")
+            reset_field(obj, old, "status")
         if self.resource.has_generation and self.is_new_generation(obj, old):
             obj["metadata"]["generation"] = old["metadata"].get("generation", 0) + 1
 
     def prepare_for_status_update(self, obj: Object, old: Object) -> None:
-        """Reverts everything but the status and metadata."""
+        """Resets everything except status and metadata."""
         for name in (*obj, *old):
             if name not in ("status", "metadata") and obj.get(name) is not old.get(name):
-                keep(obj, old, name)
+                reset_field(obj, old, name)
 
     def is_new_generation(self, obj: Object, old: Object) -> bool:
-        """Whether what is *wanted* has changed, which is what metadata.generation counts."""
+        """Whether the desired state has changed, which is what `metadata.generation` counts."""
         return bool(obj.get("spec") != old.get("spec"))
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """What is wrong with a new object, beyond its types and metadata."""
+        """Validates an object on create and update. Field types and metadata have already been checked."""
         return []
 
     def validate_create(self, obj: Object) -> list[FieldError]:
-        """What is wrong with a new object, but is accepted in a changed one."""
+        """Runs the validation that applies only on create."""
         return []
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """What is wrong with an object, or with changing the old one into it."""
+        """Validates the updated object, and the change from `old`."""
         if obj.get("spec") is old.get("spec") and "spec" in obj:
             return []
         problems = self.validate(obj)
         for name in self.immutable_spec_fields:
-            new_value, old_value = (obj.get("spec") or {}).get(name), (old.get("spec") or {}).get(name)
+            new_value = (obj.get("spec") or {}).get(name)
+            old_value = (old.get("spec") or {}).get(name)
             if new_value != old_value:
                 problems.append(invalid(f"spec.{name}", new_value, IMMUTABLE))
         return problems
 
     def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """What is wrong with a new status."""
+        """Validates an update of the status subresource."""
         return []
 
     def canonicalize(self, obj: Object) -> None:
-        """Completes a new object after validation."""
+        """Normalizes a new object after validation."""
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """Warnings about a new object that is accepted."""
+        """Returns warnings for the client about a valid new object."""
         return ()
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
-        """Warnings about a change that is accepted."""
+        """Returns warnings for the client about a valid update."""
         return ()
 
     def allocate(self, obj: Object, old: Object | None) -> None:
-        """Allocates what the object needs (addresses, ports); InvalidError if that is not possible."""
+        """Allocates the object's ClusterIPs and NodePorts. Raises InvalidError if that is not possible."""
 
     def release(self, obj: Object, kept: Object | None) -> None:
-        """Releases what `obj` holds and its new revision `kept` does not; everything if that is None."""
+        """Releases what `obj` holds and its new revision `kept` does not; everything if `kept` is None."""
 
-    def follow(self, key: str, stored: Stored | None) -> None:
-        """Updates the pools for a stored object (None: it is deleted), whichever server wrote it."""
+    def sync_pools(self, key: str, stored: Stored | None) -> None:
+        """Updates the allocators after any API server has stored an object, or deleted it (None)."""
 
     def graceful_period_seconds(self, obj: Object, requested: int | None) -> int | None:
         """The grace period of a deletion; None if the kind has none."""
         return None
 
     def plan_deletion(self, obj: Object, options: DeleteOptions, clock: Clock) -> Deletion:
-        """What a DELETE does to the object."""
+        """Decides what a delete does to the object."""
         grace = self.graceful_period_seconds(obj, options.grace_period_seconds)
         return plan_deletion(self.resource, obj, options, clock, grace=grace, orphans=self.orphans_by_default)
 
-    def deletion_completes(self, obj: Object, old: Object) -> bool:
+    def should_delete_during_update(self, obj: Object, old: Object) -> bool:
         """Whether an update removes the last finalizer of an object that is being deleted."""
         metadata = old["metadata"]
         return not obj["metadata"].get("finalizers") and metadata.get("deletionGracePeriodSeconds") == 0
 
 
-class ReturnedStrategy(Strategy):
-    """A kind without rules of its own, whose deletion is answered with the object."""
+class ReturnDeletedStrategy(Strategy):
+    """The strategy of a kind without specific rules whose delete returns the deleted object."""
 
     returns_deleted: ClassVar[bool] = True
 
 
-def keep(obj: Object, old: Object, name: str) -> None:
-    """Gives a field of `obj` the value that it has in `old`."""
+def reset_field(obj: Object, old: Object, name: str) -> None:
+    """Resets a top-level field of `obj` to its value in `old`."""
     value: Any = old.get(name)
     if value is None:
         obj.pop(name, None)
     else:
         obj[name] = value
-
-
-def disabled_paths(pod_spec: str, others: Iterable[str]) -> tuple[Path, ...]:
-    """The disabled fields of a kind in which the spec of a Pod lies at `pod_spec`, and which has others."""
-    in_pod = [f"{pod_spec}.{field}" for field in POD_SPEC] if pod_spec else []
-    return tuple(tuple(field.split(".")) for field in (*in_pod, *others))
-
-
-def drop_disabled(obj: Object, old: Object | None, paths: tuple[Path, ...]) -> None:
-    """Takes the fields from `obj`, whose first level is the caller's own, unless `old` has them."""
-    for path in paths:
-        if _has(obj, path) and (old is None or not _has(old, path)):
-            obj.update(_without(obj, path))
-
-
-def tree_of(paths: Iterable[Path]) -> Tree:
-    """The paths as a tree, so that common parents are visited once."""
-    tree: Tree = {}
-    for path in paths:
-        branch = tree
-        for name in path:
-            branch = branch.setdefault(name, {})
-    return tree
-
-
-def has_any(value: Object, tree: Tree) -> bool:
-    """Whether the object has one of the fields; a quick check, since it nearly never has."""
-    for name, below in tree.items():
-        part: Any = value.get(name)
-        if part is None:
-            continue
-        if not below:
-            return True
-        for item in part if ITEMS in below else (part,):
-            if has_any(item, below.get(ITEMS, below)):
-                return True
-    return False
-
-
-def _has(value: Any, path: Path) -> bool:
-    for depth, name in enumerate(path):
-        if name == ITEMS:
-            return any(_has(item, path[depth + 1 :]) for item in value)
-        value = value.get(name)
-        if value is None:
-            return False
-    return True
-
-
-def _without(value: Any, path: Path) -> Any:
-    name, rest = path[0], path[1:]
-    if name == ITEMS:
-        return each(value, lambda item: _without(item, rest) if _has(item, rest) else item)
-    if not rest:
-        return {key: kept for key, kept in value.items() if key != name}
-    made = at(value, name, lambda part: _without(part, rest))
-    # Go writes no lifecycle in which nothing is left.
-    return made if made[name] or name != "lifecycle" else _without(made, (name,))

@@ -1,10 +1,10 @@
-"""PUT and PATCH: from the current object to the one that the client wants.
+"""Handles an update (PUT), and provides the retry loop that patches and subresources also use.
 
-A change is computed from the newest revision known and written only if that still is the newest; else it is
-computed again from what is there now (`GuaranteedUpdate` upstream). A client that sends a resourceVersion
-asks for the opposite: a conflict if the object has changed since.
+`guaranteed_update` computes the new object from the latest known revision, and writes it only if that revision is still
+current. Otherwise it recomputes the object from the newer revision. If the client sent a resourceVersion, the
+recomputation fails with a 409 Conflict instead: that is optimistic concurrency.
 
-What a change leaves as it was is not validated again. A change that changes nothing is not written.
+Unchanged fields are not validated again, and an update that changes nothing is not written.
 
 Upstream: Store.Update in k8s.io/apiserver/pkg/registry/generic/registry, rest.BeforeUpdate.
 """
@@ -24,42 +24,48 @@ from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.admission.webhooks import WebhooksNeededError
 from kubesim.apiserver.managed_fields.entries import is_same_but_for_times
 from kubesim.apiserver.registry.create import create
-from kubesim.apiserver.registry.registry import Registry, unsaved
+from kubesim.apiserver.registry.registry import Registry, dry_run_result
 from kubesim.apiserver.storage import OutdatedError, Storage
 
 ATTEMPTS_MAX = 5
 KEPT_WHEN_ABSENT = ("name", "namespace", "uid", "creationTimestamp")
 
-# From the object as it is (and a context that can gather warnings) to the object that is wanted.
-Make = Callable[[Stored], Object]
-# From what is wanted and what is, to what is to be written; raises what is wrong.
-Finish = Callable[[Registry, RequestContext, Object, Object], Object]
+# Computes the requested object from the current one.
+UpdateFunction = Callable[[Stored], Object]
+# Takes the requested and the old object, runs admission and validation, and returns the object to store.
+BeforeUpdate = Callable[[Registry, RequestContext, Object, Object], Object]
 
 
 async def update(registry: Registry, context: RequestContext) -> Response:
-    """PUT: replaces all that a client may change."""
-    body = own_body(registry, context)
-    storage, key = registry.storage, registry.key(context)
+    """Handles a PUT of the main resource."""
+    body = request_object(registry, context)
+    storage = registry.storage
+    key = registry.key(context)
     if registry.strategy.allow_create_on_update and key not in storage.latest and await storage.get(key) is None:
         return await create(registry, context)
-    return await change(registry, context, always(body), finish_update)
+    return await guaranteed_update(registry, context, replace_with(body), before_update)
 
 
 async def update_status(registry: Registry, context: RequestContext) -> Response:
     """PUT to `/status`: replaces only the status."""
-    return await change(registry, context, always(own_body(registry, context)), finish_status_update)
+    return await guaranteed_update(
+        registry, context, replace_with(request_object(registry, context)), before_status_update
+    )
 
 
-def always(body: Object) -> Make:
-    """Always the same object, for a PUT."""
+def replace_with(body: Object) -> UpdateFunction:
+    """Returns an update function that ignores the current object, as a PUT does."""
     return lambda _current: body
 
 
-async def change(registry: Registry, context: RequestContext, make: Make, finish: Finish) -> Response:
-    """Computes and writes; again if the object has changed meanwhile."""
-    storage, key = registry.storage, registry.key(context)
+async def guaranteed_update(
+    registry: Registry, context: RequestContext, compute: UpdateFunction, finish: BeforeUpdate
+) -> Response:
+    """Computes and writes an update, and retries if another writer changed the object first."""
+    storage = registry.storage
+    key = registry.key(context)
     current = storage.latest.get(key)
-    is_fresh = current is None  # Only what etcd has just said may be the ground of a refusal.
+    is_fresh = current is None  # Whether `current` was just read from etcd, rather than from memory.
     if current is None:
         current = await storage.get(key)
     for _ in range(ATTEMPTS_MAX):
@@ -67,45 +73,49 @@ async def change(registry: Registry, context: RequestContext, make: Make, finish
             raise not_found(registry.resource, context.request.name)
         try:
             try:
-                obj = finish(registry, context, make(current), current.object)
+                obj = finish(registry, context, compute(current), current.object)
             except WebhooksNeededError as needed:
-                obj = await _with_answers(needed, registry, context, make, finish, current)
+                obj = await _retry_with_webhook_results(needed, registry, context, compute, finish, current)
             await registry.admission.reserve(context, obj, current.object)
             stored = await _write(registry, context, current, obj)
             return Response(200, stored, warnings=tuple(context.warnings))
         except OutdatedError as error:
-            current, is_fresh = error.actual, True
+            current = error.actual
+            is_fresh = True
         except ApiError:
+            # The error may be due to a stale cached object. Report it only if etcd has the same revision.
             if is_fresh or (actual := await storage.get(key)) is current:
                 raise
-            current, is_fresh = actual, True
+            current = actual
+            is_fresh = True
     raise conflict(registry.resource, context.request.name)
 
 
-async def _with_answers(
+async def _retry_with_webhook_results(
     needed: WebhooksNeededError,
     registry: Registry,
     context: RequestContext,
-    make: Make,
-    finish: Finish,
+    compute: UpdateFunction,
+    finish: BeforeUpdate,
     current: Stored,
 ) -> Object:
-    """Repeats the computation with the answers of mutating webhooks, until it needs no more of them."""
+    """Calls the mutating webhooks and recomputes the update, until all their results are available."""
     while True:
-        await needed.answer()
+        await needed.fetch()
         try:
-            return finish(registry, context, make(current), current.object)
+            return finish(registry, context, compute(current), current.object)
         except WebhooksNeededError as again:
             needed = again
 
 
 async def _write(registry: Registry, context: RequestContext, current: Stored, obj: Object) -> Stored:
-    strategy, storage = registry.strategy, registry.storage
+    strategy = registry.strategy
+    storage = registry.storage
     if obj == current.object or is_same_but_for_times(obj, current.object):
         return current
     if context.request.options.dry_run:
-        return unsaved(obj, current.revision)
-    if strategy.deletion_completes(obj, current.object):
+        return dry_run_result(obj, current.revision)
+    if strategy.should_delete_during_update(obj, current.object):
         stored = await storage.delete(current, context)
         strategy.release(current.object, None)
         return stored
@@ -121,41 +131,43 @@ async def _write(registry: Registry, context: RequestContext, current: Stored, o
     return stored
 
 
-def finish_update(registry: Registry, context: RequestContext, wanted: Object, old: Object) -> Object:
-    """The object to store after a PUT or PATCH of the main resource."""
+def before_update(registry: Registry, context: RequestContext, requested: Object, old: Object) -> Object:
+    """Returns the object to store after a PUT or PATCH of the main resource."""
     strategy = registry.strategy
-    decoded = registry.decoder.decode_change(wanted, old, context)
-    prepare, validate = strategy.prepare_for_update, strategy.validate_update
-    obj = _finish(registry, context, wanted, decoded, old, prepare, validate)
+    decoded = registry.decoder.decode_update(requested, old, context)
+    prepare = strategy.prepare_for_update
+    validate = strategy.validate_update
+    obj = _admit_and_validate(registry, context, requested, decoded, old, prepare, validate)
     context.warnings.extend(strategy.warnings_on_update(obj, old))
     return obj
 
 
-def finish_status_update(registry: Registry, context: RequestContext, wanted: Object, old: Object) -> Object:
-    """The object to store after a PUT or PATCH of `/status`."""
+def before_status_update(registry: Registry, context: RequestContext, requested: Object, old: Object) -> Object:
+    """Returns the object to store after a PUT or PATCH of `/status`."""
     strategy = registry.strategy
-    decoded = registry.decoder.decode_status(wanted, old, context)
-    prepare, validate = strategy.prepare_for_status_update, strategy.validate_status_update
-    return _finish(registry, context, wanted, decoded, old, prepare, validate)
+    decoded = registry.decoder.decode_status(requested, old, context)
+    prepare = strategy.prepare_for_status_update
+    validate = strategy.validate_status_update
+    return _admit_and_validate(registry, context, requested, decoded, old, prepare, validate)
 
 
-def _finish(
+def _admit_and_validate(
     registry: Registry,
     context: RequestContext,
-    wanted: Object,
+    requested: Object,
     decoded: Object,
     old: Object,
     prepare: Callable[[Object, Object], None],
     validate: Callable[[Object, Object], list[FieldError]],
 ) -> Object:
     same_metadata = decoded.get("metadata") is old["metadata"]
-    obj = begin(registry, decoded, old)
-    if not context.owners_are_known:
+    obj = prepare_metadata(registry, decoded, old)
+    if not context.managed_fields_updated:
         registry.tracker.updated(context, obj, old, same_metadata=same_metadata)
     obj = registry.admission.mutate(context, obj, old)
     prepare(obj, old)
     problems = validate(obj, old)
-    if wanted.get("metadata") is not old["metadata"] or problems:
+    if requested.get("metadata") is not old["metadata"] or problems:
         problems = validate_metadata_update(obj["metadata"], old["metadata"]) + problems
     if problems:
         raise invalid(registry.resource, context.request.name, problems)
@@ -163,15 +175,15 @@ def _finish(
     return obj
 
 
-def own_body(registry: Registry, context: RequestContext) -> Object:
-    """The body of a PUT, which must be the object that the path names."""
+def request_object(registry: Registry, context: RequestContext) -> Object:
+    """Returns the body of a PUT, after checking that its name and namespace match the URL."""
     request = context.request
     body: Object = request.body
     if not isinstance(body, dict):
         raise BadRequestError(f"the object provided is unrecognized (must be of type {registry.resource.kind})")
     metadata: Any = body.get("metadata") or {}
     if not isinstance(metadata, dict):
-        registry.decoder.decode(body, context)  # Says what is wrong with it.
+        registry.decoder.decode(body, context)  # Raises a more specific error.
         raise BadRequestError(f"the object provided is unrecognized (must be of type {registry.resource.kind})")
     name = metadata.get("name", request.name)
     if name != request.name:
@@ -181,18 +193,19 @@ def own_body(registry: Registry, context: RequestContext) -> Object:
     return body
 
 
-def begin(registry: Registry, obj: Object, old: Object) -> Object:
-    """Copies the metadata of the wanted object, and restores the fields that only the server changes."""
+def prepare_metadata(registry: Registry, obj: Object, old: Object) -> Object:
+    """Copies the new object's metadata, checks its resourceVersion and UID, and restores the system fields."""
     if "kind" not in obj or "apiVersion" not in obj:
-        obj["kind"], obj["apiVersion"] = registry.resource.kind, registry.resource.api_version
+        obj["kind"] = registry.resource.kind
+        obj["apiVersion"] = registry.resource.api_version
     old_metadata = old["metadata"]
     given: Object | None = obj.get("metadata")
     metadata = obj["metadata"] = dict(given or {})
     if given is old_metadata:
         return obj
     if not registry.resource.namespaced:
-        metadata.pop("namespace", None)  # As at its creation.
-    _check_version(registry.resource, registry.strategy.allow_unconditional_update, metadata, old_metadata)
+        metadata.pop("namespace", None)  # As on create.
+    _check_resource_version(registry.resource, registry.strategy.allow_unconditional_update, metadata, old_metadata)
     if (uid := metadata.get("uid")) and uid != old_metadata["uid"]:
         raise uid_conflict(registry.storage, registry.resource, old_metadata, uid)
     for name in KEPT_WHEN_ABSENT:
@@ -210,7 +223,9 @@ def begin(registry: Registry, obj: Object, old: Object) -> Object:
     return obj
 
 
-def _check_version(resource: Resource, allow_unconditional: bool, metadata: Object, old_metadata: Object) -> None:
+def _check_resource_version(
+    resource: Resource, allow_unconditional: bool, metadata: Object, old_metadata: Object
+) -> None:
     version = metadata.get("resourceVersion") or "0"
     if version == old_metadata["resourceVersion"]:
         return
@@ -226,7 +241,7 @@ def _check_version(resource: Resource, allow_unconditional: bool, metadata: Obje
 
 
 def uid_conflict(storage: Storage, resource: Resource, metadata: Object, uid: str) -> ApiError:
-    """The error for a uid of an earlier object of the same name."""
+    """The error for a request whose UID belongs to an earlier object with the same name."""
     key = storage.prefix + (f"{metadata['namespace']}/{metadata['name']}" if resource.namespaced else metadata["name"])
     return conflict(
         resource,

@@ -1,11 +1,11 @@
-"""WATCH: where a watch begins, and how missed events are found.
+"""Starts a watch, and finds the events that the client has missed.
 
-Without a resourceVersion, or with "0", the watch begins with an ADDED event for every object that is there, unless
-sendInitialEvents is false.
-With one, it begins with what happened since: from the cache's window if that reaches back far enough, else
-from etcd's history, else the client is told that its revision is too old (410) and has to list again.
+Without a resourceVersion, or with "0", the watch starts with a synthetic ADDED event for every existing object, unless
+sendInitialEvents is false. With a resourceVersion, it starts with the changes since then. They come from the watch
+cache's window if possible, and otherwise from etcd's history. If that has been compacted, the client gets 410 Gone and
+has to relist.
 
-Upstream: Watch in k8s.io/apiserver/pkg/storage/cacher (which answers 410 already beyond its window).
+Upstream: Watch in k8s.io/apiserver/pkg/storage/cacher, which returns 410 as soon as its window is exceeded.
 """
 
 from __future__ import annotations
@@ -18,9 +18,16 @@ from kubesim.api.stored import Stored
 from kubesim.api.validation.field import forbidden, not_supported
 from kubesim.api.wire import ADDED, DELETED, MODIFIED, Options, WatchEvent
 from kubesim.apiserver.access import RequestContext
-from kubesim.apiserver.registry.get import LIST_OPTIONS, MATCH, NOT_OLDER_THAN, catch_up, parse_version, too_large
+from kubesim.apiserver.registry.get import (
+    LIST_OPTIONS,
+    MATCH,
+    NOT_OLDER_THAN,
+    parse_resource_version,
+    too_large_resource_version_error,
+    wait_until_fresh,
+)
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.selection import Selection
+from kubesim.apiserver.selection import SelectionPredicate
 from kubesim.apiserver.storage import at_revision, decode
 from kubesim.apiserver.watcher import Change, Watcher
 from kubesim.etcd.client import EtcdClient
@@ -30,13 +37,16 @@ INITIAL_EVENTS_END = {"k8s.io/initial-events-end": "true"}
 
 
 async def watch(registry: Registry, context: RequestContext, etcd: EtcdClient) -> Watcher:
-    """Begins a watch."""
-    options, cache = context.request.options, registry.cache
-    selection = Selection(registry.resource, context.request.namespace, options, registry.strategy.field_label_refusal)
-    _check(options)
-    version = parse_version(options.resource_version)
+    """Creates a watcher and registers it with the watch cache."""
+    options = context.request.options
+    cache = registry.cache
+    selection = SelectionPredicate(
+        registry.resource, context.request.namespace, options, registry.strategy.field_label_error
+    )
+    _validate_options(options)
+    version = parse_resource_version(options.resource_version)
     watcher = Watcher(
-        selection.full_match(),
+        selection.matches_with_namespace(),
         namespace=selection.namespace,
         bookmarks=options.allow_watch_bookmarks,
         on_close=cache.remove,
@@ -46,10 +56,10 @@ async def watch(registry: Registry, context: RequestContext, etcd: EtcdClient) -
         if version and not options.send_initial_events:
             await _resume(registry, watcher, version, etcd)
         else:
-            await catch_up(registry, options.resource_version)
+            await wait_until_fresh(registry, options.resource_version)
             cache.add(watcher)
             if options.send_initial_events is not False:
-                watcher.put_first(_initial_events(registry, selection, options))
+                watcher.prepend_events(_initial_events(registry, selection, options))
     except ApiError as error:
         watcher.end(error)
     if options.timeout_seconds is not None:
@@ -57,8 +67,9 @@ async def watch(registry: Registry, context: RequestContext, etcd: EtcdClient) -
     return watcher
 
 
-def _check(options: Options) -> None:
-    match, problems = options.resource_version_match, []
+def _validate_options(options: Options) -> None:
+    match = options.resource_version_match
+    problems = []
     if options.send_initial_events is not None and match != NOT_OLDER_THAN:
         problems.append(forbidden(MATCH, f"sendInitialEvents requires setting {MATCH} to {NOT_OLDER_THAN}"))
     if match and options.send_initial_events is None:
@@ -72,38 +83,39 @@ def _check(options: Options) -> None:
 
 
 class InitialEvents(Sequence[WatchEvent]):
-    """What is there when a watch begins, as if it had just been created, and at the end perhaps a bookmark.
+    """The synthetic ADDED events at the start of a watch, optionally followed by a bookmark.
 
-    The events are made when they are looked at: of a large resource hundreds of clients may have yet to read them.
+    The events are created on access, to save memory when hundreds of clients start watching a large resource at once.
     """
 
-    def __init__(self, present: Sequence[Stored], bookmark: WatchEvent | None) -> None:
-        self._present = present
+    def __init__(self, objects: Sequence[Stored], bookmark: WatchEvent | None) -> None:
+        self._objects = objects
         self._last = () if bookmark is None else (bookmark,)
 
     def __len__(self) -> int:
-        return len(self._present) + len(self._last)
+        return len(self._objects) + len(self._last)
 
     @overload
-    def __getitem__(self, place: int) -> WatchEvent: ...
+    def __getitem__(self, index: int) -> WatchEvent: ...
     @overload
-    def __getitem__(self, place: slice) -> Sequence[WatchEvent]: ...
-    def __getitem__(self, place: int | slice) -> WatchEvent | Sequence[WatchEvent]:
-        if isinstance(place, slice):
-            return [self[each] for each in range(*place.indices(len(self)))]
-        if place < 0:
-            place += len(self)
-        count = len(self._present)
-        return WatchEvent(ADDED, self._present[place]) if place < count else self._last[place - count]
+    def __getitem__(self, index: slice) -> Sequence[WatchEvent]: ...
+    def __getitem__(self, index: int | slice) -> WatchEvent | Sequence[WatchEvent]:
+        if isinstance(index, slice):
+            return [self[each] for each in range(*index.indices(len(self)))]
+        if index < 0:
+            index += len(self)
+        count = len(self._objects)
+        return WatchEvent(ADDED, self._objects[index]) if index < count else self._last[index - count]
 
 
-def _initial_events(registry: Registry, selection: Selection, options: Options) -> InitialEvents:
-    """ADDED events for all present objects, and then, if the client wants it, a bookmark."""
-    matches, present = selection.matches, registry.cache.candidates(selection.namespace, selection.index_key)
+def _initial_events(registry: Registry, selection: SelectionPredicate, options: Options) -> InitialEvents:
+    """Returns ADDED events for all matching objects, and a final bookmark if the client requested one."""
+    matches = selection.matches
+    objects = registry.cache.candidates(selection.namespace, selection.index_key)
     if matches is not None:
-        present = [stored for stored in present if matches(stored.object)]
+        objects = [stored for stored in objects if matches(stored.object)]
     wants_end = bool(options.send_initial_events) and options.allow_watch_bookmarks
-    return InitialEvents(present, registry.cache.bookmark(INITIAL_EVENTS_END) if wants_end else None)
+    return InitialEvents(objects, registry.cache.bookmark(INITIAL_EVENTS_END) if wants_end else None)
 
 
 async def _resume(registry: Registry, watcher: Watcher, version: int, etcd: EtcdClient) -> None:
@@ -112,38 +124,40 @@ async def _resume(registry: Registry, watcher: Watcher, version: int, etcd: Etcd
     if version > cache.revision:
         latest = await registry.storage.revision()
         if version > latest:
-            raise too_large(version, latest)
-        await cache.wait_for(version)
-    changes = cache.changes_after(version)
+            raise too_large_resource_version_error(version, latest)
+        await cache.wait_until_fresh(version)
+    changes = cache.get_all_events_since(version)
     cache.add(watcher)
     if changes is None:
-        # From here on the watcher gathers what happens; what happened before is put in front of it.
-        changes = await _history(registry, version, cache.revision, etcd)
-    events = (change.seen_through(watcher.matches) for change in changes)
+        # The watcher already buffers new events while the older ones are read from etcd.
+        changes = await _read_history(registry, version, cache.revision, etcd)
+    events = (change.convert_to_watch_event(watcher.matches) for change in changes)
     namespace = watcher.namespace
-    watcher.put_first([event for event in events if event is not None and namespace in ("", event.stored.namespace)])
+    watcher.prepend_events(
+        [event for event in events if event is not None and namespace in ("", event.stored.namespace)]
+    )
 
 
-async def _history(registry: Registry, version: int, until: int, etcd: EtcdClient) -> list[Change]:
-    """The changes in (version, until] from etcd itself; ExpiredError if they are compacted away."""
+async def _read_history(registry: Registry, version: int, until: int, etcd: EtcdClient) -> list[Change]:
+    """Reads the changes in (version, until] from etcd. Raises ExpiredError if they have been compacted."""
     prefix = registry.storage.prefix_bytes
-    past = etcd.watch(WatchRequest(prefix, prefix_end(prefix), start_revision=version + 1, prev_kv=True))
-    past.request_progress()  # The last change before `until` may be long ago: ask to be told when all is said.
+    etcd_watch = etcd.watch(WatchRequest(prefix, prefix_end(prefix), start_revision=version + 1, prev_kv=True))
+    etcd_watch.request_progress()  # There may be no event at `until`, so ask etcd to report when it has caught up.
     changes: list[Change] = []
     reached = version
     try:
         while reached < until:
-            response = await past.next()
+            response = await etcd_watch.next()
             if response.compact_revision or response.canceled:
                 raise ExpiredError(f"too old resource version: {version} ({response.compact_revision})")
-            changes += [_change(event) for event in response.events if event.kv.mod_revision <= until]
+            changes += [_to_change(event) for event in response.events if event.kv.mod_revision <= until]
             reached = response.events[-1].kv.mod_revision if response.events else response.revision
     finally:
-        past.cancel()
+        etcd_watch.cancel()
     return changes
 
 
-def _change(event: Event) -> Change:
+def _to_change(event: Event) -> Change:
     previous: Stored | None = decode(event.prev_kv) if event.prev_kv is not None else None
     if event.type is EventType.DELETE:
         assert previous is not None, "this watch asks for previous values"

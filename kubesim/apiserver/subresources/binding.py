@@ -1,7 +1,7 @@
-"""`pods/binding`: a scheduler assigns a Pod to a node.
+"""`pods/binding`: the scheduler assigns a Pod to a node.
 
-It is the only way to set `spec.nodeName` of a Pod that exists, and works once: who comes second gets a
-conflict, so two schedulers cannot send one Pod to two nodes. The condition PodScheduled becomes True.
+It is the only way to set `spec.nodeName` on an existing Pod, and it works only once. A second Binding gets a conflict,
+so two schedulers cannot assign one Pod to two nodes. The PodScheduled condition becomes True.
 Upstream: BindingREST in pkg/registry/core/pod/storage/storage.go.
 """
 
@@ -16,7 +16,7 @@ from kubesim.api.validation.field import not_supported, required
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.update import change, uid_conflict
+from kubesim.apiserver.registry.update import guaranteed_update, uid_conflict
 
 BINDING = Resource("", "v1", "Binding", "bindings")
 
@@ -34,21 +34,22 @@ async def bind(registry: Registry, context: RequestContext) -> Response:
     if metadata.get("name", name) != name:
         raise BadRequestError("name in URL does not match name in Binding object")
 
-    def make(current: Stored) -> Object:
-        return assigned(registry, context, current, target["name"], metadata)
+    def compute(current: Stored) -> Object:
+        return assign_pod(registry, context, current, target["name"], metadata)
 
-    await change(registry, context, make, lambda _registry, _context, made, _old: made)
+    await guaranteed_update(registry, context, compute, lambda _registry, _context, made, _old: made)
     return Response(
         201, status={"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
     )
 
 
-def assigned(
+def assign_pod(
     registry: Registry, context: RequestContext, current: Stored, node: str, binding_metadata: dict[str, Any]
 ) -> Object:
-    """The Pod with its node, and the condition that says so; ConflictError if it has one already."""
+    """Returns the Pod with its nodeName and PodScheduled condition. Raises ConflictError if it cannot be bound."""
     pod = current.object
-    spec, status = pod["spec"], pod.get("status") or {}
+    spec = pod["spec"]
+    status = pod.get("status") or {}
     uid = binding_metadata.get("uid")
     if uid and uid != pod["metadata"]["uid"]:
         raise uid_conflict(registry.storage, registry.resource, pod["metadata"], uid)
@@ -60,7 +61,7 @@ def assigned(
     elif spec.get("schedulingGates"):
         why = f"pod {current.name} has non-empty .spec.schedulingGates"
     if why:
-        raise _refused(current.name, why)
+        raise _binding_conflict(current.name, why)
     scheduled = {
         "type": "PodScheduled",
         "status": "True",
@@ -69,8 +70,8 @@ def assigned(
     }
     conditions = list(status.get("conditions") or ())
     types = [condition["type"] for condition in conditions]
-    place = types.index("PodScheduled") if "PodScheduled" in types else len(types)
-    conditions[place : place + 1] = [scheduled]
+    index = types.index("PodScheduled") if "PodScheduled" in types else len(types)
+    conditions[index : index + 1] = [scheduled]
     metadata = dict(pod["metadata"])
     for name in ("annotations", "labels"):
         if added := binding_metadata.get(name):
@@ -84,5 +85,5 @@ def assigned(
     }
 
 
-def _refused(name: str, why: str) -> ApiError:
+def _binding_conflict(name: str, why: str) -> ApiError:
     return conflict(Resource("", "v1", "Pod", "pods/binding"), name, why)

@@ -1,7 +1,7 @@
 """`pods/ephemeralcontainers`: adds a container to a running Pod (`kubectl debug`).
 
-Only `spec.ephemeralContainers` of what is sent counts; everything else stays as it is. They can be added, but
-neither changed nor removed, and they have none of what a Pod is run by: ports, probes, resources.
+Only `spec.ephemeralContainers` of the request is used; all other fields stay unchanged. Ephemeral containers can be
+added but not changed or removed, and they cannot have ports, probes or resources.
 Upstream: podEphemeralContainersStrategy in pkg/registry/core/pod/strategy.go, ValidatePodEphemeralContainersUpdate
 in pkg/apis/core/validation/validation.go.
 """
@@ -15,14 +15,14 @@ from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.registry.patch import patch_with
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.update import always, begin, change, own_body
+from kubesim.apiserver.registry.update import guaranteed_update, prepare_metadata, replace_with, request_object
 from kubesim.apiserver.validation.containers import image_padding, validate_container
 from kubesim.apiserver.validation.go_pod import diff, ephemeral_container
 from kubesim.apiserver.validation.pod import surroundings
 
 PATH = "spec.ephemeralContainers"
 CANNOT = "cannot be set for an Ephemeral Container"
-# What no ephemeral container may have, in the order of Go's struct.
+# The fields that an ephemeral container may not set, in the order of the Go struct.
 NOT_ALLOWED = (
     "ports", "resources", "resizePolicy", "restartPolicy", "restartPolicyRules", "livenessProbe", "readinessProbe",
     "startupProbe", "lifecycle",
@@ -30,34 +30,36 @@ NOT_ALLOWED = (
 
 
 async def update_ephemeral(registry: Registry, context: RequestContext) -> Response:
-    """PUT: a whole Pod, of which only the ephemeral containers count."""
-    return await change(registry, context, always(own_body(registry, context)), _finish)
+    """Handles a PUT of a whole Pod, of which only the ephemeral containers are used."""
+    return await guaranteed_update(registry, context, replace_with(request_object(registry, context)), _before_update)
 
 
 async def patch_ephemeral(registry: Registry, context: RequestContext) -> Response:
-    """PATCH: what `kubectl debug` sends."""
-    return await patch_with(registry, context, _finish)
+    """Handles a PATCH, as sent by `kubectl debug`."""
+    return await patch_with(registry, context, _before_update)
 
 
-def _finish(registry: Registry, context: RequestContext, wanted: Object, old: Object) -> Object:
-    decoded = registry.decoder.decode_change(wanted, old, context)
+def _before_update(registry: Registry, context: RequestContext, requested: Object, old: Object) -> Object:
+    decoded = registry.decoder.decode_update(requested, old, context)
     ephemeral = (decoded.get("spec") or {}).get("ephemeralContainers")
     spec = {name: value for name, value in old["spec"].items() if name != "ephemeralContainers"}
     if ephemeral:
         spec["ephemeralContainers"] = ephemeral
-    return finish_narrow(registry, context, decoded, old, spec, validate_ephemeral_change(spec, old["spec"]))
+    return admit_spec_update(
+        registry, context, decoded, old, spec, validate_ephemeral_containers_update(spec, old["spec"])
+    )
 
 
-def finish_narrow(
+def admit_spec_update(
     registry: Registry, context: RequestContext, decoded: Object, old: Object, spec: Object, problems: list[FieldError]
 ) -> Object:
-    """The old Pod with a new spec: the end of every subresource that changes a part of the spec."""
+    """Admits the old Pod with a new spec. Shared by the subresources that update a part of the spec."""
     if problems:
         raise invalid(registry.resource, context.request.name, problems)
-    obj = begin(registry, {**old, "metadata": decoded.get("metadata") or {}}, old)
-    obj["metadata"] = dict(old["metadata"])  # A stale resourceVersion was refused; the rest is not theirs to change.
+    obj = prepare_metadata(registry, {**old, "metadata": decoded.get("metadata") or {}}, old)
+    obj["metadata"] = dict(old["metadata"])  # The resourceVersion has been checked; metadata changes are ignored.
     obj["spec"] = spec
-    if context.owners_are_known:
+    if context.managed_fields_updated:
         obj["metadata"]["managedFields"] = decoded["metadata"].get("managedFields")
     else:
         registry.tracker.updated(context, obj, old, same_metadata=True)
@@ -67,24 +69,24 @@ def finish_narrow(
     return obj
 
 
-def validate_ephemeral_change(spec: Object, old: Object) -> list[FieldError]:
-    """What is wrong with the ephemeral containers of `spec`, which were those of `old`."""
-    problems = validate_ephemeral(spec)
-    wanted = {container.get("name"): container for container in spec.get("ephemeralContainers") or ()}
+def validate_ephemeral_containers_update(spec: Object, old: Object) -> list[FieldError]:
+    """Validates the ephemeral containers of `spec`, and that none of those in `old` was changed or removed."""
+    problems = validate_ephemeral_containers(spec)
+    requested = {container.get("name"): container for container in spec.get("ephemeralContainers") or ()}
     for container in old.get("ephemeralContainers") or ():
         name = container["name"]
-        present = wanted.get(name)
+        present = requested.get(name)
         if present is None:
             problems.append(forbidden(PATH, f'existing ephemeral containers "{name}" may not be removed\n'))
         elif present != container:
             change = diff(ephemeral_container(container), ephemeral_container(present))
-            words = f'existing ephemeral containers "{name}" may not be changed\n{change}'
-            problems.append(forbidden(PATH, words))
+            message = f'existing ephemeral containers "{name}" may not be changed\n{change}'
+            problems.append(forbidden(PATH, message))
     return problems
 
 
-def validate_ephemeral(spec: Object) -> list[FieldError]:
-    """What is wrong with each of them."""
+def validate_ephemeral_containers(spec: Object) -> list[FieldError]:
+    """Validates each ephemeral container."""
     pod = surroundings(spec, {volume.get("name", ""): volume for volume in spec.get("volumes") or ()})
     others = {each["name"] for field in ("containers", "initContainers") for each in spec.get(field) or ()}
     names = set(others)

@@ -1,10 +1,10 @@
-"""`pods/eviction`: deletes a Pod if its PodDisruptionBudget allows it.
+"""`pods/eviction`: deletes a Pod if its PodDisruptionBudget (PDB) allows it.
 
-A PodDisruptionBudget that selects the Pod must have a disruption left: it is taken from the budget's status, with
-the Pod's name and the time, so that the disruption controller knows what is going on. If there is none left the
-answer is 429, and the client (`kubectl drain`) tries again later. Pods that have ended, have not begun or are
-on their way out need no leave; unhealthy ones need none while the budget is met, or never if it says so.
-The Pod gets the condition DisruptionTarget and is then deleted.
+A PDB that selects the Pod must allow a disruption. The eviction decrements `status.disruptionsAllowed` and records the
+Pod in `status.disruptedPods`, for the disruption controller. If no disruption is allowed, the response is 429 and the
+client (`kubectl drain`) retries later. Pods that are Pending, Succeeded, Failed or terminating ignore the PDB. So do
+unready Pods, if the PDB has enough healthy Pods or its unhealthyPodEvictionPolicy is AlwaysAllow. The Pod gets the
+DisruptionTarget condition and is then deleted.
 Upstream: EvictionREST in pkg/registry/core/pod/storage/eviction.go.
 """
 
@@ -31,10 +31,10 @@ from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.registry.delete import delete_with
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.update import change
+from kubesim.apiserver.registry.update import guaranteed_update
 
 TRIES_MAX = 20
-FREE_PHASES = ("Succeeded", "Failed", "Pending")
+PHASES_IGNORING_PDB = ("Succeeded", "Failed", "Pending")
 TOO_MANY_BUDGETS = "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support."
 
 
@@ -44,18 +44,18 @@ BUDGET = Resource(POD_DISRUPTION_BUDGETS.group, "v1", "PodDisruptionBudget", "po
 
 
 async def evict(registry: Registry, context: RequestContext) -> Response:
-    """Deletes the Pod as the Eviction's deleteOptions say, if its budget has a disruption left."""
+    """Deletes the Pod with the Eviction's deleteOptions, if its PDB allows a disruption."""
     eviction = context.request.body or {}
     if (eviction.get("metadata") or {}).get("name", context.request.name) != context.request.name:
         raise BadRequestError("name in URL does not match name in Eviction object")
     options: Object = dict(eviction.get("deleteOptions") or {})
-    is_dry = _is_dry(options, context)
+    is_dry = _is_dry_run(options, context)
     registry.admission.mutate(context, eviction, None)
     for tries_left in reversed(range(TRIES_MAX)):
         pod = await registry.storage.get(registry.key(context))
         if pod is None:
             raise not_found(registry.resource, context.request.name)
-        guarded, budget = await _ask(registry, context, pod, is_dry=is_dry)
+        guarded, budget = await _check_pdb(registry, context, pod, is_dry=is_dry)
         try:
             await _delete(registry, context, pod, options, is_dry=is_dry, only_if_unchanged=guarded)
             break
@@ -64,7 +64,7 @@ async def evict(registry: Registry, context: RequestContext) -> Response:
                 raise
             if budget is not None:
                 why = f"The disruption budget {budget.name} is still being processed by the server."
-                raise refused(why, retry_after_seconds=10) from error
+                raise pdb_violation_error(why, retry_after_seconds=10) from error
             if not tries_left:
                 raise
     return Response(
@@ -72,37 +72,41 @@ async def evict(registry: Registry, context: RequestContext) -> Response:
     )
 
 
-def _is_dry(options: Object, context: RequestContext) -> bool:
+def _is_dry_run(options: Object, context: RequestContext) -> bool:
     """Whether it is a dry run; the request and the Eviction must not disagree."""
-    asked, stated = ["All"] if context.request.options.dry_run else [], list(options.get("dryRun") or ())
-    if asked and stated and asked != stated:
-        words = f"Non-matching dry-run options in request and content: {asked} and {stated}"
-        raise BadRequestError(words)
-    return bool(asked or stated)
+    in_request = ["All"] if context.request.options.dry_run else []
+    in_body = list(options.get("dryRun") or ())
+    if in_request and in_body and in_request != in_body:
+        message = f"Non-matching dry-run options in request and content: {in_request} and {in_body}"
+        raise BadRequestError(message)
+    return bool(in_request or in_body)
 
 
-async def _ask(registry: Registry, context: RequestContext, pod: Stored, *, is_dry: bool) -> tuple[bool, Stored | None]:
-    """Takes a disruption from the Pod's budget, or raises what it says.
+async def _check_pdb(
+    registry: Registry, context: RequestContext, pod: Stored, *, is_dry: bool
+) -> tuple[bool, Stored | None]:
+    """Takes one disruption from the Pod's PDB if that is required. Raises an error if the PDB does not allow it.
 
-    Returns whether the answer holds only for the Pod as it is now, and whose answer it was.
+    Returns whether the decision holds only for this revision of the Pod, and the PDB, if any.
     """
-    phase, metadata = (pod.object.get("status") or {}).get("phase"), pod.object["metadata"]
-    if phase in FREE_PHASES or metadata.get("deletionTimestamp"):
+    phase = (pod.object.get("status") or {}).get("phase")
+    metadata = pod.object["metadata"]
+    if phase in PHASES_IGNORING_PDB or metadata.get("deletionTimestamp"):
         return phase not in TERMINAL_PHASES and not metadata.get("deletionTimestamp"), None
-    budgets = budgets_of(registry, pod)
+    budgets = get_pod_disruption_budgets(registry, pod)
     if not budgets:
         return False, None
     if len(budgets) > 1:
         raise ApiError(TOO_MANY_BUDGETS)
     budget = budgets[0]
-    if not _is_ready(pod.object) and _spares_unhealthy(budget.object):
+    if not _is_ready(pod.object) and _can_evict_unhealthy(budget.object):
         return True, budget
     await _decrement(registry, context, budget, pod.name, is_dry=is_dry)
     return False, budget
 
 
-def budgets_of(registry: Registry, pod: Stored) -> list[Stored]:
-    """The budgets that select a Pod, by its current labels."""
+def get_pod_disruption_budgets(registry: Registry, pod: Stored) -> list[Stored]:
+    """Returns the PDBs that select a Pod."""
     labels = pod.object["metadata"].get("labels") or {}
     found = []
     for stored in registry.peers.all_latest(POD_DISRUPTION_BUDGETS):
@@ -113,7 +117,7 @@ def budgets_of(registry: Registry, pod: Stored) -> list[Stored]:
     return sorted(found, key=lambda stored: stored.name)
 
 
-def _spares_unhealthy(budget: Object) -> bool:
+def _can_evict_unhealthy(budget: Object) -> bool:
     status = budget.get("status") or {}
     if (budget.get("spec") or {}).get("unhealthyPodEvictionPolicy") == "AlwaysAllow":
         return True
@@ -125,7 +129,7 @@ async def _decrement(
     registry: Registry, context: RequestContext, budget: Stored, pod_name: str, *, is_dry: bool
 ) -> None:
     for tries_left in reversed(range(TRIES_MAX)):
-        changed = decremented(budget.object, pod_name, context.sim.clock.timestamp())
+        changed = check_and_decrement(budget.object, pod_name, context.sim.clock.timestamp())
         if is_dry:
             return
         try:
@@ -146,7 +150,7 @@ async def _delete(
         preconditions.setdefault("resourceVersion", pod.object["metadata"]["resourceVersion"])
     wanted = preconditions.get("resourceVersion")
     if not is_dry and wanted in (None, pod.object["metadata"]["resourceVersion"]):
-        marked = await _mark(registry, context)
+        marked = await _add_disruption_condition(registry, context)
         if wanted is not None and marked is not None:
             preconditions["resourceVersion"] = marked.object["metadata"]["resourceVersion"]
     if is_dry:
@@ -154,18 +158,18 @@ async def _delete(
     await delete_with(registry, context, {**options, "preconditions": preconditions} if preconditions else options)
 
 
-async def _mark(registry: Registry, context: RequestContext) -> Stored | None:
+async def _add_disruption_condition(registry: Registry, context: RequestContext) -> Stored | None:
     """Adds the condition DisruptionTarget to the Pod."""
-    response = await change(
+    response = await guaranteed_update(
         registry,
         context,
-        lambda current: with_target(current.object, context.sim.clock.timestamp()),
+        lambda current: with_disruption_target(current.object, context.sim.clock.timestamp()),
         lambda _registry, _context, made, _old: made,
     )
     return response.stored
 
 
-def with_target(pod: Object, timestamp: str) -> Object:
+def with_disruption_target(pod: Object, timestamp: str) -> Object:
     """The Pod with the condition DisruptionTarget; the same object if it has it already."""
     target = {
         "type": "DisruptionTarget",
@@ -176,14 +180,14 @@ def with_target(pod: Object, timestamp: str) -> Object:
         "message": "Eviction API: evicting",
     }
     conditions = list((pod.get("status") or {}).get("conditions") or ())
-    place = next((i for i, each in enumerate(conditions) if each["type"] == target["type"]), len(conditions))
-    if place < len(conditions):
-        before = conditions[place]
+    index = next((i for i, each in enumerate(conditions) if each["type"] == target["type"]), len(conditions))
+    if index < len(conditions):
+        before = conditions[index]
         if all(before.get(name) == target[name] for name in ("status", "reason", "message")):
             return pod
         if before.get("status") == "True":
             target["lastTransitionTime"] = before.get("lastTransitionTime")
-    conditions[place : place + 1] = [target]
+    conditions[index : index + 1] = [target]
     marked = with_fields(pod, {"conditions": conditions}, "status")
     return {**marked, "metadata": dict(pod["metadata"])}
 
@@ -193,39 +197,44 @@ def _is_ready(pod: Object) -> bool:
     return any(each["type"] == "Ready" and each["status"] == "True" for each in conditions)
 
 
-def decremented(budget: Object, pod_name: str, timestamp: str) -> Object:
-    """The budget after one more disruption; an error if none is left."""
-    metadata, status = budget["metadata"], budget.get("status") or {}
+def check_and_decrement(budget: Object, pod_name: str, timestamp: str) -> Object:
+    """Returns the PDB after one more disruption. Raises an error if it allows none."""
+    metadata = budget["metadata"]
+    status = budget.get("status") or {}
     name = metadata["name"]
     if status.get("observedGeneration", 0) < metadata.get("generation", 0):
-        raise refused(f"The disruption budget {name} is still being processed by the server.", retry_after_seconds=10)
-    allowed, disrupted = status.get("disruptionsAllowed", 0), status.get("disruptedPods") or {}
+        raise pdb_violation_error(
+            f"The disruption budget {name} is still being processed by the server.", retry_after_seconds=10
+        )
+    allowed = status.get("disruptionsAllowed", 0)
+    disrupted = status.get("disruptedPods") or {}
     if allowed < 0:
         raise _forbidden(name, "pdb disruptions allowed is negative")
     if len(disrupted) > DISRUPTED_PODS_MAX:
         raise _forbidden(name, "DisruptedPods map too big - too many evictions not confirmed by PDB controller")
     if allowed == 0:
-        raise refused(_why(name, status))
+        raise pdb_violation_error(_violation_message(name, status))
     changed = {**status, "disruptionsAllowed": allowed - 1, "disruptedPods": {**disrupted, pod_name: timestamp}}
     if allowed == 1:
         changed = with_allowed_condition(changed, timestamp)
     return {**budget, "status": changed}
 
 
-def refused(why: str, *, retry_after_seconds: int = 0) -> TooManyRequestsError:
-    """The 429 of a refused eviction, with its cause in the details."""
+def pdb_violation_error(why: str, *, retry_after_seconds: int = 0) -> TooManyRequestsError:
+    """The 429 error for an eviction that would violate a PDB."""
     details: Object = {"causes": [{"reason": "DisruptionBudget", "message": why}]}
     if retry_after_seconds:
         details["retryAfterSeconds"] = retry_after_seconds
     return TooManyRequestsError(WOULD_VIOLATE, details)
 
 
-def _why(name: str, status: Object) -> str:
+def _violation_message(name: str, status: Object) -> str:
     condition = condition_of(status)
     if condition.get("reason") == SYNC_FAILED:
-        begin = f"The disruption budget {name} does not allow evicting pods currently because it failed sync: "
-        return begin + str(condition.get("message", ""))
-    healthy, desired = status.get("currentHealthy", 0), status.get("desiredHealthy", 0)
+        prefix = f"The disruption budget {name} does not allow evicting pods currently because it failed sync: "
+        return prefix + str(condition.get("message", ""))
+    healthy = status.get("currentHealthy", 0)
+    desired = status.get("desiredHealthy", 0)
     return f"The disruption budget {name} needs {desired} healthy pods and has {healthy} currently"
 
 

@@ -12,21 +12,21 @@ from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.kinds.core.namespace import NamespaceStrategy
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.update import always, begin, change
+from kubesim.apiserver.registry.update import guaranteed_update, prepare_metadata, replace_with
 
 
 async def finalize(registry: Registry, context: RequestContext) -> Response:
-    """PUT: replaces `spec.finalizers`; the last one gone, a deleted namespace ends."""
+    """Replaces `spec.finalizers`. A terminating namespace is deleted when the last one is removed."""
     body = context.request.body
     if not isinstance(body, dict):
         raise BadRequestError("the object provided is unrecognized (must be of type Namespace)")
-    return await change(registry, context, always(body), _finish)
+    return await guaranteed_update(registry, context, replace_with(body), _before_update)
 
 
-def _finish(registry: Registry, context: RequestContext, wanted: Object, old: Object) -> Object:
+def _before_update(registry: Registry, context: RequestContext, wanted: Object, old: Object) -> Object:
     strategy = registry.strategy
     assert isinstance(strategy, NamespaceStrategy), "only namespaces are finalized"
-    obj = begin(registry, registry.decoder.decode_change(wanted, old, context), old)
+    obj = prepare_metadata(registry, registry.decoder.decode_update(wanted, old, context), old)
     registry.tracker.updated(context, obj, old)
     strategy.prepare_for_finalize(obj, old)
     if problems := validate_metadata_update(obj["metadata"], old["metadata"]):

@@ -1,7 +1,7 @@
 """`pods/resize`: changes the resources of the containers of a running Pod.
 
-Of what is sent, only `resources` and `resizePolicy` of the containers count, and the resources of the whole Pod. The
-main resource refuses such a change. The kubelet then gives the containers what is asked for, or says that it cannot.
+Only `resources` and `resizePolicy` of the containers, and the Pod-level resources, are taken from the request. The main
+resource rejects such changes. The kubelet then resizes the containers, or reports why it cannot.
 Upstream: podResizeStrategy in pkg/registry/core/pod/strategy.go, ValidatePodResize in
 pkg/apis/core/validation/validation.go.
 """
@@ -17,8 +17,8 @@ from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.kinds.core.pod import qos_class
 from kubesim.apiserver.registry.patch import patch_with
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.update import always, change, own_body
-from kubesim.apiserver.subresources.ephemeral_containers import finish_narrow
+from kubesim.apiserver.registry.update import guaranteed_update, replace_with, request_object
+from kubesim.apiserver.subresources.ephemeral_containers import admit_spec_update
 from kubesim.apiserver.validation.pod import validate_pod_spec
 
 RESIZED = ("resources", "resizePolicy")
@@ -27,44 +27,44 @@ LISTS = ("containers", "initContainers")
 
 
 async def update_resize(registry: Registry, context: RequestContext) -> Response:
-    """PUT: a whole Pod, of which only its containers' resources count."""
-    return await change(registry, context, always(own_body(registry, context)), _finish)
+    """Handles a PUT of a whole Pod, of which only the resources are used."""
+    return await guaranteed_update(registry, context, replace_with(request_object(registry, context)), _before_update)
 
 
 async def patch_resize(registry: Registry, context: RequestContext) -> Response:
     """PATCH: `kubectl patch --subresource resize`."""
-    return await patch_with(registry, context, _finish)
+    return await patch_with(registry, context, _before_update)
 
 
-def _finish(registry: Registry, context: RequestContext, wanted: Object, old: Object) -> Object:
-    decoded = registry.decoder.decode_change(wanted, old, context)
-    spec = resized(decoded.get("spec") or {}, old["spec"])
-    return finish_narrow(registry, context, decoded, old, spec, validate_resize(spec, old))
+def _before_update(registry: Registry, context: RequestContext, requested: Object, old: Object) -> Object:
+    decoded = registry.decoder.decode_update(requested, old, context)
+    spec = drop_non_resize_updates(decoded.get("spec") or {}, old["spec"])
+    return admit_spec_update(registry, context, decoded, old, spec, validate_resize(spec, old))
 
 
-def resized(wanted: Object, old: Object) -> Object:
-    """The old spec with the resources that are wanted; containers added, removed or moved are left for validation."""
-    if any(len(wanted.get(name) or ()) != len(old.get(name) or ()) for name in ("containers", "initContainers")):
-        return wanted
+def drop_non_resize_updates(requested: Object, old: Object) -> Object:
+    """Returns the old spec with the requested resources. Added, removed or moved containers are left to validation."""
+    if any(len(requested.get(name) or ()) != len(old.get(name) or ()) for name in ("containers", "initContainers")):
+        return requested
     spec = {name: value for name, value in old.items() if name != "resources"}
-    if wanted.get("resources") is not None:
-        spec["resources"] = wanted["resources"]
+    if requested.get("resources") is not None:
+        spec["resources"] = requested["resources"]
     for name in ("containers", "initContainers"):
         if old.get(name):
-            pairs = zip(wanted[name], old[name], strict=True)
-            spec[name] = [_container(container, before) for container, before in pairs]
+            pairs = zip(requested[name], old[name], strict=True)
+            spec[name] = [_resize_container(container, before) for container, before in pairs]
     return spec
 
 
-def _container(wanted: Object, old: Object) -> Object:
-    if wanted.get("name") != old["name"]:
-        return wanted
+def _resize_container(requested: Object, old: Object) -> Object:
+    if requested.get("name") != old["name"]:
+        return requested
     container = {name: value for name, value in old.items() if name not in RESIZED}
-    return container | {name: wanted[name] for name in RESIZED if name in wanted}
+    return container | {name: requested[name] for name in RESIZED if name in requested}
 
 
 def validate_resize(spec: Object, old_pod: Object) -> list[FieldError]:
-    """What is wrong with `spec`, if the Pod is to be resized to it."""
+    """Validates resizing a Pod to `spec`."""
     problems = validate_pod_spec(spec, "spec")
     old = old_pod["spec"]
     if MIRROR_POD in (old_pod["metadata"].get("annotations") or {}):
@@ -72,40 +72,42 @@ def validate_resize(spec: Object, old_pod: Object) -> list[FieldError]:
     if (old.get("os") or {}).get("name") == "windows":
         return [*problems, forbidden("", "windows pods cannot be resized")]
     status = old_pod.get("status") or {}
-    quality, before_quality = qos_class(spec), status.get("qosClass") or qos_class(old)
-    if quality != before_quality:
-        words = "Pod QOS Class may not change as a result of resizing"
-        problems.append(invalid("spec", before_quality, words))
+    qos = qos_class(spec)
+    old_qos = status.get("qosClass") or qos_class(old)
+    if qos != old_qos:
+        message = "Pod QOS Class may not change as a result of resizing"
+        problems.append(invalid("spec", old_qos, message))
     if not _is_supported(status):
         problems.append(forbidden("spec", "Pod running on node without support for resize"))
-    problems += _whole_pod(spec, old)
-    if wrong := [problem for name in LISTS for problem in _other_containers(spec, old, name)]:
+    problems += _validate_pod_level_resize(spec, old)
+    if wrong := [problem for name in LISTS for problem in _validate_container_ordering(spec, old, name)]:
         return problems + wrong
     pairs = {name: list(zip(spec.get(name) or (), old.get(name) or (), strict=True)) for name in LISTS}
     for name in reversed(LISTS):
         for index, (container, before) in enumerate(pairs[name]):
-            problems += _removals(container, before, f"spec.{name}[{index}].resources", "resource")
+            problems += _validate_no_removals(container, before, f"spec.{name}[{index}].resources", "resource")
     for container, before in pairs["containers"]:
         if _without_resizable(container) != _without_resizable(before):
             problems.append(forbidden("spec", "only cpu and memory resources are mutable"))
     for index, (container, before) in enumerate(pairs["initContainers"]):
-        problems += _init_container(container, before, f"spec.initContainers[{index}]")
+        problems += _validate_init_container(container, before, f"spec.initContainers[{index}]")
     return problems
 
 
-def _whole_pod(spec: Object, old: Object) -> list[FieldError]:
-    """Checks the resources of the Pod as a whole."""
-    own, before = spec.get("resources"), old.get("resources")
+def _validate_pod_level_resize(spec: Object, old: Object) -> list[FieldError]:
+    """Validates a change of the Pod-level resources."""
+    own = spec.get("resources")
+    before = old.get("resources")
     if before is not None and own is None:
         return [forbidden("spec.resources", "pod-level resources cannot be removed")]
-    problems = _removals(spec, old, "spec.resources", "pod-level resource")
+    problems = _validate_no_removals(spec, old, "spec.resources", "pod-level resource")
     if _without_resizable(own) != _without_resizable(before):
         problems.append(forbidden("spec", "only cpu and memory resources are mutable at pod-level"))
     return problems
 
 
-def _other_containers(spec: Object, old: Object, name: str) -> list[FieldError]:
-    names, before = ([each.get("name") for each in (whose.get(name) or ())] for whose in (spec, old))
+def _validate_container_ordering(spec: Object, old: Object, name: str) -> list[FieldError]:
+    names, before = ([each.get("name") for each in (source.get(name) or ())] for source in (spec, old))
     if len(names) != len(before):
         return [forbidden(f"spec.{name}", f"{name} may not be added or removed on resize")]
     return [
@@ -115,31 +117,33 @@ def _other_containers(spec: Object, old: Object, name: str) -> list[FieldError]:
     ]
 
 
-def _init_container(container: Object, old: Object, path: str) -> list[FieldError]:
-    """Checks an init container, which can be resized until it has ended."""
+def _validate_init_container(container: Object, old: Object, path: str) -> list[FieldError]:
+    """Validates the resize of an init or sidecar container."""
     problems = []
     if _without_resizable(container) != _without_resizable(old):
-        words = "only cpu and memory resources for init or sidecar containers are mutable"
-        problems.append(forbidden(path, words))
+        message = "only cpu and memory resources for init or sidecar containers are mutable"
+        problems.append(forbidden(path, message))
     if container != old and container.get("restartPolicy") != "Always":
-        words = "non-sidecar init containers with a resize policy of RestartContainer cannot be resized"
+        message = "non-sidecar init containers with a resize policy of RestartContainer cannot be resized"
         policies = container.get("resizePolicy") or ()
-        problems += [forbidden(path, words) for policy in policies if policy.get("restartPolicy") == "RestartContainer"]
+        problems += [
+            forbidden(path, message) for policy in policies if policy.get("restartPolicy") == "RestartContainer"
+        ]
     return problems
 
 
-def _removals(holder: Object, old: Object, path: str, what: str) -> list[FieldError]:
+def _validate_no_removals(holder: Object, old: Object, path: str, what: str) -> list[FieldError]:
     """Limits and requests cannot be removed."""
     problems = []
     for kind in ("requests", "limits"):
-        amounts, before = ((whose.get("resources") or {}).get(kind) or {} for whose in (holder, old))
+        amounts, before = ((source.get("resources") or {}).get(kind) or {} for source in (holder, old))
         if not before.keys() <= amounts.keys():
             problems.append(forbidden(f"{path}.{kind}", f"{what} {kind} cannot be removed"))
     return problems
 
 
 def _without_resizable(holder: Object | None) -> Object:
-    """A container, or resources, without the amounts that may change."""
+    """Returns a container or its resources without cpu and memory, which may change."""
     if holder is None:
         return {}
     resources: Object = dict(holder.get("resources") or {}) if "name" in holder else dict(holder)

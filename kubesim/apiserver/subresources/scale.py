@@ -1,11 +1,10 @@
-"""`scale`: reads and sets the number of replicas of any kind that has one.
+"""`scale`: reads and sets the replica count of any scalable resource.
 
-`kubectl scale` and the horizontal autoscaler read and write the same small object, autoscaling/v1 Scale, for
-Deployments, ReplicaSets, StatefulSets and ReplicationControllers, and for custom objects whose definition says where
-their numbers lie.
+`kubectl scale` and the HorizontalPodAutoscaler use the same small object, the autoscaling/v1 Scale, for Deployments,
+ReplicaSets, StatefulSets and ReplicationControllers, and for custom resources whose CRD enables the subresource.
 
-When a Scale is applied, the entries of the object that own the number are shown as entries of the Scale and put back
-afterwards. As upstream the entry of a manager that is new has no time.
+For server-side apply, the managedFields entries that own the replica count are converted to entries of the Scale and
+back. As upstream, the entry of a new manager has no timestamp.
 
 Upstream: ScaleREST in pkg/registry/{apps,core}/KIND/storage, and in pkg/registry/customresource/etcd.go of
 k8s.io/apiextensions-apiserver; scalehandler.go in k8s.io/apimachinery/pkg/util/managedfields.
@@ -33,9 +32,9 @@ from kubesim.apiserver.managed_fields.applying import apply
 from kubesim.apiserver.managed_fields.entries import Entries, Entry, entry_of, identity_of, sort
 from kubesim.apiserver.managed_fields.fieldset import FieldSet, difference, field_set_of
 from kubesim.apiserver.managed_fields.tracking import FieldTracker
-from kubesim.apiserver.registry.patch import check_patch_type, configuration
+from kubesim.apiserver.registry.patch import applied_configuration, check_patch_type
 from kubesim.apiserver.registry.registry import Registry
-from kubesim.apiserver.registry.update import Make, always, change, finish_update
+from kubesim.apiserver.registry.update import UpdateFunction, before_update, guaranteed_update, replace_with
 
 SCALE = Resource("autoscaling", "v1", "Scale", "scales")
 COPIED = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp")
@@ -45,38 +44,39 @@ REPLICAS = field_set_of("spec.replicas")
 
 
 async def get_scale(registry: Registry, context: RequestContext) -> Response:
-    """The Scale of an object."""
+    """Returns the Scale of an object."""
     stored = await registry.storage.get(registry.key(context))
     if stored is None:
         resource = registry.resource
-        group = resource.group or SCALE.group  # Of ReplicationControllers: the scale is another group's.
+        group = resource.group or SCALE.group  # For ReplicationControllers, upstream's error names the Scale's group.
         named = msgspec.structs.replace(resource, group=group, plural=f"{resource.plural}/scale")
         raise not_found(resource if resource.custom else named, context.request.name)
-    shown = _handle(registry, stored)
-    if registry.resource.custom and "replicas" not in shown.object["spec"]:
+    as_scale = _stored_scale(registry, stored)
+    if registry.resource.custom and "replicas" not in as_scale.object["spec"]:
         path = _custom_paths(registry)["specReplicasPath"]
         raise InternalError(f'Internal error occurred: the spec replicas field "{path}" does not exist')
-    return Response(200, shown)
+    return Response(200, as_scale)
 
 
 async def update_scale(registry: Registry, context: RequestContext) -> Response:
-    """PUT: sets the number."""
+    """Handles a PUT of the Scale."""
     body = context.request.body
     if not isinstance(body, dict):
         raise BadRequestError("the object provided is unrecognized (must be of type Scale)")
     check_kind(SCALE, body, SCALE.api_version)
-    return await _change(registry, context, always(body))
+    return await _update_replicas(registry, context, replace_with(body))
 
 
 async def patch_scale(registry: Registry, context: RequestContext) -> Response:
-    """PATCH: changes the number."""
-    body, patch_type = context.request.body, context.request.patch_type
+    """Handles a PATCH of the Scale."""
+    body = context.request.body
+    patch_type = context.request.patch_type
     check_patch_type(patch_type)
     if patch_type == APPLY_PATCH:
-        configuration(context)
-        context.owners_are_known = True
+        applied_configuration(context)
+        context.managed_fields_updated = True
 
-    def make(current: Stored) -> Object:
+    def compute(current: Stored) -> Object:
         scale = scale_of(registry, current)
         if patch_type == APPLY_PATCH:
             where = _replicas_path(registry)
@@ -87,13 +87,13 @@ async def patch_scale(registry: Registry, context: RequestContext) -> Response:
             return apply_merge_patch(scale, body)
         return apply_strategic_merge_patch(scale, body, registry.decoder.schema, SCALE.gvk)
 
-    return await _change(registry, context, make)
+    return await _update_replicas(registry, context, compute)
 
 
 def scale_of(registry: Registry, stored: Stored) -> Object:
-    """An object seen as a Scale."""
+    """Converts an object to its Scale."""
     obj = stored.object
-    spec, status = _custom_numbers(registry, obj) if registry.resource.custom else _numbers(obj)
+    spec, status = _custom_spec_and_status(registry, obj) if registry.resource.custom else _spec_and_status(obj)
     return {
         "kind": SCALE.kind,
         "apiVersion": SCALE.api_version,
@@ -103,8 +103,9 @@ def scale_of(registry: Registry, stored: Stored) -> Object:
     }
 
 
-def _numbers(obj: Object) -> tuple[Object, Object]:
-    spec, status = obj.get("spec") or {}, obj.get("status") or {}
+def _spec_and_status(obj: Object) -> tuple[Object, Object]:
+    spec = obj.get("spec") or {}
+    status = obj.get("status") or {}
     wanted = {"replicas": replicas} if (replicas := spec.get("replicas", 1)) else {}
     present: Object = {"replicas": status.get("replicas", 0)}
     if selector := _selector_text(spec.get("selector")):
@@ -112,7 +113,7 @@ def _numbers(obj: Object) -> tuple[Object, Object]:
     return wanted, present
 
 
-def _custom_numbers(registry: Registry, obj: Object) -> tuple[Object, Object]:
+def _custom_spec_and_status(registry: Registry, obj: Object) -> tuple[Object, Object]:
     paths = _custom_paths(registry)
     replicas = value_at(obj, paths["specReplicasPath"])
     present: Object = {"replicas": value_at(obj, paths["statusReplicasPath"]) or 0}
@@ -128,30 +129,30 @@ def _custom_paths(registry: Registry) -> Object:
 
 
 def _replicas_path(registry: Registry) -> str:
-    """The dotted path of the wanted number."""
+    """The dotted path of the desired replica count."""
     path: str = _custom_paths(registry)["specReplicasPath"] if registry.resource.custom else "spec.replicas"
     return path.removeprefix(".")
 
 
-async def _change(registry: Registry, context: RequestContext, make_scale: Make) -> Response:
-    def make(current: Stored) -> Object:
-        scale = _typed(registry, make_scale(current))
+async def _update_replicas(registry: Registry, context: RequestContext, compute_scale: UpdateFunction) -> Response:
+    def compute(current: Stored) -> Object:
+        scale = _decode_scale(registry, compute_scale(current))
         metadata = scale.get("metadata") or {}
         replicas = (scale.get("spec") or {}).get("replicas", 0)
         if replicas < 0:
             raise invalid(SCALE, context.request.name, [invalid_field("spec.replicas", replicas, NOT_NEGATIVE)])
         *parents, last = _replicas_path(registry).split(".")
         wanted = with_fields(current.object, {last: replicas}, *parents)
-        # A resourceVersion in the Scale is a precondition on the object that it stands for.
-        return with_fields(wanted, given_metadata(context, metadata), "metadata")
+        # A resourceVersion in the Scale is a precondition on the scaled object.
+        return with_fields(wanted, metadata_for_parent(context, metadata), "metadata")
 
-    response = await change(registry, context, make, finish_update)
-    assert response.stored is not None, "a change answers with the object"
-    return Response(200, _handle(registry, response.stored), warnings=response.warnings)
+    response = await guaranteed_update(registry, context, compute, before_update)
+    assert response.stored is not None, "an update returns the object"
+    return Response(200, _stored_scale(registry, response.stored), warnings=response.warnings)
 
 
-def _typed(registry: Registry, scale: Object) -> Object:
-    """The Scale; BadRequestError if a value has the wrong type."""
+def _decode_scale(registry: Registry, scale: Object) -> Object:
+    """Decodes a Scale. Raises BadRequestError if a value has the wrong type."""
     try:
         return registry.decoder.schema.decode(SCALE.api_version, SCALE.kind, scale, "Ignore").object
     except DecodeError as error:
@@ -159,17 +160,17 @@ def _typed(registry: Registry, scale: Object) -> Object:
 
 
 def scale_type(registry: Registry) -> FieldTracker:
-    """The type of Scales, for applying one."""
+    """Returns a field tracker for Scale objects, for server-side apply."""
     return FieldTracker(SCALE, lambda: registry.decoder.schema.node(SCALE), registry.resource.api_version)
 
 
-def given_metadata(context: RequestContext, metadata: Object) -> Object:
-    """What of a Scale's metadata counts for its object: the precondition, and owners where they are settled."""
-    names = ("resourceVersion", "managedFields") if context.owners_are_known else ("resourceVersion",)
+def metadata_for_parent(context: RequestContext, metadata: Object) -> Object:
+    """Returns the Scale's metadata to copy to its object: resourceVersion, and managedFields after an apply."""
+    names = ("resourceVersion", "managedFields") if context.managed_fields_updated else ("resourceVersion",)
     return {name: metadata.get(name) for name in names}
 
 
-def _handle(registry: Registry, stored: Stored) -> Stored:
+def _stored_scale(registry: Registry, stored: Stored) -> Stored:
     return Stored(stored.revision, scale_of(registry, stored))
 
 
@@ -184,39 +185,39 @@ def _selector_text(selector: Object | None) -> str:
 def apply_scale(
     tracker: FieldTracker, scale_type: FieldTracker, context: RequestContext, live: Object, scale: Object, path: str
 ) -> Object:
-    """The Scale after the request's configuration; its managedFields are those of the object that it stands for.
+    """Applies the request's configuration to a Scale. The result has the managedFields for the scaled object.
 
-    `live` is that object, `scale` its Scale, `path` where the number lies, with dots; `tracker` and `scale_type`
-    are the types of both.
+    `live` is that object, `scale` its Scale, and `path` the dotted path of its replica count. `tracker` and
+    `scale_type` are their field trackers.
     """
     config = context.request.body
     entries: Entries = live["metadata"].get("managedFields") or []
-    shown = [
+    as_scale = [
         entry_of(identity_of(entry), entry["apiVersion"], REPLICAS, entry.get("time", ""))
         for entry in entries
         if not difference(field_set_of(path), entry["fieldsV1"])
     ]
-    applied = apply(scale_type, context, with_fields(scale, {"managedFields": shown}, "metadata"), config)
+    applied = apply(scale_type, context, with_fields(scale, {"managedFields": as_scale}, "metadata"), config)
     after: Entries = applied["metadata"].get("managedFields") or []
-    mapped = _mapped_back(entries, after, tracker, field_set_of(path))
+    mapped = _to_parent_entries(entries, after, tracker, field_set_of(path))
     return with_fields(applied, {"managedFields": mapped or None}, "metadata")
 
 
-def _mapped_back(entries: Entries, of_scale: Entries, tracker: FieldTracker, number: FieldSet) -> Entries:
-    """The object's entries with the owners of the number as the Scale has them."""
+def _to_parent_entries(entries: Entries, of_scale: Entries, tracker: FieldTracker, replicas_field: FieldSet) -> Entries:
+    """Returns the object's managedFields, with the owners of the replica count taken from the Scale."""
     owning = {_key(entry) for entry in of_scale}
     result: Entries = []
-    there = set()
+    kept_keys = set()
     for entry in entries:
         fields: FieldSet = entry["fieldsV1"]
-        kept = fields if _key(entry) in owning else difference(fields, number)
+        kept = fields if _key(entry) in owning else difference(fields, replicas_field)
         if kept:
-            there.add(_key(entry))
+            kept_keys.add(_key(entry))
             result.append(entry if kept is fields else {**entry, "fieldsV1": tracker.intern(kept)})
     version = tracker.resource.api_version
     for entry in of_scale:
-        if _key(entry) not in there:
-            result.append(entry_of(identity_of(entry), version, number))
+        if _key(entry) not in kept_keys:
+            result.append(entry_of(identity_of(entry), version, replicas_field))
     return sort(result)
 
 

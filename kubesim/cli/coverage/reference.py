@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from kubesim.api.resources import ALL_VERBS, API_GROUPS, SERVED, Resource
 from kubesim.apiserver.admission import DEFAULT_PLUGINS as ADMISSION_PLUGINS
 from kubesim.apiserver.kinds.builtin import kind_of
-from kubesim.apiserver.registry.strategy import ReturnedStrategy, Strategy
+from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy, Strategy
 from kubesim.apiserver.routes import CONNECTORS, SUBRESOURCES
 from kubesim.controllers.manager import ALL_CONTROLLERS
 from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS as SCHEDULER_PLUGINS
@@ -55,7 +55,7 @@ def kind_row(row: Resource) -> str:
     verbs = "all" if set(ALL_VERBS) <= set(row.verbs) else ", ".join(row.verbs)
     subresources = ", ".join(sub if is_answered(row, sub) else f"~~{sub}~~" for sub in row.subresources)
     kind = kind_of(row)
-    rules = "own" if kind.strategy not in (Strategy, ReturnedStrategy) else ""
+    rules = "own" if kind.strategy not in (Strategy, ReturnDeletedStrategy) else ""
     columns = ", ".join(column.name for column in kind.printer.columns)
     shown = columns if "get" in row.verbs else ""
     return f"| {row.kind} | {row.version} | {verbs} | {subresources} | {rules} | {shown} |"

@@ -9,9 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubesim.api.resources import CLUSTER_ROLES
-from kubesim.apiserver.auth.attributes import Attributes, describe
+from kubesim.apiserver.auth.attributes import Attributes, forbidden_message
 from kubesim.apiserver.auth.policy import bootstrap_objects
-from kubesim.apiserver.auth.rbac import ALL, RBAC_KINDS, Grant, Grants, RbacIndex, Rule, rules_of
+from kubesim.apiserver.auth.policy_rule import ALL, Rule, rules_of
+from kubesim.apiserver.auth.rbac import RBAC_KINDS, Grant, Grants, RbacIndex
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX, User
 from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.words import (
@@ -37,7 +38,7 @@ def why_refused(past: Past, name: str = "") -> Answer | None:
     for resource in RBAC_KINDS:
         for stored in past.living(resource.kind):
             index.set(resource, stored.key, stored.object)
-    text = f"{describe(user, attributes)}."
+    text = f"{forbidden_message(user, attributes)}."
     told = said(What.REQUEST_REFUSED, verb=attributes.verb, resource=attributes.what)
     line = Line(record.time_ns / 1e9, user.name, told, style="warning", type=What.REQUEST_REFUSED)
     sentences = list(dict.fromkeys(reasons(past, index, user, attributes)))
@@ -82,7 +83,7 @@ def missed(grant: Grant, rule: Rule, wanted: Attributes) -> str:
         return f"{grant.source} allows it only in the namespace {grant.namespace}."
     if not is_here or what not in rule.resources:
         return ""
-    if rule.allows_but_for_name(verb, group, what, wanted.subresource):
+    if rule.allows_resource(verb, group, what, wanted.subresource):
         return f"{grant.source} allows it only for {', '.join(rule.names)}."
     if verb in rule.verbs or ALL in rule.verbs:
         return f'{grant.source} names {what} in the API group "{rule.groups[0]}", but they are in "{group}".'

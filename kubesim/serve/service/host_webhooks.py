@@ -20,7 +20,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response
 from kubesim.apiserver import ApiServer
 from kubesim.apiserver.crd.custom_object import conversion_hook
-from kubesim.apiserver.http.api import Ask
+from kubesim.apiserver.http.api import SendRequest
 from kubesim.cluster import SimCluster
 from kubesim.serve.service.profile import Profile, write_atomically
 
@@ -63,7 +63,7 @@ class HostWebhooks:
         is_approved = any(digest in self._approved.get(uid_of(stored), ()) for stored in self._objects())
         return "" if is_approved else NOT_APPROVED
 
-    async def ask_as_operator(self, server: ApiServer, ask: Ask, request: Request) -> Response:
+    async def ask_as_operator(self, server: ApiServer, ask: SendRequest, request: Request) -> Response:
         """Sends an operator's request to the server, and approves the webhooks that it writes."""
         is_write = request.verb in ("create", "update", "patch") and not request.options.dry_run
         if not is_write or request.resource.plural not in PLURALS or request.subresource:

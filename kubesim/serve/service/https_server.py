@@ -31,13 +31,13 @@ from kubesim.api import protobuf
 from kubesim.api.errors import ApiError, ForbiddenError, UnauthorizedError
 from kubesim.api.wire import SANDBOX_HEADER, ClientCertificate
 from kubesim.apiserver import ApiServer, Authenticator
-from kubesim.apiserver.http import HttpFront
-from kubesim.apiserver.http.answers import encode
-from kubesim.apiserver.http.api import Answer, Ask
+from kubesim.apiserver.http import HttpServer
+from kubesim.apiserver.http.api import HttpResponse, SendRequest
 from kubesim.apiserver.http.audit import Sink
 from kubesim.apiserver.http.credentials import credential_of
+from kubesim.apiserver.http.encoding import encode
+from kubesim.apiserver.http.idle_connections import Handle
 from kubesim.apiserver.http.negotiation import JSON_TYPE, PROTOBUF_TYPE
-from kubesim.apiserver.http.patience import Handle
 from kubesim.cluster import SimCluster
 from kubesim.serve.service.component_metrics import ComponentMetrics
 from kubesim.serve.service.control.control import PREFIX, Control
@@ -87,7 +87,7 @@ class HttpsServer:
         self._authenticator = Authenticator()
         self._metrics = ComponentMetrics(cluster)
         self._faults = RequestFaults(cluster)
-        self._front: HttpFront | None = None
+        self._front: HttpServer | None = None
         self._always = LoopbackServer(cluster.sim.loop, self._guarded(self._answer))
         self._port = 0
         self.control_port = 0
@@ -116,8 +116,8 @@ class HttpsServer:
             await self._front.stop()
         await self._always.stop()
 
-    def _new_front(self, server: ApiServer) -> HttpFront:
-        return HttpFront(
+    def _new_front(self, server: ApiServer) -> HttpServer:
+        return HttpServer(
             server,
             host=HOST,
             wrap=self._beside,
@@ -149,7 +149,7 @@ class HttpsServer:
             self._front = self._new_front(server)
             await self._front.start(self._port, self._context)
 
-    def _revise(self, request: web.BaseRequest, answer: Answer) -> Answer:
+    def _revise(self, request: web.BaseRequest, answer: HttpResponse) -> HttpResponse:
         return with_ages(request, answer, seconds_ahead(self._cluster.sim.clock))
 
     def _beside(self, handle: Handle) -> Handle:
@@ -183,7 +183,7 @@ class HttpsServer:
         credential = credential_of(request)
         return isinstance(credential, ClientCertificate) and credential.digest == self._owner
 
-    def _intercept(self, server: ApiServer, request: web.BaseRequest, ask: Ask) -> Ask:
+    def _intercept(self, server: ApiServer, request: web.BaseRequest, ask: SendRequest) -> SendRequest:
         if self._webhooks is None or SANDBOX_HEADER in request.headers:
             return ask
         return partial(self._webhooks.ask_as_operator, server, ask)
@@ -218,7 +218,7 @@ def seconds_ahead(clock: Clock) -> float:
     return clock.unix_ns() / 1e9 - (wall_now() - UNIX_EPOCH).total_seconds()
 
 
-def with_ages(request: web.BaseRequest, answer: Answer, ahead_seconds: float) -> Answer:
+def with_ages(request: web.BaseRequest, answer: HttpResponse, ahead_seconds: float) -> HttpResponse:
     """The answer to a request as the user's clock wants it; always in JSON, which is easily changed."""
     if request.headers.get("Kubectl-Command") not in COMMANDS or abs(ahead_seconds) < 1:
         return answer

@@ -14,8 +14,8 @@ from contextlib import suppress
 
 from kubesim.api.session import CLOSE, ERROR, RESIZE, STDERR, STDIN, STDOUT, Session
 from kubesim.api.wire import KubeletError
-from kubesim.apiserver.http.carriers import PROTOCOL_HEADER, READ_BYTES
 from kubesim.apiserver.http.spdy import DATA, PING, SYN_REPLY, Framer, SpdyError
+from kubesim.apiserver.http.spdy_transport import PROTOCOL_HEADER, READ_BYTES
 
 REFUSAL_BYTES_MAX = 4096
 STREAM_TYPES = {ERROR: "error", STDIN: "stdin", STDOUT: "stdout", STDERR: "stderr", RESIZE: "resize"}

@@ -1,7 +1,7 @@
 """Sockets on loopback for what is served beside the Kubernetes API: the dashboard, and the control endpoint.
 
 Their time-outs are in real seconds, since the loop's time may run at any speed or stand still (see
-kubesim.apiserver.http.front).
+kubesim.apiserver.http.server).
 """
 
 from __future__ import annotations
@@ -13,9 +13,9 @@ from collections.abc import Awaitable, Callable
 
 from aiohttp import web
 
-from kubesim.apiserver.http.front import LOOPBACK, ConnectionLog
-from kubesim.apiserver.http.listener import FOR_EVER_SECONDS, Listener, SlowReaders
-from kubesim.apiserver.http.patience import IdleConnections
+from kubesim.apiserver.http.idle_connections import IdleConnections
+from kubesim.apiserver.http.listener import NO_TIMEOUT_SECONDS, Listener, SlowReaders
+from kubesim.apiserver.http.server import LOOPBACK, ConnectionLog
 from kubesim.sim import SimLoop
 from kubesim.sim.tasks import settle
 from kubesim.sim.wall_timers import WallTimers
@@ -32,10 +32,10 @@ class LoopbackServer:
         self._waiting: dict[asyncio.Future[None], None] = {}
         self._idle = IdleConnections(self._timers, lambda: self._connections.connections)
         self._connections = web.Server(
-            lambda request: self._idle.answer(request, handle),
+            lambda request: self._idle.handle(request, handle),
             handler_cancellation=True,  # A closed connection ends its stream.
             loop=loop,
-            keepalive_timeout=FOR_EVER_SECONDS,
+            keepalive_timeout=NO_TIMEOUT_SECONDS,
             lingering_time=0.0,
             access_log=None,
             logger=ConnectionLog(logging.getLogger(__name__)),

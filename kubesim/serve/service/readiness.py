@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from kubesim.apiserver.http.listener import FOR_EVER_SECONDS
+from kubesim.apiserver.http.listener import NO_TIMEOUT_SECONDS
 from kubesim.cluster import SimCluster
 from kubesim.history.recording.facts import condition
 from kubesim.history.recording.observer import Change
@@ -48,7 +48,7 @@ async def first_line(host: str, port: int, authority: Path) -> bytes:
     """The first line of the answer of /readyz."""
     context = ssl.create_default_context(cafile=str(authority))
     reader, writer = await asyncio.open_connection(
-        host, port, ssl=context, ssl_handshake_timeout=FOR_EVER_SECONDS, ssl_shutdown_timeout=FOR_EVER_SECONDS
+        host, port, ssl=context, ssl_handshake_timeout=NO_TIMEOUT_SECONDS, ssl_shutdown_timeout=NO_TIMEOUT_SECONDS
     )
     try:
         writer.write(f"GET /readyz HTTP/1.1\r\nHost: {host}:{port}\r\nConnection: close\r\n\r\n".encode())

@@ -18,7 +18,8 @@ from kubesim.api.http_requests import session_query
 from kubesim.api.session import Session, session_pair
 from kubesim.api.wire import ATTACH, EXEC, LOGS, POD_HTTP, PORT_FORWARD, KubeletCall, KubeletError
 from kubesim.apiserver.kubelet_client import DIAL_SECONDS, DialError
-from kubesim.apiserver.subresources.connect import PASSED_ON, QUERY_NAMES
+from kubesim.apiserver.subresources.exec_attach import QUERY_NAMES
+from kubesim.apiserver.subresources.log import KUBELET_QUERY_OPTIONS
 from kubesim.client.http.sessions import MESSAGE_BYTES_MAX, PROTOCOLS, carry_log, hear, hear_port, say
 from kubesim.serve.service import certificates
 from kubesim.serve.service.join import CONFIGURATION, HOST, KUBELET_PORT, folder_of
@@ -42,7 +43,7 @@ def request_of(call: KubeletCall) -> tuple[str, list[tuple[str, str]]]:
     if call.path == PORT_FORWARD:
         return pod, [("port", str(options["port"]))]
     if call.path == LOGS:
-        given = {name: options[name] for name in PASSED_ON if options.get(name) not in (None, "")}
+        given = {name: options[name] for name in KUBELET_QUERY_OPTIONS if options.get(name) not in (None, "")}
     else:
         given = {name: "1" for flag, name in QUERY_NAMES.items() if options.get(flag)}
         given["command"] = options.get("command") or ()

@@ -11,14 +11,14 @@ from aiohttp import web
 
 from kubesim.api.errors import BadRequestError
 from kubesim.api.stored import Object
-from kubesim.apiserver.http.api import read
+from kubesim.apiserver.http.body import read_body
 
 CHANGES_AT_ONCE = 200
 
 
 async def body_of(request: web.BaseRequest, bytes_max: int) -> object:
     """What the body says; None if there is none."""
-    content = await read(request)
+    content = await read_body(request)
     if len(content) > bytes_max:
         raise BadRequestError("the body is too long")
     if not content:

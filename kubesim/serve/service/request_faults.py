@@ -24,10 +24,10 @@ from kubesim.api.errors import (
     UnauthorizedError,
 )
 from kubesim.apiserver import Authenticator
-from kubesim.apiserver.http.api import read
+from kubesim.apiserver.http.body import read_body
 from kubesim.apiserver.http.credentials import credential_of
+from kubesim.apiserver.http.idle_connections import Handle
 from kubesim.apiserver.http.paths import parse_path, verb_of
-from kubesim.apiserver.http.patience import Handle
 from kubesim.cluster import SimCluster
 from kubesim.serve.service.errors import ServiceError
 from kubesim.sim.faults import UnknownTargetError
@@ -138,7 +138,7 @@ class RequestFaults:
         if "system:masters" not in Authenticator().authenticate(credential).groups:
             raise ForbiddenError("only members of system:masters may ask for faults")
         if request.method == "POST":
-            self.add(await read(request))
+            self.add(await read_body(request))
         elif request.method == "DELETE":
             self._faults = []
         elif request.method != "GET":
@@ -153,7 +153,7 @@ class RequestFaults:
             return
         fault.struck += 1
         if fault.do == "refuse":
-            await read(request)
+            await read_body(request)
             raise ERRORS_BY_CODE[fault.code](f"refused by a fault of {PATH}")
         if fault.do == "lose-answer":
             if request.method != "GET":

@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from kubesim.apiserver.http import HttpFront
+from kubesim.apiserver.http import HttpServer
 from kubesim.cluster import SimCluster
 from kubesim.serve.service import certificates
 from kubesim.serve.service.https_server import HOST
@@ -28,7 +28,7 @@ async def served(cluster: SimCluster, folder: Path, kubeconfig: Path, namespace:
     files = certificates.ensure(folder)
     server = cluster.apiserver
     assert server is not None, "the cluster has booted"
-    front = HttpFront(server, host=HOST, wrap=RequestFaults(cluster).wrap)
+    front = HttpServer(server, host=HOST, wrap=RequestFaults(cluster).wrap)
     port = await front.start(0, certificates.server_context(folder))
     try:
         parts = [path.read_bytes() for path in (files.authority, files.admin, files.admin_key)]

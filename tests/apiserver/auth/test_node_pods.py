@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kubesim.api.stored import Stored
-from kubesim.apiserver.auth.node import NodePods, references
+from kubesim.apiserver.auth.node_pods import NodePods, references
 
 KEYS, NODES, SECRETS = ("a/p", "a/q", "b/p"), ("", "n1", "n2"), ("s", "t")
 
@@ -40,7 +40,7 @@ def test_the_index_says_what_looking_at_all_pods_would(changes: list[tuple[str, 
         for name in NODES[1:]:
             expected = {k: references(p.object) for k, p in pods.items() if p.object["spec"].get("nodeName") == name}
             assert {each.stored.key: each.references for each in index.of(name)} == expected
-        assert sorted(index.known()) == sorted(k for k, p in pods.items() if p.object["spec"].get("nodeName"))
+        assert sorted(index.pod_keys()) == sorted(k for k, p in pods.items() if p.object["spec"].get("nodeName"))
 
 
 def test_what_a_pod_refers_to_is_looked_up_once_for_a_spec() -> None:

@@ -12,7 +12,7 @@ import pytest
 
 from kubesim.api.wire import BearerToken, ClientCertificate, Credential
 from kubesim.apiserver import ApiServer
-from kubesim.apiserver.http import HttpFront
+from kubesim.apiserver.http import HttpServer
 from kubesim.apiserver.http.credentials import credential_of
 from kubesim.etcd import Member
 from kubesim.sim import Simulation, run
@@ -24,7 +24,7 @@ class Http:
     """What a test asks with."""
 
     def __init__(
-        self, sim: Simulation, server: ApiServer, front: HttpFront, session: aiohttp.ClientSession, base: str
+        self, sim: Simulation, server: ApiServer, front: HttpServer, session: aiohttp.ClientSession, base: str
     ) -> None:
         self.sim = sim
         self.server = server
@@ -61,7 +61,7 @@ async def _serve(speed: float = 1.0) -> AsyncIterator[Http]:
     server = ApiServer(sim, Member(sim))
     await server.start()
     sim.loop.pace(speed)
-    front = HttpFront(server, credentials=admin_unless_told)
+    front = HttpServer(server, credentials=admin_unless_told)
     port = await front.start()
     try:
         # The client's timers would count virtual seconds.

@@ -8,7 +8,7 @@ import orjson
 from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate, Credential
 from kubesim.apiserver import ApiServer
-from kubesim.apiserver.http import HttpFront
+from kubesim.apiserver.http import HttpServer
 from kubesim.etcd import Member
 from kubesim.sim import Simulation
 
@@ -22,7 +22,7 @@ async def test_every_request_leaves_a_line_with_who_and_what_and_why() -> None:
     await server.start()
     sim.loop.pace(1.0)
     credential: list[Credential] = [ADMIN]
-    front = HttpFront(server, credentials=lambda _: credential[0], audit=lambda line: lines.append(orjson.loads(line)))
+    front = HttpServer(server, credentials=lambda _: credential[0], audit=lambda line: lines.append(orjson.loads(line)))
     url = f"http://127.0.0.1:{await front.start()}"
     try:
         async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(None)) as session:

@@ -9,19 +9,19 @@ import pytest
 import yaml
 
 from kubesim.api import protobuf
-from kubesim.apiserver.http import answers
-from kubesim.apiserver.http.bulk import PIECES_PER_TURN, Bulk
+from kubesim.apiserver.http import encoding
+from kubesim.apiserver.http.response_pacer import CHUNKS_PER_TURN, ResponsePacer
 from kubesim.sim import Simulation, Tasks, next_turn
 from kubesim.sim.wall_timers import WallTimers
 
 
 async def test_a_short_request_waits_for_few_pieces(sim: Simulation) -> None:
     """Teaches: two hundred lists of ten pieces are sent by and by; whoever asks for one object comes in between."""
-    bulk, sent = Bulk(WallTimers(sim.loop)), [0]
+    bulk, sent = ResponsePacer(WallTimers(sim.loop)), [0]
 
     async def send_list() -> None:
         for _ in range(10):
-            await bulk.turn()
+            await bulk.wait_for_turn()
             sent[0] += 1
 
     async with Tasks("lists") as tasks:
@@ -29,7 +29,7 @@ async def test_a_short_request_waits_for_few_pieces(sim: Simulation) -> None:
         await next_turn()
         for turn in range(1, 6):
             await next_turn()
-            assert sent[0] <= turn * PIECES_PER_TURN
+            assert sent[0] <= turn * CHUNKS_PER_TURN
         gone = lists.pop()
         gone.cancel()
         for each in lists:
@@ -45,7 +45,7 @@ def test_a_list_in_pieces_is_the_same_list(served: Any, as_: str, monkeypatch: p
 
     async def test(http: Any) -> None:
         async def listed(media: str, piece_items: int) -> Any:
-            monkeypatch.setattr(answers, "PIECE_ITEMS", piece_items)
+            monkeypatch.setattr(encoding, "CHUNK_ITEMS", piece_items)
             accept = f"application/{media}" + (f";as={as_};v=v1;g=meta.k8s.io" if as_ else "")
             async with http.session.get(http.base + path, headers={"Accept": accept}) as response:
                 assert response.status == 200

@@ -15,8 +15,8 @@ from typing import Any
 
 import pytest
 
-from kubesim.apiserver.http.listener import STUCK_LOOKS_MAX, SlowReaders, unsent_bytes
-from kubesim.apiserver.http.patience import IDLE_SECONDS_MAX, IdleConnections
+from kubesim.apiserver.http.idle_connections import IDLE_SECONDS_MAX, IdleConnections
+from kubesim.apiserver.http.listener import STUCK_CHECKS_MAX, SlowReaders, unsent_bytes
 from kubesim.serve.service import certificates
 from kubesim.sim import run
 from kubesim.sim.wall_timers import WallTimers
@@ -234,10 +234,10 @@ def test_a_reader_who_takes_nothing_is_hung_up_on() -> None:
         stuck, slow, idle = Transport(), Transport(), Transport()
         idle.unsent = 0
         readers = SlowReaders(WallTimers(asyncio.get_running_loop()), lambda: [stuck, slow, idle])
-        for look in range(STUCK_LOOKS_MAX + 1):
+        for look in range(STUCK_CHECKS_MAX + 1):
             assert not stuck.aborted
             slow.unsent = 100 - look
-            readers.look()
+            readers.check()
         assert (stuck.aborted, slow.aborted, idle.aborted) == (True, False, False)
 
     run(main)
@@ -284,13 +284,13 @@ def test_a_connection_that_brings_no_request_is_closed() -> None:
         silent, watching, asking = Connection(), Connection(), Connection()
         idle = IdleConnections(WallTimers(asyncio.get_running_loop()), lambda: [silent, watching, asking])
         over = asyncio.get_running_loop().create_future()
-        watch = asyncio.create_task(idle.answer(SimpleNamespace(protocol=watching), lambda _: over))
+        watch = asyncio.create_task(idle.handle(SimpleNamespace(protocol=watching), lambda _: over))
         await asyncio.sleep(0)
-        idle.look(0.0)
-        await idle.answer(SimpleNamespace(protocol=asking), lambda _: asyncio.sleep(0))
-        idle.look(IDLE_SECONDS_MAX - 1)
+        idle.check(0.0)
+        await idle.handle(SimpleNamespace(protocol=asking), lambda _: asyncio.sleep(0))
+        idle.check(IDLE_SECONDS_MAX - 1)
         assert not silent.closed
-        idle.look(IDLE_SECONDS_MAX)
+        idle.check(IDLE_SECONDS_MAX)
         assert (silent.closed, watching.closed, asking.closed) == (True, False, False)
         over.set_result(None)
         await watch

@@ -6,21 +6,21 @@ import pytest
 
 from kubesim.api.errors import ExpiredError
 from kubesim.api.wire import Options, Response
-from kubesim.apiserver.http.api import PageTokens
-from kubesim.apiserver.registry.get import continue_from, continue_token
+from kubesim.apiserver.http.continue_expiry import ContinueExpiry
+from kubesim.apiserver.registry.continue_token import decode_continue, encode_continue
 
 
 def test_a_slow_reader_has_to_accept_what_is_there_by_then() -> None:
     """Teaches: 410 Expired brings a token along, with which the rest is newer than the beginning."""
     now = [0.0]
-    pages = PageTokens(lambda: now[0])
-    token = continue_token(7, "b\0")
-    pages.note(Response(revision=7, continue_=token))
+    pages = ContinueExpiry(lambda: now[0])
+    token = encode_continue(7, "b\0")
+    pages.record(Response(revision=7, continue_=token))
     now[0] = 299.0
     pages.check(Options(continue_=token))
     now[0] = 300.0
     with pytest.raises(ExpiredError) as caught:
         pages.check(Options(continue_=token))
     rest = caught.value.status()["metadata"]["continue"]
-    assert continue_from(rest) == (-1, "b\0")
+    assert decode_continue(rest) == (-1, "b\0")
     pages.check(Options(continue_=rest))

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from kubesim.apiserver.http.openapi import custom_kind
+from kubesim.apiserver.http.openapi_v2 import custom_schema_v2
 
 AGGREGATED = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json"
 
@@ -189,4 +189,4 @@ def test_no_answer_says_which_server_gave_it(served: Any) -> None:
 )  # fmt: skip
 def test_old_clients_are_told_less_of_custom_kinds(schema: dict[str, Any], shown: dict[str, Any]) -> None:
     """Teaches: kubectl checks manifests by OpenAPI v2, and would refuse what that cannot express."""
-    assert custom_kind(schema) == shown
+    assert custom_schema_v2(schema) == shown

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from kubesim.api.errors import MethodNotSupportedError
-from kubesim.apiserver.http.connections import with_links
 from kubesim.apiserver.http.paths import parse_path, verb_of
+from kubesim.apiserver.http.proxy_links import rewrite_links
 
 PROXY = "/api/v1/namespaces/default/pods/web/proxy/"
 
@@ -23,8 +23,8 @@ PROXY = "/api/v1/namespaces/default/pods/web/proxy/"
 )
 def test_links_lead_back_through_the_proxy(page: str, shown: str) -> None:
     """Teaches: why a site works at `kubectl proxy` although it knows nothing of it."""
-    assert with_links(page.encode(), "text/html; charset=utf-8", PROXY) == shown.encode()
-    assert with_links(page.encode(), "text/plain", PROXY) == page.encode()
+    assert rewrite_links(page.encode(), "text/html; charset=utf-8", PROXY) == shown.encode()
+    assert rewrite_links(page.encode(), "text/plain", PROXY) == page.encode()
 
 
 def test_a_proxy_passes_every_method_on() -> None:

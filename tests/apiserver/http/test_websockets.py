@@ -11,7 +11,7 @@ import aiohttp
 import pytest
 
 from kubesim.api.resources import PODS
-from kubesim.apiserver.http import HttpFront
+from kubesim.apiserver.http import HttpServer
 from kubesim.cluster import ADMIN, SimCluster
 from kubesim.sim import run
 
@@ -31,7 +31,7 @@ def beside_a_pod() -> Callable[[Callable[[Open], Coroutine[Any, Any, None]]], No
                 await cluster.client.create(PODS, {"metadata": {"name": "web"}, "spec": spec}, "default")
                 await cluster.run_for(30)
                 cluster.sim.loop.pace(1.0)
-                front = HttpFront(cluster.apiserver, credentials=lambda _request: ADMIN)
+                front = HttpServer(cluster.apiserver, credentials=lambda _request: ADMIN)
                 base = f"http://127.0.0.1:{await front.start()}"
                 try:
                     async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(None)) as session:

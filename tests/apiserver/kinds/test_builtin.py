@@ -31,7 +31,7 @@ def test_a_kind_without_a_row_has_no_rules_of_its_own() -> None:
 async def test_every_server_has_strategies_of_its_own(sim: Simulation) -> None:
     """Teaches: what one server remembers of Pods and addresses, another does not know."""
     for row in RESOURCES:
-        one, other = (kind_of(row).strategy.of_server(row, sim) for _ in range(2))
+        one, other = (kind_of(row).strategy.for_server(row, sim) for _ in range(2))
         assert one is not other
         assert one.resource is row
 

@@ -9,7 +9,12 @@ import pytest
 
 from kubesim.api.resources import DEPLOYMENTS, PODS, STATEFUL_SETS, Resource
 from kubesim.apiserver.kinds.builtin import kind_of
-from kubesim.apiserver.registry.strategy import disabled_paths, drop_disabled, has_any, tree_of
+from kubesim.apiserver.registry.disabled_fields import (
+    disabled_field_paths,
+    drop_disabled_fields,
+    has_any_field,
+    path_tree,
+)
 
 SIGNAL = {"stopSignal": "SIGUSR1"}
 
@@ -18,9 +23,9 @@ def dropped(resource: Resource, obj: dict[str, Any], old: dict[str, Any] | None 
     before = json.dumps(obj)
     made = dict(obj)
     strategy = kind_of(resource).strategy
-    paths = disabled_paths(strategy.pod_spec, strategy.disabled_fields)
-    if has_any(made, tree_of(paths)):
-        drop_disabled(made, old, paths)
+    paths = disabled_field_paths(strategy.pod_spec, strategy.disabled_fields)
+    if has_any_field(made, path_tree(paths)):
+        drop_disabled_fields(made, old, paths)
     assert json.dumps(obj) == before, "what is shared is copied, not changed"
     return made
 

@@ -38,7 +38,7 @@ POD = {
 
 def strategy(resource: Resource) -> Any:
     async def make() -> Any:
-        return kind_of(resource).strategy.of_server(resource, Simulation())
+        return kind_of(resource).strategy.for_server(resource, Simulation())
 
     return run(make)
 
@@ -154,7 +154,7 @@ def test_an_ingress_whose_class_is_an_annotation_is_warned_of() -> None:
 )
 def test_an_ip_address_is_called_as_it_is_written(name: str, words: tuple[str, ...]) -> None:
     """Teaches: the name of an IPAddress is the address itself, so no two can have the same."""
-    assert strategy(IP_ADDRESSES).name_problems(name) == words
+    assert strategy(IP_ADDRESSES).validate_name(name) == words
 
 
 def test_of_endpoints_every_address_that_differs_is_validated_again() -> None:

@@ -63,8 +63,8 @@ def test_the_policies_of_a_stateful_set_are_known_ones() -> None:
 
 def test_the_name_of_a_stateful_set_is_a_hostname() -> None:
     """Teaches: a dot would not fit into the hostname of its Pods."""
-    assert STATEFUL.name_problems("a.b") != ()
-    assert STATEFUL.name_problems("a-b") == ()
+    assert STATEFUL.validate_name("a.b") != ()
+    assert STATEFUL.validate_name("a-b") == ()
 
 
 def test_a_daemon_set_counts_its_templates() -> None:

@@ -108,11 +108,11 @@ async def test_a_watcher_of_one_node_costs_the_others_nothing(
 ) -> None:
     """Teaches: an index by field value: of a thousand kubelets only the one concerned is asked."""
     asked: list[str] = []
-    seen_through = Change.seen_through
+    convert = Change.convert_to_watch_event
 
     def counting(self: Change, matches: Any) -> Any:
         asked.append(self.stored.name)
-        return seen_through(self, matches)
+        return convert(self, matches)
 
     async with boot(sim) as api:
         streams = [await api.watch(PODS, field_selector=f"spec.nodeName=n{number}") for number in range(1000)]
@@ -120,7 +120,7 @@ async def test_a_watcher_of_one_node_costs_the_others_nothing(
             await api.watch(LEASES, namespace="kube-node-lease", field_selector=f"metadata.name=n{number}")
             for number in range(100)
         ]
-        monkeypatch.setattr(watcher_module.Change, "seen_through", counting)
+        monkeypatch.setattr(watcher_module.Change, "convert_to_watch_event", counting)
         await api.pod("p", node="n7")
         await api.create(LEASES, {"metadata": {"name": "n7"}, "spec": {}}, namespace="kube-node-lease")
         assert await events_of(streams[7]) == [(ADDED, "p")]
@@ -151,7 +151,7 @@ async def test_an_old_revision_is_answered_from_etcds_history(sim: Simulation, b
         for number in range(WINDOW_CHANGES_MAX + 10):
             await api.pod(f"filler-{number}")
         await api.list(PODS)
-        assert api.server.registries["", "pods"].cache.changes_after(made.revision) is None
+        assert api.server.registries["", "pods"].cache.get_all_events_since(made.revision) is None
         all_events = await drained(await api.watch(PODS, resource_version=str(made.revision)))
         assert [event.type for event in all_events[:3]] == [MODIFIED, MODIFIED, DELETED]
         assert len(all_events) == 3 + WINDOW_CHANGES_MAX + 10

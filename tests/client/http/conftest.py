@@ -10,7 +10,7 @@ from aiohttp import web
 
 from kubesim.api.wire import ClientCertificate
 from kubesim.apiserver import ApiServer
-from kubesim.apiserver.http import HttpFront
+from kubesim.apiserver.http import HttpServer
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
@@ -35,7 +35,7 @@ def served() -> Callable[[Test], None]:
         async def main(sim: Simulation) -> None:
             server = ApiServer(sim, Member(sim))
             await server.start()
-            front = HttpFront(server, credentials=lambda _: ADMIN)
+            front = HttpServer(server, credentials=lambda _: ADMIN)
             transport = HttpTransport(access_to(await front.start()))
             try:
                 await test(Client(transport, "tester"))

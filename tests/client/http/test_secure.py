@@ -12,7 +12,7 @@ import pytest
 from kubesim.api.errors import TransportError, UnauthorizedError
 from kubesim.api.resources import NODES
 from kubesim.apiserver import ApiServer
-from kubesim.apiserver.http import HttpFront
+from kubesim.apiserver.http import HttpServer
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
@@ -33,7 +33,7 @@ def secured(tmp_path: Path) -> Callable[[Test], None]:
             files = ensure(tmp_path)
             server = ApiServer(sim, Member(sim))
             await server.start()
-            front = HttpFront(server)
+            front = HttpServer(server)
             port = await front.start(ssl_context=server_context(tmp_path))
             access = Access(
                 "main", "c", "u", f"https://127.0.0.1:{port}", authority=files.authority.read_bytes(),

@@ -8,8 +8,8 @@ from pathlib import Path
 import yaml
 from aiohttp import web
 
-from kubesim.apiserver.http.carriers import upgrade_to_spdy
 from kubesim.apiserver.http.spdy import SYN_STREAM, Framer
+from kubesim.apiserver.http.spdy_transport import upgrade_to_spdy
 
 SUCCESS = json.dumps({"metadata": {}, "status": "Success"}).encode()
 

@@ -15,7 +15,7 @@ from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, ENDPOINT_SLICES, LEA
 from kubesim.api.stored import Stored
 from kubesim.api.wire import ClientCertificate, Options, Request, Response
 from kubesim.apiserver import ApiServer
-from kubesim.apiserver.http import HttpFront
+from kubesim.apiserver.http import HttpServer
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
@@ -54,7 +54,7 @@ def served() -> Callable[[Callable[[Simulation, HttpTransport], Coroutine[Any, A
         async def main(sim: Simulation) -> None:
             server = ApiServer(sim, Member(sim))
             await server.start()
-            front = HttpFront(server, credentials=lambda _: ADMIN)
+            front = HttpServer(server, credentials=lambda _: ADMIN)
             transport = HttpTransport(Access("main", "c", "u", f"http://127.0.0.1:{await front.start()}"))
             try:
                 await test(sim, transport)

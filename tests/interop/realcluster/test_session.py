@@ -18,7 +18,7 @@ import pytest
 from kubesim.api.errors import NotFoundError
 from kubesim.api.resources import NAMESPACES, NODES, PODS, PRIORITY_CLASSES
 from kubesim.api.wire import ClientCertificate
-from kubesim.apiserver.http import HttpFront
+from kubesim.apiserver.http import HttpServer
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
@@ -68,7 +68,7 @@ value: 5
 class Playground:
     """A cluster that is served over HTTP, and a file in which an `exec` driver writes."""
 
-    def __init__(self, cluster: SimCluster, front: HttpFront, access: Access, folder: Path) -> None:
+    def __init__(self, cluster: SimCluster, front: HttpServer, access: Access, folder: Path) -> None:
         self.cluster = cluster
         self.front = front
         self.access = access
@@ -118,7 +118,7 @@ async def playground(folder: Path, credential: ClientCertificate = ADMIN) -> Asy
     async with SimCluster(nodes=2, seed=7, writes_policy=True) as cluster:
         cluster.sim.loop.pace(SPEED)
         assert cluster.apiserver is not None
-        front = HttpFront(cluster.apiserver, credentials=lambda _: credential)
+        front = HttpServer(cluster.apiserver, credentials=lambda _: credential)
         access = Access("kind-test", "c", "jane", f"http://127.0.0.1:{await front.start()}")
         try:
             yield Playground(cluster, front, access, folder)

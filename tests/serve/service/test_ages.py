@@ -9,7 +9,7 @@ import pytest
 from aiohttp.test_utils import make_mocked_request
 
 from kubesim.api import protobuf
-from kubesim.apiserver.http.api import Answer
+from kubesim.apiserver.http.api import HttpResponse
 from kubesim.apiserver.http.negotiation import JSON_TYPE, PROTOBUF_TYPE
 from kubesim.serve.service.https_server import ANY_DATE, DELETION, moved, with_ages
 from kubesim.sim.clock import parse_timestamp, wall_now
@@ -21,7 +21,7 @@ def sent(command: str, body: bytes, *, ahead: timedelta, media: str = JSON_TYPE)
     """What an answer of a cluster becomes whose clock is ahead."""
     request = make_mocked_request("GET", "/api/v1/events", {"Kubectl-Command": command})
     answer = with_ages(
-        request, Answer(body[:9], content_type=media, more=iter((body[9:20], body[20:]))), ahead.total_seconds()
+        request, HttpResponse(body[:9], content_type=media, more=iter((body[9:20], body[20:]))), ahead.total_seconds()
     )
     return b"".join((answer.body, *answer.more))
 

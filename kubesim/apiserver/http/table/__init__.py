@@ -1,6 +1,8 @@
-"""Tables: what `kubectl get` prints is made by the server, a row of cells for each object.
+"""Tables: the server, not kubectl, computes the columns and rows that `kubectl get` prints.
 
-What is in a row, each kind says in its file in kinds/. Upstream: k8s.io/apiserver/pkg/registry/rest/table.go.
+Each kind defines its columns in its file in kinds/.
+
+Upstream: k8s.io/apiserver/pkg/registry/rest/table.go.
 """
 
 from __future__ import annotations
@@ -10,20 +12,20 @@ from typing import Any
 
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
-from kubesim.apiserver.http.answers import partial
+from kubesim.apiserver.http.encoding import partial_metadata
 from kubesim.apiserver.kinds.builtin import kind_of
 from kubesim.apiserver.kinds.columns import Moment, Printer
 
 
 def printer_for(resource: Resource) -> Printer:
-    """How objects of a resource are printed."""
+    """Returns the Table printer of a built-in resource."""
     return kind_of(resource).printer
 
 
 def table(
     printer: Printer, stored: Sequence[Stored], now: Moment, *, metadata: Object, include: str, headers: bool = True
 ) -> Object:
-    """The Table of some objects; `include` is Metadata, Object or None: what each row carries besides its cells."""
+    """Builds a Table. `include` (Metadata, Object or None) is what each row contains besides its cells."""
     return {
         "kind": "Table",
         "apiVersion": "meta.k8s.io/v1",
@@ -40,5 +42,5 @@ def _row(printer: Printer, stored: Stored, now: Moment, include: str) -> Object:
     if include == "Object":
         row["object"] = stored.object
     elif include != "None":
-        row["object"] = partial(stored)
+        row["object"] = partial_metadata(stored)
     return row

@@ -1,4 +1,4 @@
-"""How custom objects are printed: the columns of their definition, or else name and age.
+"""The Table columns of custom resources: the CRD's additionalPrinterColumns, or else name and age.
 
 Upstream: pkg/registry/customresource/tableconvertor in k8s.io/apiextensions-apiserver.
 """
@@ -42,14 +42,15 @@ def custom_printer(version: CustomVersion) -> Printer:
 
 
 def cell(column: Object, obj: Object, now: Moment) -> Any:
-    """What a column shows of an object; None where there is nothing."""
+    """Returns a column's value for an object, or None if it has none."""
     try:
         found = find(obj, column["jsonPath"])
     except JsonPathError:
         return None
     if not found:
         return None
-    kind, value = column["type"], found[0]
+    kind = column["type"]
+    value = found[0]
     if kind == "string":
         return " ".join(map(_text, found))
     if value is None:

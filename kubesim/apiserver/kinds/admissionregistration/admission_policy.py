@@ -11,11 +11,11 @@ from typing import Any
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_subdomain, qualified_name
-from kubesim.apiserver.admission.mutating_policy import LIST_OF_PATCHES, OBJECT_TYPE, STRUCTS
+from kubesim.apiserver.admission.apply_configuration import LIST_OF_PATCHES, OBJECT_TYPE, STRUCTS
 from kubesim.apiserver.admission.policy_expressions import Compiler
 from kubesim.apiserver.cel import BOOL, NULL, STRING
 from kubesim.apiserver.cel.escaping import RESERVED
-from kubesim.apiserver.decoding import at, filled
+from kubesim.apiserver.defaulting import fill_defaults, map_field
 from kubesim.apiserver.kinds.admissionregistration.rules import (
     FAILURE_POLICIES,
     Problems,
@@ -46,9 +46,9 @@ def default_policy(obj: Object) -> Object:
     """A ValidatingAdmissionPolicy or MutatingAdmissionPolicy: what it cannot decide, it refuses."""
 
     def spec(part: Object) -> Object:
-        return at(filled(part, {"failurePolicy": "Fail"}), "matchConstraints", default_match_resources)
+        return map_field(fill_defaults(part, {"failurePolicy": "Fail"}), "matchConstraints", default_match_resources)
 
-    return at(obj, "spec", spec)
+    return map_field(obj, "spec", spec)
 
 
 class PolicyStrategy(Strategy):

@@ -11,7 +11,7 @@ from typing import Any
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_subdomain, path_segment
-from kubesim.apiserver.decoding import at
+from kubesim.apiserver.defaulting import map_field
 from kubesim.apiserver.kinds.admissionregistration.rules import (
     Problems,
     default_match_resources,
@@ -31,7 +31,7 @@ EXCLUSIVE = "name and selector are mutually exclusive"
 
 def default_policy_binding(obj: Object) -> Object:
     """A binding of either."""
-    return at(obj, "spec", lambda spec: at(spec, "matchResources", default_match_resources))
+    return map_field(obj, "spec", lambda spec: map_field(spec, "matchResources", default_match_resources))
 
 
 class MutatingPolicyBindingStrategy(Strategy):

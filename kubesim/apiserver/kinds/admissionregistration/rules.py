@@ -14,7 +14,7 @@ from kubesim.api.validation.field import duplicate, forbidden, invalid, not_supp
 from kubesim.api.validation.metadata import label_value, path_segment, qualified_name
 from kubesim.apiserver.admission.policy_expressions import Compiler
 from kubesim.apiserver.cel import BOOL
-from kubesim.apiserver.decoding import each_at, filled
+from kubesim.apiserver.defaulting import fill_defaults, map_field_items
 
 ANY = "*"
 OPERATIONS = (ANY, "CONNECT", "CREATE", "DELETE", "UPDATE")
@@ -181,10 +181,10 @@ def check_expression(
 
 def default_match_resources(match: Object) -> Object:
     """What a policy or binding is about, with defaults."""
-    match = filled(match, {"matchPolicy": "Equivalent", "namespaceSelector": {}, "objectSelector": {}})
-    return each_at(each_at(match, "resourceRules", default_rule), "excludeResourceRules", default_rule)
+    match = fill_defaults(match, {"matchPolicy": "Equivalent", "namespaceSelector": {}, "objectSelector": {}})
+    return map_field_items(map_field_items(match, "resourceRules", default_rule), "excludeResourceRules", default_rule)
 
 
 def default_rule(rule: Object) -> Object:
     """A rule of a policy or webhook, with defaults."""
-    return filled(rule, {"scope": "*"})
+    return fill_defaults(rule, {"scope": "*"})

@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_subdomain
-from kubesim.apiserver.decoding import at, completed, each_at, filled
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field, map_field_items
 from kubesim.apiserver.kinds.admissionregistration.rules import (
     FAILURE_POLICIES,
     MATCH_POLICIES,
@@ -58,14 +58,14 @@ def default_webhook_configuration(obj: Object) -> Object:
     }
 
     def webhook(part: Object) -> Object:
-        part = each_at(filled(part, defaults), "rules", default_rule)
-        return at(part, "clientConfig", lambda config: at(config, "service", _default_service))
+        part = map_field_items(fill_defaults(part, defaults), "rules", default_rule)
+        return map_field(part, "clientConfig", lambda config: map_field(config, "service", _default_service))
 
-    return each_at(obj, "webhooks", webhook)
+    return map_field_items(obj, "webhooks", webhook)
 
 
 def _default_service(service: Object) -> Object:
-    return completed(service, {"port": HTTPS})
+    return add_missing_fields(service, {"port": HTTPS})
 
 
 class WebhookConfigurationStrategy(Strategy):

@@ -13,7 +13,7 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.services import TEMPLATE_GENERATION
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, not_supported, required
-from kubesim.apiserver.decoding import completed, filled, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import (
     EMPTY,
     MISMATCH,
@@ -50,19 +50,21 @@ from kubesim.apiserver.validation.selectors import is_empty, shown_selector, val
 def default_daemon_set(obj: Object) -> Object:
     """A DaemonSet."""
     counts = ("currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady")
-    return made_at(completed(obj, {"status": dict.fromkeys(counts, 0)}), "spec", _default_spec)
+    return map_field_or_empty(add_missing_fields(obj, {"status": dict.fromkeys(counts, 0)}), "spec", _default_spec)
 
 
 def _default_spec(spec: Object) -> Object:
-    spec = made_at(filled(spec, {"revisionHistoryLimit": 10}), "template", default_template)
-    return made_at(spec, "updateStrategy", _default_strategy)
+    spec = map_field_or_empty(fill_defaults(spec, {"revisionHistoryLimit": 10}), "template", default_template)
+    return map_field_or_empty(spec, "updateStrategy", _default_strategy)
 
 
 def _default_strategy(strategy: Object) -> Object:
-    strategy = filled(strategy, ROLLING_BY_DEFAULT)
+    strategy = fill_defaults(strategy, ROLLING_BY_DEFAULT)
     if strategy["type"] != "RollingUpdate":
         return strategy
-    return made_at(strategy, "rollingUpdate", lambda part: filled(part, {"maxUnavailable": 1, "maxSurge": 0}))
+    return map_field_or_empty(
+        strategy, "rollingUpdate", lambda part: fill_defaults(part, {"maxUnavailable": 1, "maxSurge": 0})
+    )
 
 
 class DaemonSetStrategy(WorkloadStrategy):

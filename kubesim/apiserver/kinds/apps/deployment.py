@@ -11,7 +11,7 @@ from typing import Any, ClassVar
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import Struct, forbidden, invalid, not_supported, required
-from kubesim.apiserver.decoding import completed, filled, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import (
     ROLLING_BY_DEFAULT,
     WorkloadStrategy,
@@ -44,18 +44,20 @@ STRATEGY_TYPES = ("Recreate", "RollingUpdate")
 
 def default_deployment(obj: Object) -> Object:
     """A Deployment."""
-    return made_at(completed(obj, {"status": {}}), "spec", _default_spec)
+    return map_field_or_empty(add_missing_fields(obj, {"status": {}}), "spec", _default_spec)
 
 
 def _default_spec(spec: Object) -> Object:
-    return made_at(made_at(filled(spec, _DEFAULTS), "template", default_template), "strategy", _default_strategy)
+    return map_field_or_empty(
+        map_field_or_empty(fill_defaults(spec, _DEFAULTS), "template", default_template), "strategy", _default_strategy
+    )
 
 
 def _default_strategy(strategy: Object) -> Object:
-    strategy = filled(strategy, ROLLING_BY_DEFAULT)
+    strategy = fill_defaults(strategy, ROLLING_BY_DEFAULT)
     if strategy["type"] != "RollingUpdate":
         return strategy
-    return made_at(strategy, "rollingUpdate", lambda part: filled(part, _QUARTER))
+    return map_field_or_empty(strategy, "rollingUpdate", lambda part: fill_defaults(part, _QUARTER))
 
 
 class DeploymentStrategy(WorkloadStrategy):

@@ -9,7 +9,7 @@ from typing import Any
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.apiserver.decoding import completed, filled, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import (
     WorkloadStrategy,
     not_negative,
@@ -36,9 +36,9 @@ def default_replica_set(obj: Object) -> Object:
     """A ReplicaSet."""
 
     def spec(part: Object) -> Object:
-        return made_at(filled(part, {"replicas": 1}), "template", default_template)
+        return map_field_or_empty(fill_defaults(part, {"replicas": 1}), "template", default_template)
 
-    return made_at(completed(obj, {"status": {"replicas": 0}}), "spec", spec)
+    return map_field_or_empty(add_missing_fields(obj, {"status": {"replicas": 0}}), "spec", spec)
 
 
 class ReplicaSetStrategy(WorkloadStrategy):

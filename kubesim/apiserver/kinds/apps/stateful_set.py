@@ -12,7 +12,7 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import NOT_NEGATIVE, Problems, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_label
-from kubesim.apiserver.decoding import completed, each_at, filled, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import (
     EMPTY,
     ON_DELETE,
@@ -56,25 +56,29 @@ STATEFUL_SET_FIXED = (
 
 def default_stateful_set(obj: Object) -> Object:
     """A StatefulSet."""
-    return made_at(completed(obj, {"status": {"replicas": 0, "availableReplicas": 0}}), "spec", _default_spec)
+    return map_field_or_empty(
+        add_missing_fields(obj, {"status": {"replicas": 0, "availableReplicas": 0}}), "spec", _default_spec
+    )
 
 
 def _default_spec(spec: Object) -> Object:
-    spec = made_at(filled(spec, _DEFAULTS), "template", default_template)
-    spec = made_at(spec, "updateStrategy", _default_strategy)
-    spec = made_at(spec, "persistentVolumeClaimRetentionPolicy", lambda policy: filled(policy, _RETAIN))
-    return each_at(spec, "volumeClaimTemplates", _claim_template)
+    spec = map_field_or_empty(fill_defaults(spec, _DEFAULTS), "template", default_template)
+    spec = map_field_or_empty(spec, "updateStrategy", _default_strategy)
+    spec = map_field_or_empty(
+        spec, "persistentVolumeClaimRetentionPolicy", lambda policy: fill_defaults(policy, _RETAIN)
+    )
+    return map_field_items(spec, "volumeClaimTemplates", _claim_template)
 
 
 def _default_strategy(strategy: Object) -> Object:
-    strategy = filled(strategy, ROLLING_BY_DEFAULT)
+    strategy = fill_defaults(strategy, ROLLING_BY_DEFAULT)
     if strategy["type"] != "RollingUpdate":
         return strategy
-    return made_at(strategy, "rollingUpdate", lambda part: filled(part, {"partition": 0}))
+    return map_field_or_empty(strategy, "rollingUpdate", lambda part: fill_defaults(part, {"partition": 0}))
 
 
 def _claim_template(claim: Object) -> Object:
-    return default_claim(completed(claim, {"kind": "PersistentVolumeClaim", "apiVersion": "v1"}))
+    return default_claim(add_missing_fields(claim, {"kind": "PersistentVolumeClaim", "apiVersion": "v1"}))
 
 
 class StatefulSetStrategy(WorkloadStrategy):
@@ -84,7 +88,7 @@ class StatefulSetStrategy(WorkloadStrategy):
     has_fixed_selector: ClassVar[bool] = False
     warns_of_name: ClassVar[bool] = False
 
-    def name_problems(self, name: str) -> Problems:
+    def validate_name(self, name: str) -> Problems:
         """A DNS label, since it becomes part of the hostnames of the Pods."""
         return dns_label(name)
 

@@ -17,7 +17,7 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, NOT_NEGATIVE, forbidden, invalid, not_supported, required
 from kubesim.apiserver.kinds.columns import spec_of, status_of
-from kubesim.apiserver.registry.strategy import Strategy, keep
+from kubesim.apiserver.registry.strategy import Strategy, reset_field
 from kubesim.apiserver.validation.pod import validate_template
 from kubesim.apiserver.validation.pod_warnings import name_warnings, template_warnings
 from kubesim.apiserver.validation.selectors import is_empty, shown_selector, validate_label_selector
@@ -48,7 +48,7 @@ class WorkloadStrategy(Strategy):
     def prepare_for_status_update(self, obj: Object, old: Object) -> None:
         """Reverts everything but the status, labels included."""
         super().prepare_for_status_update(obj, old)
-        keep(obj["metadata"], old["metadata"], "labels")
+        reset_field(obj["metadata"], old["metadata"], "labels")
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The selector cannot change."""

@@ -13,7 +13,7 @@ from kubesim.api.durations import since
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, not_supported, required
-from kubesim.apiserver.decoding import completed, filled, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import POD_NAMES, not_negative
 from kubesim.apiserver.kinds.batch.job import validate_job_spec
 from kubesim.apiserver.kinds.columns import (
@@ -48,14 +48,14 @@ def default_cron_job(obj: Object) -> Object:
     """A CronJob. The Jobs that it will make get their own defaults when they are made."""
 
     def spec(part: Object) -> Object:
-        return made_at(filled(part, _DEFAULTS), "jobTemplate", _job_template)
+        return map_field_or_empty(fill_defaults(part, _DEFAULTS), "jobTemplate", _job_template)
 
-    return made_at(completed(obj, {"status": {}}), "spec", spec)
+    return map_field_or_empty(add_missing_fields(obj, {"status": {}}), "spec", spec)
 
 
 def _job_template(part: Object) -> Object:
-    part = completed(part, {"metadata": {}})
-    return made_at(part, "spec", lambda spec: made_at(spec, "template", default_template))
+    part = add_missing_fields(part, {"metadata": {}})
+    return map_field_or_empty(part, "spec", lambda spec: map_field_or_empty(spec, "template", default_template))
 
 
 class CronJobStrategy(Strategy):

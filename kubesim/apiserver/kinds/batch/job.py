@@ -15,7 +15,13 @@ from kubesim.api.durations import duration
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, duplicate, invalid, not_supported, required
-from kubesim.apiserver.decoding import at, completed, each_at, filled, made_at
+from kubesim.apiserver.defaulting import (
+    add_missing_fields,
+    fill_defaults,
+    map_field,
+    map_field_items,
+    map_field_or_empty,
+)
 from kubesim.apiserver.kinds.apps.workload import POD_NAMES, TEMPLATE
 from kubesim.apiserver.kinds.columns import (
     AGE,
@@ -65,7 +71,7 @@ UNFINISHED = ("Suspended", "FailureTarget", "SuccessCriteriaMet")
 
 def default_job(obj: Object) -> Object:
     """A Job; one without labels takes those of its template."""
-    obj = made_at(completed(obj, {"status": {}}), "spec", _default_spec)
+    obj = map_field_or_empty(add_missing_fields(obj, {"status": {}}), "spec", _default_spec)
     labels = obj["spec"]["template"]["metadata"].get("labels")
     metadata = obj.get("metadata") or {}
     return obj if metadata.get("labels") or not labels else {**obj, "metadata": {**metadata, "labels": labels}}
@@ -78,19 +84,19 @@ def _default_spec(spec: Object) -> Object:
         defaults["completions"] = 1
     defaults["backoffLimit"] = 6 if spec.get("backoffLimitPerIndex") is None else INT32_MAX
     defaults["podReplacementPolicy"] = "Failed" if spec.get("podFailurePolicy") else "TerminatingOrFailed"
-    spec = made_at(filled(spec, defaults), "template", default_template)
-    return at(spec, "podFailurePolicy", lambda policy: each_at(policy, "rules", _failure_rule))
+    spec = map_field_or_empty(fill_defaults(spec, defaults), "template", default_template)
+    return map_field(spec, "podFailurePolicy", lambda policy: map_field_items(policy, "rules", _failure_rule))
 
 
 def _failure_rule(rule: Object) -> Object:
-    return each_at(rule, "onPodConditions", lambda pattern: filled(pattern, {"status": "True"}))
+    return map_field_items(rule, "onPodConditions", lambda pattern: fill_defaults(pattern, {"status": "True"}))
 
 
 class JobStrategy(Strategy):
     """The rules of Jobs."""
 
     pod_spec: ClassVar[str] = "spec.template.spec"
-    field_label_refusal: ClassVar[str] = 'field label "{}" not supported for Job'
+    field_label_error: ClassVar[str] = 'field label "{}" not supported for Job'
 
     def prepare_for_create(self, obj: Object) -> None:
         """Sets labels and selector, unless `manualSelector` is true."""

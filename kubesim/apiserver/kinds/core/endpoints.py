@@ -13,7 +13,7 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, not_supported, port_number, required
 from kubesim.api.validation.metadata import dns_label, dns_subdomain, qualified_name
-from kubesim.apiserver.decoding import each_at, filled
+from kubesim.apiserver.defaulting import fill_defaults, map_field_items
 from kubesim.apiserver.kinds.columns import AGE, MORE, NAME, NONE, SHOWN_MAX, Column, Kind, Moment, Printer
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.addresses import validate_address, validate_ordinary_address
@@ -24,8 +24,10 @@ LISTS = ("addresses", "notReadyAddresses")
 
 def default_endpoints(obj: Object) -> Object:
     """Endpoints."""
-    return each_at(
-        obj, "subsets", lambda subset: each_at(subset, "ports", lambda port: filled(port, {"protocol": "TCP"}))
+    return map_field_items(
+        obj,
+        "subsets",
+        lambda subset: map_field_items(subset, "ports", lambda port: fill_defaults(port, {"protocol": "TCP"})),
     )
 
 

@@ -9,7 +9,7 @@ from typing import Any, ClassVar
 
 from kubesim.api.durations import since
 from kubesim.api.stored import Object
-from kubesim.apiserver.decoding import completed
+from kubesim.apiserver.defaulting import add_missing_fields
 from kubesim.apiserver.kinds.columns import NAME, UNKNOWN, Column, Kind, Moment, Printer, wide
 from kubesim.apiserver.registry.strategy import Strategy
 
@@ -26,7 +26,7 @@ _EVENT: Object = {
 
 def default_event(obj: Object) -> Object:
     """What Go writes of an Event even when it is empty."""
-    return completed(obj, _EVENT)
+    return add_missing_fields(obj, _EVENT)
 
 
 class EventStrategy(Strategy):

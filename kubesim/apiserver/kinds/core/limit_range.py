@@ -12,7 +12,7 @@ from kubesim.api.quantity import canonical, parse
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, required
 from kubesim.api.validation.metadata import qualified_name
-from kubesim.apiserver.decoding import at, each_at
+from kubesim.apiserver.defaulting import map_field, map_field_items
 from kubesim.apiserver.kinds.columns import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.resource_names import container_name_problems, name_problems
@@ -49,7 +49,7 @@ def default_limit_range(obj: Object) -> Object:
             return limit
         return {**limit, **{name: value for name, value in made.items() if value}}
 
-    return at(obj, "spec", lambda spec: each_at(spec, "limits", item))
+    return map_field(obj, "spec", lambda spec: map_field_items(spec, "limits", item))
 
 
 class LimitRangeStrategy(Strategy):

@@ -13,10 +13,10 @@ from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import Problems
 from kubesim.api.validation.metadata import dns_label
-from kubesim.apiserver.decoding import completed, filled, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, status_of
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion
-from kubesim.apiserver.registry.strategy import Strategy, keep
+from kubesim.apiserver.registry.strategy import Strategy, reset_field
 from kubesim.sim import Clock
 
 KUBERNETES = "kubernetes"
@@ -30,13 +30,15 @@ def default_namespace(obj: Object) -> Object:
     labels = metadata.get("labels") or {}
     if name and labels.get(NAME_LABEL) != name:
         obj = {**obj, "metadata": {**metadata, "labels": {**labels, NAME_LABEL: name}}}
-    return made_at(completed(obj, {"spec": {}}), "status", lambda status: filled(status, {"phase": "Active"}))
+    return map_field_or_empty(
+        add_missing_fields(obj, {"spec": {}}), "status", lambda status: fill_defaults(status, {"phase": "Active"})
+    )
 
 
 class NamespaceStrategy(Strategy):
     """The rules of Namespaces."""
 
-    def name_problems(self, name: str) -> Problems:
+    def validate_name(self, name: str) -> Problems:
         """A DNS label: it becomes part of host names."""
         return dns_label(name)
 
@@ -53,12 +55,12 @@ class NamespaceStrategy(Strategy):
     def prepare_for_update(self, obj: Object, old: Object) -> None:
         """Finalizers of the content change only through `finalize`."""
         super().prepare_for_update(obj, old)
-        keep(obj, old, "spec")
+        reset_field(obj, old, "spec")
         self._label(obj)
 
     def prepare_for_finalize(self, obj: Object, old: Object) -> None:
         """Changes `spec.finalizers` only."""
-        keep(obj, old, "status")
+        reset_field(obj, old, "status")
 
     def plan_deletion(self, obj: Object, options: DeleteOptions, clock: Clock) -> Deletion:
         """The first DELETE makes it Terminating; a later one removes it if it is empty."""
@@ -72,7 +74,7 @@ class NamespaceStrategy(Strategy):
             return Deletion(None, removes=False)
         return plan
 
-    def deletion_completes(self, obj: Object, old: Object) -> bool:
+    def should_delete_during_update(self, obj: Object, old: Object) -> bool:
         """Deleted, empty, and without finalizers of either kind."""
         return (
             "deletionTimestamp" in old["metadata"]

@@ -10,7 +10,7 @@ from typing import Any, ClassVar
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden
-from kubesim.apiserver.decoding import at, completed, filled
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field
 from kubesim.apiserver.kinds.columns import (
     AGE,
     NAME,
@@ -45,9 +45,9 @@ def default_node(obj: Object) -> Object:
 
     def status(part: Object) -> Object:
         capacity = part.get("capacity")
-        return filled(part, {"allocatable": capacity}) if capacity else part
+        return fill_defaults(part, {"allocatable": capacity}) if capacity else part
 
-    return at(completed(obj, {"spec": {}, "status": _STATUS}), "status", status)
+    return map_field(add_missing_fields(obj, {"spec": {}, "status": _STATUS}), "status", status)
 
 
 class NodeStrategy(Strategy):

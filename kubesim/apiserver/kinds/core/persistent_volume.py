@@ -16,7 +16,7 @@ from kubesim.api.services import STORAGE_CLASS_ANNOTATION
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, each, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_label, dns_subdomain
-from kubesim.apiserver.decoding import filled, made_at
+from kubesim.apiserver.defaulting import fill_defaults, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of, status_of, wide
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.file_paths import no_backsteps
@@ -55,8 +55,8 @@ SHORT_MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "
 def default_persistent_volume(obj: Object) -> Object:
     """A PersistentVolume."""
     spec = {"persistentVolumeReclaimPolicy": "Retain", "volumeMode": "Filesystem"}
-    obj = made_at(obj, "spec", lambda part: filled(part, spec))
-    return made_at(obj, "status", lambda status: filled(status, {"phase": "Pending"}))
+    obj = map_field_or_empty(obj, "spec", lambda part: fill_defaults(part, spec))
+    return map_field_or_empty(obj, "status", lambda status: fill_defaults(status, {"phase": "Pending"}))
 
 
 class VolumeStrategy(Strategy):

@@ -15,7 +15,7 @@ from kubesim.api.quantity import milli
 from kubesim.api.services import STORAGE_CLASS_ANNOTATION
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid
-from kubesim.apiserver.decoding import completed, filled, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of, status_of, wide
 from kubesim.apiserver.kinds.core.persistent_volume import access_modes, storage_class, volume_warnings
 from kubesim.apiserver.registry.strategy import Strategy
@@ -31,8 +31,12 @@ CLAIM_IMMUTABLE = (
 
 def default_claim(obj: Object) -> Object:
     """A PersistentVolumeClaim, also as a template of a StatefulSet."""
-    obj = made_at(obj, "spec", lambda spec: completed(filled(spec, {"volumeMode": "Filesystem"}), {"resources": {}}))
-    return made_at(obj, "status", lambda status: filled(status, {"phase": "Pending"}))
+    obj = map_field_or_empty(
+        obj,
+        "spec",
+        lambda spec: add_missing_fields(fill_defaults(spec, {"volumeMode": "Filesystem"}), {"resources": {}}),
+    )
+    return map_field_or_empty(obj, "status", lambda status: fill_defaults(status, {"phase": "Pending"}))
 
 
 class ClaimStrategy(Strategy):

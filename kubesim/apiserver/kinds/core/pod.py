@@ -24,7 +24,8 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.admission.service_account import VOLUME_PREFIX
-from kubesim.apiserver.decoding import Decoder, Default, at, each_at, made_at
+from kubesim.apiserver.decoding import Decoder
+from kubesim.apiserver.defaulting import Default, map_field, map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.columns import (
     AGE,
     NAME,
@@ -40,7 +41,7 @@ from kubesim.apiserver.kinds.columns import (
 )
 from kubesim.apiserver.kinds.core.pod_defaults import around_spec, default_pod, default_template
 from kubesim.apiserver.memo import Memo
-from kubesim.apiserver.registry.strategy import Strategy, keep
+from kubesim.apiserver.registry.strategy import Strategy, reset_field
 from kubesim.apiserver.validation.pod import validate_only_pod, validate_pod_spec, validate_template
 from kubesim.apiserver.validation.pod_update import validate_pod_update
 from kubesim.apiserver.validation.pod_warnings import name_warnings, pod_warnings, template_warnings
@@ -353,7 +354,7 @@ class PodStrategy(Strategy):
     def prepare_for_status_update(self, obj: Object, old: Object) -> None:
         """Reverts changes by the kubelet of owners and quality of service."""
         super().prepare_for_status_update(obj, old)
-        keep(obj["metadata"], old["metadata"], "ownerReferences")
+        reset_field(obj["metadata"], old["metadata"], "ownerReferences")
         status = obj.get("status") or {}
         before = old.get("status") or {}
         if not status.get("qosClass") and before.get("qosClass"):
@@ -437,13 +438,13 @@ def merge_label_keys(spec: Object, labels: dict[str, str]) -> Object:
         return _merged(one, labels)
 
     def affinity(kind: Object) -> Object:
-        kind = each_at(kind, REQUIRED, term)
-        return each_at(kind, PREFERRED, lambda weighted: at(weighted, "podAffinityTerm", term))
+        kind = map_field_items(kind, REQUIRED, term)
+        return map_field_items(kind, PREFERRED, lambda weighted: map_field(weighted, "podAffinityTerm", term))
 
     def affinities(both: Object) -> Object:
-        return at(at(both, "podAffinity", affinity), "podAntiAffinity", affinity)
+        return map_field(map_field(both, "podAffinity", affinity), "podAntiAffinity", affinity)
 
-    return each_at(at(spec, "affinity", affinities), "topologySpreadConstraints", term)
+    return map_field_items(map_field(spec, "affinity", affinities), "topologySpreadConstraints", term)
 
 
 def _merged(term: Object, labels: dict[str, str]) -> Object:
@@ -459,7 +460,7 @@ def _merged(term: Object, labels: dict[str, str]) -> Object:
 
 def default_pod_template(obj: Object) -> Object:
     """A PodTemplate."""
-    return made_at(obj, "template", default_template)
+    return map_field_or_empty(obj, "template", default_template)
 
 
 class PodTemplateStrategy(Strategy):

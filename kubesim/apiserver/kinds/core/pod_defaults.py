@@ -13,7 +13,13 @@ from typing import Any
 
 from kubesim.api.quota.amounts import container_total, texts
 from kubesim.api.stored import Object
-from kubesim.apiserver.decoding import at, completed, each_at, filled, made_at
+from kubesim.apiserver.defaulting import (
+    add_missing_fields,
+    fill_defaults,
+    map_field,
+    map_field_items,
+    map_field_or_empty,
+)
 
 _SPEC = {
     "dnsPolicy": "ClusterFirst",
@@ -36,68 +42,68 @@ HUGE_PAGES = "hugepages-"
 
 def default_pod(obj: Object) -> Object:
     """A Pod."""
-    return around_spec(made_at(obj, "spec", _pod_spec))
+    return around_spec(map_field_or_empty(obj, "spec", _pod_spec))
 
 
 def around_spec(obj: Object) -> Object:
     """A Pod whose spec has its defaults already."""
-    return made_at(obj, "status", pod_status)
+    return map_field_or_empty(obj, "status", pod_status)
 
 
 def default_template(obj: Object) -> Object:
     """The template of a workload, with `metadata` and `spec`."""
-    return made_at(completed(obj, {"metadata": {}}), "spec", pod_spec)
+    return map_field_or_empty(add_missing_fields(obj, {"metadata": {}}), "spec", pod_spec)
 
 
 def pod_spec(spec: Object) -> Object:
     """Defaults that Pods and templates have in common."""
-    spec = filled(spec, _SPEC)
+    spec = fill_defaults(spec, _SPEC)
     if "serviceAccountName" in spec and spec.get("serviceAccount") != spec["serviceAccountName"]:
         spec = {**spec, "serviceAccount": spec["serviceAccountName"]}  # The old name of the field lives on.
     elif spec.get("serviceAccount") and "serviceAccountName" not in spec:
         spec = {**spec, "serviceAccountName": spec["serviceAccount"]}
     for name in _CONTAINER_LISTS:
-        spec = each_at(spec, name, _container)
-    return each_at(spec, "volumes", _volume)
+        spec = map_field_items(spec, name, _container)
+    return map_field_items(spec, "volumes", _volume)
 
 
 def _pod_spec(spec: Object) -> Object:
-    spec = filled(pod_spec(spec), {"enableServiceLinks": True})
+    spec = fill_defaults(pod_spec(spec), {"enableServiceLinks": True})
     host_network = bool(spec.get("hostNetwork"))
     for name in ("containers", "initContainers"):
-        spec = each_at(spec, name, _requests_from_limits)
+        spec = map_field_items(spec, name, _requests_from_limits)
         if host_network:
-            spec = each_at(spec, name, _host_ports)
+            spec = map_field_items(spec, name, _host_ports)
     return pod_level_resources(spec) if spec.get("resources") else spec
 
 
 def pod_status(status: Object) -> Object:
     """What Go writes of a status even when it is empty."""
-    status = each_at(status, "conditions", _condition)
+    status = map_field_items(status, "conditions", _condition)
     for name in _STATUS_LISTS:
-        status = each_at(status, name, _container_status)
+        status = map_field_items(status, name, _container_status)
     return status
 
 
 def _condition(condition: Object) -> Object:
     if "lastProbeTime" in condition and "lastTransitionTime" in condition:
         return condition
-    return completed(condition, _CONDITION)
+    return add_missing_fields(condition, _CONDITION)
 
 
 def _container_status(container: Object) -> Object:
-    return container if "state" in container and "lastState" in container else completed(container, _STATES)
+    return container if "state" in container and "lastState" in container else add_missing_fields(container, _STATES)
 
 
 def _container(container: Object) -> Object:
-    container = filled(container, _CONTAINER)
+    container = fill_defaults(container, _CONTAINER)
     if not container.get("imagePullPolicy"):
         container = {**container, "imagePullPolicy": image_pull_policy(container.get("image", ""))}
-    container = each_at(container, "ports", lambda port: filled(port, _PORT))
-    container = each_at(container, "env", _variable)
+    container = map_field_items(container, "ports", lambda port: fill_defaults(port, _PORT))
+    container = map_field_items(container, "env", _variable)
     for name in ("livenessProbe", "readinessProbe", "startupProbe"):
-        container = at(container, name, _probe)
-    return at(container, "lifecycle", _lifecycle)
+        container = map_field(container, name, _probe)
+    return map_field(container, "lifecycle", _lifecycle)
 
 
 def image_pull_policy(image: str) -> str:
@@ -111,28 +117,28 @@ def image_pull_policy(image: str) -> str:
 def _probe(probe: Object) -> Object:
     if any(not probe.get(name) for name in _PROBE):
         probe = {**probe, **{name: value for name, value in _PROBE.items() if not probe.get(name)}}
-    return _handler(at(probe, "grpc", lambda action: completed(action, {"service": ""})))
+    return _handler(map_field(probe, "grpc", lambda action: add_missing_fields(action, {"service": ""})))
 
 
 def _lifecycle(lifecycle: Object) -> Object:
-    return at(at(lifecycle, "postStart", _handler), "preStop", _handler)
+    return map_field(map_field(lifecycle, "postStart", _handler), "preStop", _handler)
 
 
 def _handler(handler: Object) -> Object:
-    return at(handler, "httpGet", lambda action: filled(action, {"path": "/", "scheme": "HTTP"}))
+    return map_field(handler, "httpGet", lambda action: fill_defaults(action, {"path": "/", "scheme": "HTTP"}))
 
 
 def _variable(variable: Object) -> Object:
-    return at(variable, "valueFrom", _references)
+    return map_field(variable, "valueFrom", _references)
 
 
 def _references(holder: Object) -> Object:
-    holder = at(holder, "fieldRef", _field_reference)
-    return at(holder, "resourceFieldRef", lambda reference: completed(reference, {"divisor": "0"}))
+    holder = map_field(holder, "fieldRef", _field_reference)
+    return map_field(holder, "resourceFieldRef", lambda reference: add_missing_fields(reference, {"divisor": "0"}))
 
 
 def _field_reference(reference: Object) -> Object:
-    return filled(reference, {"apiVersion": "v1"})
+    return fill_defaults(reference, {"apiVersion": "v1"})
 
 
 def _downward_item(item: Object) -> Object:
@@ -140,34 +146,34 @@ def _downward_item(item: Object) -> Object:
 
 
 def _projected_source(source: Object) -> Object:
-    source = at(source, "serviceAccountToken", lambda token: filled(token, {"expirationSeconds": 3600}))
-    return at(source, "downwardAPI", lambda projection: each_at(projection, "items", _downward_item))
+    source = map_field(source, "serviceAccountToken", lambda token: fill_defaults(token, {"expirationSeconds": 3600}))
+    return map_field(source, "downwardAPI", lambda projection: map_field_items(projection, "items", _downward_item))
 
 
 def _projected(source: Object) -> Object:
-    return each_at(filled(source, _MODE), "sources", _projected_source)
+    return map_field_items(fill_defaults(source, _MODE), "sources", _projected_source)
 
 
 def _downward(source: Object) -> Object:
-    return each_at(filled(source, _MODE), "items", _downward_item)
+    return map_field_items(fill_defaults(source, _MODE), "items", _downward_item)
 
 
 def _with_mode(source: Object) -> Object:
-    return filled(source, _MODE)
+    return fill_defaults(source, _MODE)
 
 
 def _image(source: Object) -> Object:
-    return filled(source, {"pullPolicy": image_pull_policy(source.get("reference", ""))})
+    return fill_defaults(source, {"pullPolicy": image_pull_policy(source.get("reference", ""))})
 
 
 def _ephemeral(source: Object) -> Object:
     def spec(claim: Object) -> Object:
-        return filled(claim, {"volumeMode": "Filesystem"})
+        return fill_defaults(claim, {"volumeMode": "Filesystem"})
 
     def claim_template(part: Object) -> Object:
-        return made_at(completed(part, {"metadata": {}}), "spec", spec)
+        return map_field_or_empty(add_missing_fields(part, {"metadata": {}}), "spec", spec)
 
-    return at(source, "volumeClaimTemplate", claim_template)
+    return map_field(source, "volumeClaimTemplate", claim_template)
 
 
 _VOLUME_SOURCES = {
@@ -175,15 +181,15 @@ _VOLUME_SOURCES = {
     "secret": _with_mode,
     "projected": _projected,
     "downwardAPI": _downward,
-    "hostPath": lambda source: completed(source, {"type": ""}),
+    "hostPath": lambda source: add_missing_fields(source, {"type": ""}),
     "image": _image,
     "ephemeral": _ephemeral,
-    "iscsi": lambda source: filled(source, {"iscsiInterface": "default"}),
-    "azureDisk": lambda source: completed(
+    "iscsi": lambda source: fill_defaults(source, {"iscsiInterface": "default"}),
+    "azureDisk": lambda source: add_missing_fields(
         source, {"cachingMode": "ReadWrite", "fsType": "ext4", "readOnly": False, "kind": "Shared"}
     ),
-    "scaleIO": lambda source: filled(source, {"storageMode": "ThinProvisioned", "fsType": "xfs"}),
-    "rbd": lambda source: filled(source, {"pool": "rbd", "user": "admin", "keyring": "/etc/ceph/keyring"}),
+    "scaleIO": lambda source: fill_defaults(source, {"storageMode": "ThinProvisioned", "fsType": "xfs"}),
+    "rbd": lambda source: fill_defaults(source, {"pool": "rbd", "user": "admin", "keyring": "/etc/ceph/keyring"}),
 }
 
 
@@ -191,7 +197,7 @@ def _volume(volume: Object) -> Object:
     for name in volume:
         function = _VOLUME_SOURCES.get(name)
         if function is not None:
-            return at(volume, name, function)
+            return map_field(volume, name, function)
     return volume if len(volume) > 1 else {**volume, "emptyDir": {}}
 
 
@@ -208,7 +214,7 @@ def _host_ports(container: Object) -> Object:
     def same_on_host(port: Object) -> Object:
         return port if port.get("hostPort") else {**port, "hostPort": port.get("containerPort", 0)}
 
-    return each_at(container, "ports", same_on_host)
+    return map_field_items(container, "ports", same_on_host)
 
 
 def pod_level_resources(spec: Object) -> Object:

@@ -12,7 +12,7 @@ from kubesim.api.errors import FieldError
 from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, required
-from kubesim.apiserver.decoding import at, completed, filled, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import (
     MISMATCH,
     TEMPLATE,
@@ -42,10 +42,10 @@ def default_replication_controller(obj: Object) -> Object:
     labels = ((obj.get("spec") or {}).get("template") or {}).get("metadata", {}).get("labels")
 
     def spec(part: Object) -> Object:
-        part = filled(at(part, "template", default_template), {"replicas": 1})
+        part = fill_defaults(map_field(part, "template", default_template), {"replicas": 1})
         return part if part.get("selector") or not labels else {**part, "selector": labels}
 
-    obj = made_at(completed(obj, {"status": {"replicas": 0}}), "spec", spec)
+    obj = map_field_or_empty(add_missing_fields(obj, {"status": {"replicas": 0}}), "spec", spec)
     if labels and not obj["metadata"].get("labels"):
         obj = {**obj, "metadata": {**obj["metadata"], "labels": labels}}
     return obj

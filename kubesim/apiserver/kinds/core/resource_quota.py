@@ -25,7 +25,7 @@ from kubesim.api.quota.evaluator import (
 )
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, invalid, required
-from kubesim.apiserver.decoding import completed
+from kubesim.apiserver.defaulting import add_missing_fields
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, status_of
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.resource_names import is_quota_resource, quantity_problems, quota_name_problems
@@ -51,7 +51,7 @@ MUST_EXIST = (
 
 def default_resource_quota(obj: Object) -> Object:
     """A ResourceQuota."""
-    return completed(obj, {"spec": {}, "status": {}})
+    return add_missing_fields(obj, {"spec": {}, "status": {}})
 
 
 class ResourceQuotaStrategy(Strategy):

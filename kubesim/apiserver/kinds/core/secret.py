@@ -13,7 +13,7 @@ from kubesim.api.errors import FieldError
 from kubesim.api.go_json import syntax_error
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import config_key, each, invalid, required, too_long
-from kubesim.apiserver.decoding import filled
+from kubesim.apiserver.defaulting import fill_defaults
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer
 from kubesim.apiserver.kinds.core.config_map import BYTES_MAX, ConfigMapStrategy, size_of
 
@@ -38,7 +38,7 @@ KEY_MISSING = "tls: failed to find any PEM data in key input"
 
 def default_secret(obj: Object) -> Object:
     """A Secret. `stringData` becomes `data` in the registry."""
-    return filled(obj, {"type": "Opaque"})
+    return fill_defaults(obj, {"type": "Opaque"})
 
 
 class SecretStrategy(ConfigMapStrategy):

@@ -21,7 +21,7 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import Problems, forbidden, invalid
 from kubesim.api.validation.metadata import dns_label
-from kubesim.apiserver.decoding import completed, each_at, filled, made_at
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.columns import (
     AGE,
     NAME,
@@ -66,28 +66,28 @@ NODE_PORT_FIRST_DRAWN = 30086
 
 def default_service(obj: Object) -> Object:
     """A Service. Addresses and node ports are the registry's work."""
-    return made_at(completed(obj, {"status": {"loadBalancer": {}}}), "spec", _default_spec)
+    return map_field_or_empty(add_missing_fields(obj, {"status": {"loadBalancer": {}}}), "spec", _default_spec)
 
 
 def _default_spec(spec: Object) -> Object:
-    spec = filled(spec, {"sessionAffinity": "None", "type": "ClusterIP"})
+    spec = fill_defaults(spec, {"sessionAffinity": "None", "type": "ClusterIP"})
     if spec["sessionAffinity"] == "ClientIP":
-        spec = filled(spec, {"sessionAffinityConfig": {"clientIP": {"timeoutSeconds": AFFINITY_SECONDS}}})
+        spec = fill_defaults(spec, {"sessionAffinityConfig": {"clientIP": {"timeoutSeconds": AFFINITY_SECONDS}}})
     elif "sessionAffinityConfig" in spec:
         spec = {name: value for name, value in spec.items() if name != "sessionAffinityConfig"}
-    spec = each_at(spec, "ports", _default_port)
+    spec = map_field_items(spec, "ports", _default_port)
     exposed = spec["type"] in ("NodePort", "LoadBalancer")
     if exposed or (spec["type"] == "ClusterIP" and spec.get("externalIPs")):
-        spec = filled(spec, {"externalTrafficPolicy": "Cluster"})
+        spec = fill_defaults(spec, {"externalTrafficPolicy": "Cluster"})
     if exposed or spec["type"] == "ClusterIP":
-        spec = filled(spec, {"internalTrafficPolicy": "Cluster"})
+        spec = fill_defaults(spec, {"internalTrafficPolicy": "Cluster"})
     if spec["type"] == "LoadBalancer":
-        spec = filled(spec, {"allocateLoadBalancerNodePorts": True})
+        spec = fill_defaults(spec, {"allocateLoadBalancerNodePorts": True})
     return spec
 
 
 def _default_port(port: Object) -> Object:
-    port = filled(port, {"protocol": "TCP"})
+    port = fill_defaults(port, {"protocol": "TCP"})
     return port if port.get("targetPort") not in (None, 0, "") else {**port, "targetPort": port.get("port", 0)}
 
 
@@ -104,15 +104,15 @@ class ServiceStrategy(Strategy):
         self._known: dict[str, tuple[str, list[int]]] = {}  # By key: the address and the ports of a stored Service.
 
     @classmethod
-    def of_server(cls, resource: Resource, sim: Simulation) -> Self:
+    def for_server(cls, resource: Resource, sim: Simulation) -> Self:
         """A strategy with the server's random stream for addresses and ports."""
         return cls(resource, sim.chance.stream("service"))
 
-    def name_problems(self, name: str) -> Problems:
+    def validate_name(self, name: str) -> Problems:
         """A DNS label: it becomes part of host names."""
         return dns_label(name)
 
-    def follow(self, key: str, stored: Stored | None) -> None:
+    def sync_pools(self, key: str, stored: Stored | None) -> None:
         """Updates the pools for a stored Service (None: it is deleted), whichever server wrote it."""
         address, ports = self._known.pop(key, ("", []))
         self._give_back(address, ports)

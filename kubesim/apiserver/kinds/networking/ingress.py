@@ -24,7 +24,7 @@ from kubesim.api.validation.field import (
     too_long,
 )
 from kubesim.api.validation.metadata import dns_label, dns_subdomain, path_segment, wildcard_subdomain
-from kubesim.apiserver.decoding import at, completed, filled
+from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field
 from kubesim.apiserver.kinds.columns import (
     AGE,
     NAME,
@@ -54,14 +54,16 @@ _http_path_match = re.compile(HTTP_PATH).fullmatch
 
 def default_ingress(obj: Object) -> Object:
     """An Ingress."""
-    return completed(obj, {"spec": {}, "status": {"loadBalancer": {}}})
+    return add_missing_fields(obj, {"spec": {}, "status": {"loadBalancer": {}}})
 
 
 def default_ingress_class(obj: Object) -> Object:
     """An IngressClass: its parameters are an object of the cluster, unless they say where they are."""
     parameters = {"scope": "Cluster"}
-    return at(
-        completed(obj, {"spec": {}}), "spec", lambda spec: at(spec, "parameters", lambda part: filled(part, parameters))
+    return map_field(
+        add_missing_fields(obj, {"spec": {}}),
+        "spec",
+        lambda spec: map_field(spec, "parameters", lambda part: fill_defaults(part, parameters)),
     )
 
 

@@ -10,7 +10,7 @@ from typing import Any
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, port_name, port_number, required
-from kubesim.apiserver.decoding import each_at, filled, made_at
+from kubesim.apiserver.defaulting import fill_defaults, map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, selector_text, spec_of
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.addresses import parse_range, validate_range
@@ -25,16 +25,16 @@ def default_network_policy(obj: Object) -> Object:
 
     def spec(part: Object) -> Object:
         for direction in ("ingress", "egress"):
-            part = each_at(part, direction, _default_rule)
+            part = map_field_items(part, direction, _default_rule)
         if not part.get("policyTypes"):
             part = {**part, "policyTypes": ["Ingress", "Egress"] if part.get("egress") else ["Ingress"]}
         return part
 
-    return made_at(obj, "spec", spec)
+    return map_field_or_empty(obj, "spec", spec)
 
 
 def _default_rule(rule: Object) -> Object:
-    return each_at(rule, "ports", lambda port: filled(port, {"protocol": "TCP"}))
+    return map_field_items(rule, "ports", lambda port: fill_defaults(port, {"protocol": "TCP"}))
 
 
 class NetworkPolicyStrategy(Strategy):

@@ -7,7 +7,7 @@ from typing import Any
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import Problems, required
-from kubesim.apiserver.decoding import writes
+from kubesim.apiserver.defaulting import always_serialized
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.addresses import address_as_name
@@ -29,7 +29,7 @@ class IPAddressStrategy(Strategy):
 
     immutable_spec_fields = ("parentRef",)
 
-    def name_problems(self, name: str) -> Problems:
+    def validate_name(self, name: str) -> Problems:
         """An address in canonical form."""
         return address_as_name(name)
 
@@ -41,5 +41,5 @@ class IPAddressStrategy(Strategy):
         return [required(f"spec.parentRef.{name}") for name in ("resource", "name") if not parent.get(name)]
 
 
-SERVICE_CIDR = Kind(writes(status={}), printer=Printer((NAME, Column("CIDRs"), AGE), _service_cidr))
+SERVICE_CIDR = Kind(always_serialized(status={}), printer=Printer((NAME, Column("CIDRs"), AGE), _service_cidr))
 IP_ADDRESS = Kind(strategy=IPAddressStrategy, printer=Printer((NAME, Column("ParentRef")), _ip_address))

@@ -12,7 +12,7 @@ from aiohttp import web
 from kubesim.api.errors import ForbiddenError
 from kubesim.api.session import session_pair
 from kubesim.apiserver.auth.users import MASTERS, User
-from kubesim.apiserver.http.api import queries
+from kubesim.apiserver.http.api import parse_query
 from kubesim.apiserver.http.options import exec_options
 from kubesim.apiserver.http.websocket import SESSIONS, Channels, serve_session, upgrade, wants_websocket
 from kubesim.cluster import SimCluster
@@ -30,7 +30,7 @@ async def serve_shell(http: web.BaseRequest, cluster: SimCluster, user: User, na
     node = machine_named(cluster, name)
     if not wants_websocket(http):
         return web.json_response({})  # Asked beforehand, since a refused upgrade says nothing.
-    options = exec_options(queries(http))
+    options = exec_options(parse_query(http))
     async with Tasks(f"ssh/{name}") as tasks:
         theirs, ours = session_pair()
         socket = await upgrade(http, SESSIONS)

@@ -1,7 +1,6 @@
-"""From what the server answers to bytes. Objects were encoded when they were written: lists splice those bytes.
+"""Encodes responses as JSON. Each object's encoding is cached, so a list is a concatenation of those bytes.
 
-A list of a real server leaves kind and apiVersion out of its items, since the list says them; so do we, by
-cutting the beginning off.
+The real server omits kind and apiVersion from the items of a list. Here that prefix is cut off each item.
 """
 
 from __future__ import annotations
@@ -17,20 +16,20 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import BOOKMARK, Response, WatchEvent
 
-PIECE_BYTES = 128 * 1024  # What is larger is sent in pieces.
-PIECE_ITEMS = 100  # Of a list whose items have to be worked out: a millisecond or a few.
+CHUNK_BYTES = 128 * 1024  # A larger response is sent in chunks.
+CHUNK_ITEMS = 100  # Items per chunk when they have to be converted, which takes a few milliseconds.
 PARTIAL_LIST = ("PartialObjectMetadataList", "meta.k8s.io/v1")
-# How one object looks in an answer; None: as it is.
+# Converts an object to the form that the client requested.
 Render = Callable[[Stored], Object]
 
 
 def encode(obj: Any) -> bytes:
-    """JSON with the newline at its end that the real server sends."""
+    """Encodes JSON with a trailing newline, as the real server does."""
     return orjson.dumps(obj, option=orjson.OPT_APPEND_NEWLINE)
 
 
-def one(response: Response, render: Render | None = None) -> bytes:
-    """The answer to anything but list and watch."""
+def encode_object(response: Response, render: Render | None = None) -> bytes:
+    """Encodes the response to any verb except list and watch."""
     if response.stored is None:
         return encode(response.status)
     if render is not None:
@@ -38,47 +37,53 @@ def one(response: Response, render: Render | None = None) -> bytes:
     return response.stored.encoded + b"\n"
 
 
-def list_of(resource: Resource, response: Response) -> Iterator[bytes]:
-    """A list of whole objects, in pieces, so that a long one is never in memory as a whole."""
+def encode_list(resource: Resource, response: Response) -> Iterator[bytes]:
+    """Encodes a list of full objects in chunks, so that a long list is never in memory at once."""
     begin = type_meta(resource.kind, resource.api_version)
     length = len(begin)
     head = orjson.dumps(list_head(resource.list_kind, resource.api_version, response))
-    prefix, items, size = head[:-1] + b',"items":[', [], 0
+    prefix = head[:-1] + b',"items":['
+    items = []
+    size = 0
     for stored in response.items:
         encoded = stored.encoded
         items.append(b"{" + encoded[length:] if encoded.startswith(begin) else encoded)
         size += len(encoded)
-        if size >= PIECE_BYTES:
+        if size >= CHUNK_BYTES:
             yield prefix + b",".join(items)
-            prefix, items, size = b",", [], 0
+            prefix = b","
+            items = []
+            size = 0
     yield (prefix if items or prefix != b"," else b"") + b",".join(items) + b"]}\n"
 
 
-def rendered(empty: Object, items: Sequence[Stored], render: Callable[[Sequence[Stored]], Any]) -> Iterator[bytes]:
-    """An object whose last field is a list, with the items rendered into that piece by piece."""
-    piece = orjson.dumps(empty).removesuffix(b"]}")
-    for place, batch in enumerate(batches(items)):
-        if place:
-            yield piece
-            piece = b","
-        piece += orjson.dumps(render(batch))[1:-1]
-    yield piece + b"]}\n"
+def encode_rendered_list(
+    empty: Object, items: Sequence[Stored], render: Callable[[Sequence[Stored]], Any]
+) -> Iterator[bytes]:
+    """Encodes `empty`, whose last field is an empty list, with the rendered items in that list, in chunks."""
+    chunk = orjson.dumps(empty).removesuffix(b"]}")
+    for index, batch in enumerate(batches(items)):
+        if index:
+            yield chunk
+            chunk = b","
+        chunk += orjson.dumps(render(batch))[1:-1]
+    yield chunk + b"]}\n"
 
 
 def batches(items: Sequence[Stored]) -> Iterator[Sequence[Stored]]:
-    """The items of each piece."""
-    return (items[start : start + PIECE_ITEMS] for start in range(0, len(items), PIECE_ITEMS))
+    """Splits the items into one batch per chunk."""
+    return (items[start : start + CHUNK_ITEMS] for start in range(0, len(items), CHUNK_ITEMS))
 
 
-def indented(first: bytes, more: Iterable[bytes] = ()) -> Iterator[bytes]:
-    """JSON for people. The pieces of `list_of` are indented one by one, so that other clients are answered between."""
+def indent(first: bytes, more: Iterable[bytes] = ()) -> Iterator[bytes]:
+    """Pretty-prints JSON. The chunks of a list are indented one by one, so that other requests can run in between."""
     end = b"\n  ]\n}"
     if first.endswith(b"\n"):
         yield msgspec.json.format(first)
         return
     yield msgspec.json.format(first + b"]}").removesuffix(end)
-    for piece in more:
-        if items := piece.removesuffix(b"]}\n").removeprefix(b","):
+    for chunk in more:
+        if items := chunk.removesuffix(b"]}\n").removeprefix(b","):
             yield b"," + msgspec.json.format(b'{"":[%b]}' % items).partition(b"[")[2].removesuffix(end)
     yield end
 
@@ -94,12 +99,12 @@ def list_head(kind: str, api_version: str, response: Response) -> Object:
 
 
 def type_meta(kind: str, api_version: str) -> bytes:
-    """How the bytes of every object of a kind begin."""
+    """The prefix of every encoded object of a kind."""
     return b'{"kind":"%b","apiVersion":"%b",' % (kind.encode(), api_version.encode())
 
 
 def watch_lines(events: Sequence[WatchEvent], render: Render | None = None) -> bytes:
-    """Watch events as they go over the wire, a line each."""
+    """Encodes watch events, one per line."""
     lines = []
     for event in events:
         if render is None or event.type == BOOKMARK:
@@ -111,12 +116,12 @@ def watch_lines(events: Sequence[WatchEvent], render: Render | None = None) -> b
 
 
 def error_line(error: ApiError) -> bytes:
-    """The event that ends a watch badly."""
+    """Encodes the ERROR event that ends a watch."""
     return b'{"type":"ERROR","object":%b}\n' % orjson.dumps(error.status())
 
 
-def partial(stored: Stored) -> Object:
-    """An object reduced to what all kinds have."""
+def partial_metadata(stored: Stored) -> Object:
+    """Converts an object to PartialObjectMetadata."""
     return {
         "kind": "PartialObjectMetadata",
         "apiVersion": "meta.k8s.io/v1",

@@ -1,8 +1,8 @@
-"""The HTTP server: sockets, connections and requests; what a request means is decided elsewhere.
+"""The HTTP server: sets up the listener, aiohttp and the request handler, and shuts them down.
 
-Connections live in wall time: their timers are `WallTimers`, so that a cluster at a thousand times the speed of time
-does not hang up on its clients. The loop must be paced (or paused) while this serves. aiohttp makes tasks in several
-ways, so it gets the loop that runs and no stand-in; what it would time on that loop is switched off or put far away.
+Connections use real time (`WallTimers`), so that a cluster running at 1,000 times real speed does not time out its
+clients. The event loop must be paced or paused while this serves. aiohttp runs directly on the simulation's loop, so
+its own timeouts, which would count virtual time, are disabled or set very high.
 Upstream: k8s.io/apiserver/pkg/server/secure_serving.go.
 """
 
@@ -23,10 +23,10 @@ from kubesim.apiserver.http.api import Intercept
 from kubesim.apiserver.http.audit import Sink
 from kubesim.apiserver.http.credentials import Credentials, CredentialSource
 from kubesim.apiserver.http.handler import RequestHandler
-from kubesim.apiserver.http.listener import FOR_EVER_SECONDS, Listener, SlowReaders, below_tls
+from kubesim.apiserver.http.idle_connections import Handle, IdleConnections
+from kubesim.apiserver.http.listener import NO_TIMEOUT_SECONDS, Listener, SlowReaders, below_tls
 from kubesim.apiserver.http.metrics import Metrics
-from kubesim.apiserver.http.patience import Handle, IdleConnections
-from kubesim.apiserver.http.responding import Revise, as_it_is
+from kubesim.apiserver.http.response_writer import Revise, unchanged
 from kubesim.apiserver.server import ApiServer
 from kubesim.sim.wall_timers import WallTimers, wall_time
 
@@ -38,12 +38,12 @@ FIELD_BYTES_MAX = 64 * 1024
 log = logging.getLogger(__name__)
 
 
-class HttpFront:
-    """Serves one ApiServer. `credentials` finds who sent a request; by default certificate or token.
+class HttpServer:
+    """Serves one ApiServer over HTTP or HTTPS.
 
-    `wrap` puts something before the handler of every request: what is served beside the API. `revise` may change an
-    answer before it is sent, and `intercept` sees the decoded request and response. `audit` takes the lines of the
-    audit log. `collectors` add to /metrics.
+    `credentials` extracts a request's credential, by default a token or client certificate. `wrap` is a middleware
+    around the handler, for routes outside the Kubernetes API. `revise` may modify a response before it is sent, and
+    `intercept` sees the decoded request and response. `audit` receives the audit log. `collectors` add to /metrics.
     """
 
     def __init__(
@@ -53,7 +53,7 @@ class HttpFront:
         credentials: CredentialSource | None = None,
         host: str = LOOPBACK,
         wrap: Callable[[Handle], Handle] | None = None,
-        revise: Revise = as_it_is,
+        revise: Revise = unchanged,
         intercept: Intercept | None = None,
         audit: Sink | None = None,
         collectors: Sequence[Collector] = (),
@@ -73,29 +73,29 @@ class HttpFront:
         self._slow_readers: SlowReaders | None = None
 
     async def start(self, port: int = 0, ssl_context: ssl.SSLContext | None = None) -> int:
-        """Listens, with TLS if there is a context; returns the port (0 asks for any)."""
+        """Starts listening, with TLS if there is a context. Returns the port; pass 0 for any free one."""
         loop = self._server.sim.loop
         self._timers = timers = WallTimers(loop)
-        # The handler names the address in discovery, which is known only when the socket is bound.
+        # Discovery needs the address, so the handler is started below, once the socket is bound.
         metrics = Metrics(self._server, wall_time, self._collectors)
-        self._server.measure = metrics.measured
+        self._server.measure = metrics.instrument
         self._handler = handler = RequestHandler(
             self._server, self._credentials, timers, metrics, self._audit, self._revise, self._intercept
         )
         handle = self._wrap(handler.handle)
         idle = IdleConnections(timers, lambda: connections.connections)
         self._connections = connections = web.Server(
-            lambda request: idle.answer(request, handle),
-            handler_cancellation=True,  # Who hangs up ends its watch.
+            lambda request: idle.handle(request, handle),
+            handler_cancellation=True,  # A client's disconnect ends its watch.
             loop=loop,
-            keepalive_timeout=FOR_EVER_SECONDS,
+            keepalive_timeout=NO_TIMEOUT_SECONDS,
             lingering_time=0.0,
             access_log=None,
             logger=ConnectionLog(log),
             request_factory=partial(ApiRequest, loop=loop),
             max_line_size=LINE_BYTES_MAX,
             max_field_size=FIELD_BYTES_MAX,
-            auto_decompress=False,  # The real server does not know compressed requests; nor could they be bombs.
+            auto_decompress=False,  # Like the real server. This also rules out decompression bombs.
         )
         self._listener = Listener(loop, timers, connections)
         bound = self._listener.open(self._host, port, ssl_context)
@@ -106,7 +106,7 @@ class HttpFront:
         return bound
 
     async def stop(self) -> None:
-        """Stops listening, ends every watch, lets what is being answered be answered, and hangs up."""
+        """Stops listening, ends all watches, waits briefly for requests in flight, and closes the connections."""
         if self._listener is None or self._connections is None or self._timers is None or self._handler is None:
             return
         await self._listener.close()
@@ -114,34 +114,34 @@ class HttpFront:
         self._handler.end_watches()
         for connection in list(self._connections.connections):
             connection.close()
-        await self._handler.drained(SHUTDOWN_SECONDS)
+        await self._handler.drain(SHUTDOWN_SECONDS)
         for connection in list(self._connections.connections):
             connection.force_close()
         for below in filter(None, sockets):
-            below.close()  # TLS would wait for ever until an idle client says goodbye, too.
+            below.close()  # A TLS shutdown would wait indefinitely for an idle client.
         await asyncio.sleep(0)
         self._timers.stop()
         self._server.measure = None
         self._listener = None
 
     def _transports(self) -> list[asyncio.Transport]:
-        assert self._connections is not None, "the front has started"
+        assert self._connections is not None, "the server has started"
         found = (connection.transport for connection in self._connections.connections)
         return [transport for transport in found if transport is not None]
 
 
 class ApiRequest(web.BaseRequest):
-    """A request whose answer does not say which server gave it, as a real apiserver's does not."""
+    """A request whose response has no Server header, like those of the real API server."""
 
     async def _prepare_hook(self, response: web.StreamResponse) -> None:
         response.headers.popall("Server", None)
 
 
 class ConnectionLog(logging.LoggerAdapter[logging.Logger]):
-    """What aiohttp has to say. A client that speaks no HTTP, or leaves during an answer, is worth no traceback."""
+    """aiohttp's logger, without tracebacks for malformed requests and client disconnects."""
 
     def exception(self, msg: object, *args: object, exc_info: Any = True, **options: Any) -> None:
-        """A request has failed."""
+        """Logs a failed request."""
         if isinstance(exc_info, HttpProcessingError | ClientConnectionResetError):
             self.debug(msg, *args)
         else:

@@ -1,4 +1,4 @@
-"""What carries the bytes of SPDY: the messages of a WebSocket, or the connection itself once it has left HTTP.
+"""The transports under SPDY: WebSocket messages, or the raw connection after an HTTP upgrade.
 
 Upstream: k8s.io/streaming/pkg/httpstream/spdy/upgrade.go, k8s.io/apiserver/pkg/util/proxy/streamtunnel.go.
 """
@@ -15,30 +15,30 @@ READ_BYTES = 64 << 10
 PROTOCOL_HEADER = "X-Stream-Protocol-Version"
 
 
-class Carrier(Protocol):
-    """A connection with a client. One that is gone takes what is sent, and loses it."""
+class SpdyTransport(Protocol):
+    """A byte stream to a client. Data sent after the client has disconnected is discarded."""
 
     async def receive(self) -> bytes:
-        """What the client sends; nothing when it is gone."""
+        """Returns the next bytes from the client, or b"" once it has disconnected."""
         ...
 
     async def send(self, data: bytes) -> None:
-        """Sends."""
+        """Sends bytes to the client."""
         ...
 
     async def close(self) -> None:
-        """Hangs up."""
+        """Closes the connection."""
         ...
 
 
-class WebSocketCarrier:
-    """The bytes are in binary messages."""
+class WebSocketTransport:
+    """Tunnels the bytes in binary WebSocket messages."""
 
     def __init__(self, socket: web.WebSocketResponse) -> None:
         self._socket = socket
 
     async def receive(self) -> bytes:
-        """One message; empty ones say nothing."""
+        """Returns the next non-empty message."""
         with suppress(ConnectionError):
             while (message := await self._socket.receive()).type is WSMsgType.BINARY:
                 if message.data:
@@ -52,20 +52,20 @@ class WebSocketCarrier:
                 await self._socket.send_bytes(data)
 
     async def close(self) -> None:
-        """Hangs up."""
+        """Closes the WebSocket."""
         if not self._socket.closed:
             await self._socket.close()
 
 
-class RawCarrier(asyncio.StreamReaderProtocol):
-    """Takes a connection over from aiohttp, and gives it back to be closed."""
+class RawTransport(asyncio.StreamReaderProtocol):
+    """Takes over a TCP connection from aiohttp, and returns it to aiohttp on close."""
 
     def __init__(self, transport: asyncio.Transport) -> None:
         loop = asyncio.get_running_loop()
         self._reader = asyncio.StreamReader(READ_BYTES, loop)
         super().__init__(self._reader, loop=loop)
         self._http = transport.get_protocol()
-        self._is_gone = False  # The client.
+        self._is_gone = False  # The client has disconnected.
         self._is_closed = False
         transport.set_protocol(self)
         self.connection_made(transport)
@@ -73,19 +73,19 @@ class RawCarrier(asyncio.StreamReaderProtocol):
         self._writer = asyncio.StreamWriter(transport, self, self._reader, loop)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """The client is gone."""
+        """Records that the client has disconnected."""
         self._is_gone = True
         super().connection_lost(exc)
 
     async def receive(self) -> bytes:
-        """Some bytes."""
+        """Returns the next bytes from the connection."""
         try:
             return await self._reader.read(READ_BYTES)
         except OSError:
             return b""
 
     async def send(self, data: bytes) -> None:
-        """Sends, and waits while the client reads slowly."""
+        """Sends bytes, and waits while the write buffer is full."""
         if self._is_gone or self._is_closed:
             return
         self._writer.write(data)
@@ -93,7 +93,7 @@ class RawCarrier(asyncio.StreamReaderProtocol):
             await self._writer.drain()
 
     async def close(self) -> None:
-        """Hangs up. aiohttp hears that the connection is over."""
+        """Closes the connection and notifies aiohttp."""
         if self._is_closed:
             return
         self._is_closed = True
@@ -105,16 +105,16 @@ class RawCarrier(asyncio.StreamReaderProtocol):
 
 
 def wants_spdy(http: web.BaseRequest) -> bool:
-    """Whether a request asks to go on in SPDY."""
+    """Whether a request asks for an upgrade to SPDY."""
     return http.headers.get("Upgrade", "").lower() == "spdy/3.1"
 
 
-async def upgrade_to_spdy(http: web.BaseRequest, protocol: str) -> tuple[web.StreamResponse, RawCarrier]:
-    """Leaves HTTP."""
+async def upgrade_to_spdy(http: web.BaseRequest, protocol: str) -> tuple[web.StreamResponse, RawTransport]:
+    """Sends 101 Switching Protocols, and takes over the connection."""
     headers = {"Connection": "Upgrade", "Upgrade": "SPDY/3.1", PROTOCOL_HEADER: protocol}
     response = web.StreamResponse(status=101, headers=headers)
     await response.prepare(http)
     transport = http.transport
     if transport is None:
-        raise ConnectionResetError("the client has hung up")
-    return response, RawCarrier(transport)
+        raise ConnectionResetError("the client has disconnected")
+    return response, RawTransport(transport)

@@ -1,0 +1,131 @@
+"""Reads a request body and decodes it from JSON, YAML or protobuf, within limits on size and nesting.
+
+Upstream: k8s.io/apimachinery/pkg/runtime/serializer; the limits are in k8s.io/apiserver/pkg/endpoints/handlers/rest.go.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+import orjson
+import yaml
+
+from kubesim.api import go_yaml, yaml_nodes
+from kubesim.api.errors import BadRequestError, RequestEntityTooLargeError, UnsupportedMediaTypeError
+from kubesim.api.go_json import NESTING_MAX, may_nest_too_deep, nests_too_deep, syntax_error
+from kubesim.api.protobuf import MEDIA_TYPE as PROTOBUF
+from kubesim.api.resources import Resource
+from kubesim.api.wire import (
+    APPLY_PATCH,
+    JSON_PATCH,
+    MERGE_PATCH,
+    STRATEGIC_MERGE_PATCH,
+)
+from kubesim.apiserver.http import protobuf
+
+if TYPE_CHECKING:
+    from aiohttp import web
+
+READ_BYTES_MAX = 32 * 1024 * 1024  # The connection is closed if a client sends more than this.
+
+
+async def read_body(http: web.BaseRequest) -> bytes:
+    """Reads the body. One that is too large is still drained, so that the client receives the 413 error."""
+    content = http.content
+    if content.is_eof() and content.total_bytes <= BODY_BYTES_MAX:
+        return content.read_nowait()
+    chunks = []
+    size = 0
+    async for chunk in content.iter_any():
+        size += len(chunk)
+        if size <= BODY_BYTES_MAX:
+            chunks.append(chunk)
+        elif size > READ_BYTES_MAX:
+            break
+        else:
+            chunks.clear()
+    if size > BODY_BYTES_MAX:
+        raise RequestEntityTooLargeError(f"Request entity too large: limit is {BODY_BYTES_MAX}")
+    return b"".join(chunks)
+
+
+def content_type_of(http: web.BaseRequest) -> str:
+    """The media type of the body without parameters, "" if none is given."""
+    return http.content_type if "Content-Type" in http.headers else ""
+
+
+BODY_BYTES_MAX = 3 * 1024 * 1024
+JSON = "application/json"
+YAML = "application/yaml"
+YAML_TYPES = (YAML, "application/x-yaml", "text/yaml", APPLY_PATCH)
+PATCH_TYPES = (JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH, APPLY_PATCH)
+TOO_DEEP = "exceeded max depth"
+UNKNOWN_FORMAT = "the body of the request was in an unknown format - accepted media types include: "
+
+
+def decode_body(body: bytes, content_type: str, *, patch: bool = False, expected: Resource | None = None) -> Any:
+    """Decodes a body, or returns None if it is empty. `expected` is the default kind of a protobuf body."""
+    if len(body) > BODY_BYTES_MAX:
+        raise RequestEntityTooLargeError(f"Request entity too large: limit is {BODY_BYTES_MAX}")
+    _check_type(content_type, patch)
+    if not body.strip():
+        return None
+    if content_type == PROTOBUF:
+        data = protobuf.decode(body, expected)
+        if nests_too_deep(data):
+            raise BadRequestError(f"unable to decode the protobuf message: {TOO_DEEP}")
+        return data
+    if content_type in YAML_TYPES:
+        return _read_yaml(body, "error decoding YAML: " if patch else "")
+    try:
+        decoded = orjson.loads(body)
+        if may_nest_too_deep(body) and nests_too_deep(decoded):
+            raise BadRequestError(f"couldn't get version/kind; json parse error: {TOO_DEEP}")
+        return decoded
+    except orjson.JSONDecodeError as error:
+        message = syntax_error(body.decode(errors="replace")) or str(error)
+        if content_type in (JSON_PATCH, MERGE_PATCH):
+            raise BadRequestError(f"error decoding patch: {message}") from None
+        raise BadRequestError(message if patch else f"couldn't get version/kind; json parse error: {message}") from None
+
+
+def _check_type(content_type: str, patch: bool) -> None:
+    if patch:
+        if content_type not in PATCH_TYPES:
+            raise UnsupportedMediaTypeError(UNKNOWN_FORMAT + ", ".join(PATCH_TYPES))
+    elif content_type not in ("", JSON, PROTOBUF, *YAML_TYPES):
+        raise UnsupportedMediaTypeError(f"{UNKNOWN_FORMAT}{JSON}, {YAML}, {PROTOBUF}")
+
+
+def _read_yaml(body: bytes, prefix: str = "") -> Any:
+    if body.startswith(b"{") and not may_nest_too_deep(body):  # Most clients send JSON for apply, which parses faster.
+        with suppress(orjson.JSONDecodeError):
+            return orjson.loads(body)
+    try:
+        _check_yaml(body)
+        return go_yaml.load(body)
+    except (yaml.YAMLError, UnicodeError, ValueError, TypeError) as error:
+        message = TOO_DEEP if _nests_too_deep(body, error) else error
+        raise BadRequestError(f"{prefix}error converting YAML to JSON: yaml: {message}") from None
+
+
+def _nests_too_deep(body: bytes, error: Exception) -> bool:
+    """Whether the parser failed inside too many brackets. It reads ahead, and may hit its own limit first."""
+    mark = getattr(error, "problem_mark", None)
+    before = body[: mark.index] if mark is not None else b""
+    return before.count(b"[") + before.count(b"{") - before.count(b"]") - before.count(b"}") > NESTING_MAX
+
+
+def _check_yaml(body: bytes) -> None:
+    """Rejects YAML that could exhaust time or memory: aliases, and excessive nesting."""
+    depth = 0
+    for event in yaml_nodes.events(body):
+        if isinstance(event, yaml.AliasEvent):
+            raise BadRequestError("error converting YAML to JSON: yaml: aliases are not supported")
+        if isinstance(event, yaml.CollectionStartEvent):
+            depth += 1
+            if depth > NESTING_MAX:
+                raise BadRequestError(f"error converting YAML to JSON: yaml: {TOO_DEEP}")
+        elif isinstance(event, yaml.CollectionEndEvent):
+            depth -= 1
