@@ -37,7 +37,8 @@ from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container
 
 RESIZABLE = ("cpu", "memory")
-DEFERRED, ERROR = "Deferred", "Error"
+DEFERRED = "Deferred"
+ERROR = "Error"
 RESIZE_SECONDS = 0.1  # Until the cgroups are written and read again.
 RETRY_NS = 10_000_000_000
 FIRST = ("cpu", "memory", "ephemeral-storage")  # Of several that lack the first one is named.
@@ -49,7 +50,8 @@ SAFE_SYSCTLS = (
     "net.ipv4.ip_unprivileged_port_start", "net.ipv4.ping_group_range", "net.ipv4.tcp_fin_timeout",
     "net.ipv4.tcp_keepalive_*", "net.ipv4.tcp_[rw]mem", "net.ipv4.tcp_syncookies",
 )  # fmt: skip
-OS_LABEL, LINUX = "kubernetes.io/os", "linux"
+OS_LABEL = "kubernetes.io/os"
+LINUX = "linux"
 REJECTED = "Pod was rejected: "
 
 
@@ -72,7 +74,8 @@ class Resizer:
         if lack is None:
             self._allocate(pod, wanted)
             return
-        pod.spec, pod.wanted = keeping(before, wanted), wanted
+        pod.spec = keeping(before, wanted)
+        pod.wanted = wanted
         reason, message = lack
         if pod.resize != (DEFERRED, message):
             pod.resize = (DEFERRED, message)
@@ -88,7 +91,9 @@ class Resizer:
         return found
 
     def _allocate(self, pod: PodState, wanted: PodSpec) -> None:
-        pod.spec, pod.wanted, pod.resize = wanted, None, None
+        pod.spec = wanted
+        pod.wanted = None
+        pod.resize = None
         pod.progress = ("", "")
         self._admission.change(pod)
         self._events.normal(pod, "", "ResizeStarted", self._words(pod, wanted, "Pod resize started"))
@@ -114,7 +119,8 @@ class Resizer:
     def _below_usage(self, spec: PodSpec, running: Sequence[Container]) -> str:
         """Why a lower memory limit cannot be set now; "" if it can."""
         used = {each.name: self._runtime.container_stats(each).memory_bytes for each in running}
-        total, errors = sum(used.values()), []
+        total = sum(used.values())
+        errors = []
         wanted = {each.name: _memory(limits_of(spec, each)) for each in (*spec.containers, *spec.init_containers)}
         lower = [each for each in running if _is_lower(wanted[each.name], each.limit("memory"))]
         whole = _memory(allocated_status(spec)["resources"].get("limits", {}))
@@ -208,7 +214,8 @@ class Admission:
             return "SysctlForbidden", f"{REJECTED}forbidden sysctl: {why}"
         if (foreign := other_system(pod)) is not None:
             return foreign[0], f"{REJECTED}Failed to admit pod as the {foreign[1]}"
-        present, pods_max = len(self._reserved), self._allocatable.get("pods")
+        present = len(self._reserved)
+        pods_max = self._allocatable.get("pods")
         if pods_max is not None and present >= pods_max:
             reason, message = lack_of("pods", 1, present, pods_max)
             return reason, f"{REJECTED}{message}"
@@ -216,7 +223,9 @@ class Admission:
         for name in (*FIRST, *(each for each in asked if each not in FIRST)):
             if is_extended(name) and name not in self._allocatable:
                 continue  # An extended resource that no node reports may belong to the cluster as a whole.
-            count, used, capacity = asked.get(name, 0), self._used.get(name, 0), self._allocatable.get(name, 0)
+            count = asked.get(name, 0)
+            used = self._used.get(name, 0)
+            capacity = self._allocatable.get(name, 0)
             if count and used + count > capacity:
                 reason, message = lack_of(name, count, used, capacity)
                 return reason, f"{REJECTED}{message}"
@@ -241,9 +250,11 @@ class Admission:
 
     def why_not(self, pod: PodState, wanted: PodSpec) -> tuple[str, str] | None:
         """None if a Pod that is here can have what `wanted` asks of cpu and memory; else reason and message."""
-        own, asked = self._reserved.get(pod, {}), pod_requests(wanted)
+        own = self._reserved.get(pod, {})
+        asked = pod_requests(wanted)
         for name in ("cpu", "memory"):
-            count, capacity = asked.get(name, 0), self._allocatable.get(name, 0)
+            count = asked.get(name, 0)
+            capacity = self._allocatable.get(name, 0)
             used = self._used.get(name, 0) - own.get(name, 0)
             if count > own.get(name, 0) and used + count > capacity:
                 return lack_of(name, count, used, capacity)

@@ -44,7 +44,8 @@ PLUGINS = {
 }  # fmt: skip
 ID_MAPS = ("uid_map", "gid_map")
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-SERVICE_HOST, SERVICE_PORT = "10.96.0.1", "443"
+SERVICE_HOST = "10.96.0.1"
+SERVICE_PORT = "443"
 
 
 class ConfigError(Exception):
@@ -78,13 +79,15 @@ class ContainerEnvironments:
         if spec.termination_message_path:
             files[spec.termination_message_path] = File(mode=0o666)
         for mount in spec.volume_mounts:
-            alone, volume = spec.name if mount.sub_path else "", volumes.get(mount.name, {})
+            alone = spec.name if mount.sub_path else ""
+            volume = volumes.get(mount.name, {})
             content = await self._volumes.of(pod, status, volume, alone)
             is_linked = not alone and is_written(volume) and "image" not in volume
             files |= mounted_at(
                 mount, behind_links(content, obj["metadata"].get("creationTimestamp", "")) if is_linked else content
             )
-        known, services = self._runtime.image_config(spec.image), await self._services(pod)
+        known = self._runtime.image_config(spec.image)
+        services = await self._services(pod)
         links = service_links(services if obj["spec"].get("enableServiceLinks", True) else [], started_at)
         if variables is None:
             variables = await self.variables(pod, status, spec, strict=False)
@@ -272,7 +275,8 @@ def plugins_of(volumes: Iterable[Object]) -> dict[str, str]:
 
 def mounted_at(mount: VolumeMount, content: Mapping[str, File]) -> dict[str, File]:
     """The files of a volume where a container has them; with `subPath` only that file or directory."""
-    mount_path, sub_path = mount.mount_path.rstrip("/"), mount.sub_path.strip("/")
+    mount_path = mount.mount_path.rstrip("/")
+    sub_path = mount.sub_path.strip("/")
     if sub_path in content:
         return {mount_path: content[sub_path]}
     found = {f"{mount_path}/": content["/"]}

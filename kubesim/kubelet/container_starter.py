@@ -151,7 +151,8 @@ class ContainerStarter:
         """StartError CrashLoopBackOff if the container ended too short a time ago."""
         if latest is None or latest.state is not ContainerState.EXITED:
             return
-        key, now_ns = f"{pod.uid}/{container.name}", self._clock.now_ns()
+        key = f"{pod.uid}/{container.name}"
+        now_ns = self._clock.now_ns()
         wait_ns = self._back_off.remaining_ns(key, latest.finished_ns, now_ns)
         if wait_ns:
             delay = go_duration(self._back_off.delay_seconds(key))

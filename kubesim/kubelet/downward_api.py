@@ -18,7 +18,8 @@ FROM_NODE = ("cpu", "memory", "ephemeral-storage")  # A container without a limi
 
 def field_of(obj: Object, status: Object, path: str) -> str:
     """A field of the Pod, as the downward API names it."""
-    metadata, spec = obj["metadata"], obj["spec"]
+    metadata = obj["metadata"]
+    spec = obj["spec"]
     match = re.fullmatch(r"metadata\.(labels|annotations)\['(.+)'\]", path)
     if match:
         return str((metadata.get(match[1]) or {}).get(match[2], ""))

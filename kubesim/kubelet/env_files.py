@@ -22,7 +22,8 @@ class EnvFileError(Exception):
 
 def value_from_file(reference: Object, folder: Mapping[str, File | None], pod_uid: str) -> str | None:
     """The value behind a key; None if it is absent or empty, and may be. `folder` is what the volume has."""
-    path, key = str(reference.get("path", "")), str(reference.get("key", ""))
+    path = str(reference.get("path", ""))
+    key = str(reference.get("key", ""))
     file = folder.get(path)
     if file is None and not reference.get("optional"):
         raise EnvFileError(UNREADABLE)

@@ -65,7 +65,8 @@ MEMORY_PRESSURE_TAINT = "node.kubernetes.io/memory-pressure"
 Kill = Callable[[PodState, tuple[str, str], float, str], None]
 EVICTED = "Evicted"
 AHEAD_SECONDS = 10
-OOM_KILLED, EXIT_CODE_KILLED = "OOMKilled", 137
+OOM_KILLED = "OOMKilled"
+EXIT_CODE_KILLED = 137
 
 
 class EvictionManager:
@@ -155,7 +156,8 @@ class EvictionManager:
 
     def _look(self) -> None:
         self._timer = None
-        now_ns, victim = self._sim.clock.now_ns(), self._victim
+        now_ns = self._sim.clock.now_ns()
+        victim = self._victim
         if victim is not None:
             if victim.stage is not Stage.FINISHED and not victim.gone and now_ns < self._victim_until_ns:
                 self._timer = self._sim.loop.call_at_ns(now_ns + CLEANUP_POLL_NS, self._look)
@@ -350,7 +352,8 @@ class Risk:
     ) -> None:  # fmt: skip
         self._runtime = runtime
         kept = _most(thresholds, ("memory",), memory)
-        self._memory, self._of_pods = memory - kept, of_pods - kept
+        self._memory = memory - kept
+        self._of_pods = of_pods - kept
         self._disk = disk - _most(thresholds, ("ephemeral-storage", "inodes"), disk) if disk else 0
         self._processes = processes - _most(thresholds, ("pids",), processes)
         self._peaks: dict[str, Peak] = {}
@@ -421,7 +424,8 @@ class NodeMemory:
     def look_ahead(self) -> None:
         """Finds the second, among the next ones, in which there is no memory left."""
         self.stop()
-        now_ns, running = self._sim.clock.now_ns(), [container for _, container in self._running()]
+        now_ns = self._sim.clock.now_ns()
+        running = [container for _, container in self._running()]
         free = self._capacity - system_memory(self._capacity)
         for seconds in range(AHEAD_SECONDS + 1):
             when_ns = now_ns + seconds * NANOSECONDS_PER_SECOND
@@ -434,7 +438,9 @@ class NodeMemory:
 
     def _kill_one(self) -> None:
         self._timer = None
-        now_ns, capacity, running = self._sim.clock.now_ns(), self._capacity, self._running()
+        now_ns = self._sim.clock.now_ns()
+        capacity = self._capacity
+        running = self._running()
         if sum(self._runtime.memory_at(each, now_ns) for _, each in running) <= capacity - system_memory(capacity):
             return
 

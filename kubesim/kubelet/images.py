@@ -117,7 +117,8 @@ class ImageManager:
         return any(credentials in records for credentials in await self._secrets.of(pod, image))
 
     async def _pull(self, pod: PodState, container: ContainerSpec, credentials: list[Credentials]) -> None:
-        image, key = container.image, f"{pod.uid}/{container.image}"
+        image = container.image
+        key = f"{pod.uid}/{container.image}"
         began_ns = self._clock.now_ns()
         wait_ns = self._back_off.remaining_since_update_ns(key, began_ns)
         if wait_ns:
@@ -135,7 +136,8 @@ class ImageManager:
             self._messages[key] = f"{reason}: {told}"
             self._events.warning(pod, container.name, "Failed", f'Failed to pull image "{image}": {words}')
             raise StartError(reason, told) from None
-        took, waited = duration(took_ns), duration(self._clock.now_ns() - began_ns)
+        took = duration(took_ns)
+        waited = duration(self._clock.now_ns() - began_ns)
         self._events.normal(
             pod,
             container.name,
@@ -247,10 +249,12 @@ class ImageGarbageCollector:
 
     def free(self, wanted: int) -> int:
         """Removes unused images until so many bytes are free; returns how many became so."""
-        now_ns, kept = self._sim.clock.now_ns(), dict.fromkeys(self._images_in_use())
+        now_ns = self._sim.clock.now_ns()
+        kept = dict.fromkeys(self._images_in_use())
         arrivals = self._runtime.image_arrivals()
         unused = [name for name in arrivals if name not in kept and now_ns - arrivals[name] >= AGE_MIN_NS]
-        freed, used = 0, self._runtime.image_uses()
+        freed = 0
+        used = self._runtime.image_uses()
         for name in sorted(unused, key=lambda each: (used.get(each, 0), arrivals[each])):
             if freed >= wanted:
                 break
@@ -346,5 +350,6 @@ def matching(auths: Mapping[str, Credentials], image: str) -> list[Credentials]:
 
 def _host_matches(pattern: str, host: str) -> bool:
     """`*.example.com` stands for one label."""
-    wanted, given = pattern.split("."), host.split(".")
+    wanted = pattern.split(".")
+    given = host.split(".")
     return len(wanted) == len(given) and all(one in ("*", other) for one, other in zip(wanted, given, strict=True))

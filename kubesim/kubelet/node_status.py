@@ -350,7 +350,8 @@ class NodeReporter:
         stored = await self._client.get(NODES, self._config.name)
         old = stored.object.get("status") or {}
         images = self._runtime.images_changed()
-        ready, pressures = self._ready, tuple(self._pressures())
+        ready = self._ready
+        pressures = tuple(self._pressures())
         new = node_status(self._config, self._runtime, old, ready, self._clock.timestamp(), pressures)
         volumes = tuple(self._volumes())
         if volumes:
@@ -364,7 +365,9 @@ class NodeReporter:
             self._reported_at = self._clock.now()
             self._delay_seconds = REPORT_SECONDS * (self._random.random() - 0.5) if changed else 0.0
         self._images_reported = images
-        self._told, self._pressures_told, self._volumes_told = ready, pressures, volumes
+        self._told = ready
+        self._pressures_told = pressures
+        self._volumes_told = volumes
 
     def _say_changes(self, old: Object, new: Object) -> None:
         name = self._config.name

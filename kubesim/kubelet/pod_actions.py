@@ -129,9 +129,11 @@ def _kills(spec: PodSpec, runtime: RuntimePod, failed_probes: Mapping[str, str])
             continue
         probe = failed_probes.get(latest.id, "")
         if latest.spec.image != container.image:
-            why, restarts = "definition changed", True
+            why = "definition changed"
+            restarts = True
         elif probe:  # No exit code yet: the policy decides alone, without the rules.
-            why, restarts = f"failed {probe} probe", (container.restart_policy or spec.restart_policy) != "Never"
+            why = f"failed {probe} probe"
+            restarts = (container.restart_policy or spec.restart_policy) != "Never"
         elif resized(latest.spec, container):
             kills.append(Kill(latest, f"Container {container.name} resize requires restart"))
             continue

@@ -94,14 +94,16 @@ class PodState:
         """A newer object arrived."""
         generation = stored.object["metadata"].get("generation", 0)
         if generation != self.generation or not generation:
-            self.generation, self.spec = generation, stored.view(Pod).spec
+            self.generation = generation
+            self.spec = stored.view(Pod).spec
         self.stored = stored
         self.foreign = foreign_conditions(stored)
 
 
 def new_pod_state(stored: Stored, now_ns: int, now: str) -> PodState:
     """The record of a Pod that this kubelet sees for the first time."""
-    metadata, status = stored.object["metadata"], stored.object.get("status") or {}
+    metadata = stored.object["metadata"]
+    status = stored.object.get("status") or {}
     spec = stored.view(Pod).spec
     grace_seconds = spec.termination_grace_period_seconds
     return PodState(
@@ -135,7 +137,8 @@ def allocated_status(spec: PodSpec) -> dict[str, Any]:
             **_plain(spec),
         }
     }
-    requests, limits = texts(pod_requests(pod)), texts(pod_limits(pod))
+    requests = texts(pod_requests(pod))
+    limits = texts(pod_limits(pod))
     # The Pod's cgroup has a limit only if there is one for each of its containers.
     bound = [name for name in SHOWN if name in limits and all(name in limits_of(spec, each) for each in everything)]
     parts = {"limits": {name: limits[name] for name in bound}}
@@ -175,7 +178,8 @@ def limits_of(spec: PodSpec, container: Container) -> Quantities:
 def qos_class(spec: PodSpec) -> str:
     """BestEffort, Burstable or Guaranteed: by the resources of the Pod as a whole, else by those of all containers."""
     holders = (spec,) if spec.resources is not None else (*spec.containers, *spec.init_containers)
-    asks, is_guaranteed = False, True
+    asks = False
+    is_guaranteed = True
     for holder in holders:
         requests = {} if holder.resources is None else holder.resources.requests
         limits = {} if holder.resources is None else holder.resources.limits

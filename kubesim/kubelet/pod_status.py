@@ -20,7 +20,10 @@ from kubesim.runtime.cri import Container, ContainerState, RuntimePod
 
 Status = dict[str, Any]
 
-PENDING, RUNNING, SUCCEEDED, FAILED = "Pending", "Running", "Succeeded", "Failed"
+PENDING = "Pending"
+RUNNING = "Running"
+SUCCEEDED = "Succeeded"
+FAILED = "Failed"
 TERMINAL = (SUCCEEDED, FAILED)
 ALL_RESTARTING = "AllContainersRestarting"
 OWNED_CONDITIONS = (
@@ -28,7 +31,8 @@ OWNED_CONDITIONS = (
     "PodResizeInProgress",
     ALL_RESTARTING,
 )  # fmt: skip
-DISRUPTION_TARGET, TERMINATION_BY_KUBELET = "DisruptionTarget", "TerminationByKubelet"
+DISRUPTION_TARGET = "DisruptionTarget"
+TERMINATION_BY_KUBELET = "TerminationByKubelet"
 EXIT_CODE_LOST = 137
 LOST_WHILE_RUNNING = "The container could not be located when the pod was deleted.  The container used to be Running"
 RESTARTING = "RestartingAllContainers"
@@ -67,7 +71,8 @@ class PodFacts(NamedTuple):
 
 def generate_status(facts: PodFacts) -> Status:
     """The whole status. What other components own in the old one (conditions, nominatedNodeName) is kept."""
-    spec, runtime = facts.containers.spec, facts.containers.runtime
+    spec = facts.containers.spec
+    runtime = facts.containers.runtime
     init = container_statuses(spec.init_containers, facts.containers, init=True)
     main = container_statuses(spec.containers, facts.containers, init=False)
     phase = pod_phase(spec, init, main, ended=facts.containers.ended)
@@ -95,7 +100,8 @@ def generate_status(facts: PodFacts) -> Status:
     if sandbox is not None and (networked or "podIP" in status):
         address = facts.host_ip if spec.host_network else sandbox.ip
         if address and networked:
-            status["podIP"], status["podIPs"] = address, [{"ip": address}]
+            status["podIP"] = address
+            status["podIPs"] = [{"ip": address}]
     status["startTime"] = facts.start_time
     if init:
         status["initContainerStatuses"] = init
@@ -336,7 +342,8 @@ def counts_as_lost(container: ContainerSpec, facts: ContainerFacts) -> bool:
 
 
 def _has_started(name: str, facts: ContainerFacts) -> bool:
-    latest, old = facts.runtime.latest(name), facts.old.get(name) or {}
+    latest = facts.runtime.latest(name)
+    old = facts.old.get(name) or {}
     was_started = "waiting" not in old.get("state", {"waiting": {}}) or "terminated" in old.get("lastState", {})
     return was_started or (latest is not None and latest.state is not ContainerState.CREATED)
 
@@ -388,7 +395,9 @@ def _state_without_runtime(
     waiting = {"waiting": {"reason": "PodInitializing" if facts.spec.init_containers else "ContainerCreating"}}
     if old is None:
         return waiting, {}, created.attempt if created is not None else 0
-    state, last, count = old["state"], old["lastState"], old["restartCount"]
+    state = old["state"]
+    last = old["lastState"]
+    count = old["restartCount"]
     if facts.restarting and created is None and "waiting" not in state:
         return (
             {"waiting": {"reason": RESTARTING, "message": REMOVED}},

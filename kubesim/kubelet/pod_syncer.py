@@ -203,7 +203,8 @@ class PodSyncer:
         if actions.create_sandbox or sandbox is None:
             if sandbox is not None:
                 self._events.normal(pod, "", "SandboxChanged", "Pod sandbox changed, it will be killed and re-created.")
-            name, namespace = pod.stored.name, pod.stored.namespace
+            name = pod.stored.name
+            namespace = pod.stored.namespace
             limits = pod_level_limits(pod.spec)
             config = SandboxConfig(
                 pod.uid,
@@ -218,7 +219,8 @@ class PodSyncer:
             )
             sandbox = await self._runtime.run_pod_sandbox(config)
             self.publish(pod)
-        retries, killed = [], {kill.container.name for kill in actions.kill}
+        retries = []
+        killed = {kill.container.name for kill in actions.kill}
         for container in (*actions.start_init, *actions.start):
             try:
                 await self._starter.start(pod, container, killed=container.name in killed)

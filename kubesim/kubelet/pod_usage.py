@@ -31,7 +31,8 @@ SYSTEM_MEMORY_SHARE = 8  # … on a small machine no more than this part of it.
 SYSTEM_PROCESSES = 120
 SYSTEM_CRITICAL = 2_000_000_000
 STATIC_SOURCE = "kubernetes.io/config.source"
-GUARANTEED_SCORE, BEST_EFFORT_SCORE = -997, 1000
+GUARANTEED_SCORE = -997
+BEST_EFFORT_SCORE = 1000
 
 
 class ContainerUsage(NamedTuple):
@@ -111,7 +112,8 @@ def ranked(pods: Sequence[PodState], usage: Mapping[PodState, PodUsage], resourc
     """The Pods, the one that goes first before all others."""
 
     def order(pod: PodState) -> tuple[bool, bool, int, int]:
-        used, priority = usage[pod], pod.spec.priority or 0
+        used = usage[pod]
+        priority = pod.spec.priority or 0
         if resource == "pids":
             return used.known, False, priority, -used.processes
         amount = used.memory if resource == "memory" else used.disk

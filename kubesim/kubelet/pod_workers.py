@@ -69,7 +69,8 @@ class PodWorkers:
         pod = self.pods.get(stored.uid)
         if pod is None:
             return
-        generation, foreign = pod.generation, pod.foreign
+        generation = pod.generation
+        foreign = pod.foreign
         before = pod.spec
         pod.take(stored)
         if pod.spec is not before and pod.stage is Stage.SYNC and not pod.rejection:
@@ -88,7 +89,8 @@ class PodWorkers:
         pod = self.pods.get(stored.uid)
         if pod is None:
             return
-        pod.gone, pod.stored = True, stored
+        pod.gone = True
+        pod.stored = stored
         self._syncer.statuses.forget(pod)
         if pod.stage is Stage.FINISHED:
             self._forget(pod)
@@ -100,7 +102,8 @@ class PodWorkers:
         """The kubelet itself ends a Pod for good, with this reason and message."""
         if pod.stage is not Stage.SYNC:
             return
-        pod.failure, pod.disruption = failure, disruption
+        pod.failure = failure
+        pod.disruption = disruption
         self._terminate(pod, grace_seconds)
         self.wake(pod)
 
@@ -152,7 +155,8 @@ class PodWorkers:
         self._terminate(pod, grace_seconds)
 
     def _terminate(self, pod: PodState, grace_seconds: float) -> None:
-        pod.stage, pod.grace_seconds = Stage.TERMINATING, grace_seconds
+        pod.stage = Stage.TERMINATING
+        pod.grace_seconds = grace_seconds
         if pod.task is not None:
             pod.task.cancel()  # Interrupts what the Pod waits for: a pull, or a longer grace period.
             pod.task = None

@@ -20,7 +20,9 @@ from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import NO_TLS_STATUS, Container, ContainerState, Sandbox
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation, because
 
-STARTUP, READINESS, LIVENESS = "startup", "readiness", "liveness"
+STARTUP = "startup"
+READINESS = "readiness"
+LIVENESS = "liveness"
 OnChange = Callable[[PodState], None]
 STATUS_CODES = {"startup": 503, "readiness": 503, "liveness": 500}
 
@@ -50,9 +52,11 @@ class Prober:
     def count(self, *, succeeded: bool) -> bool | None:
         """Counts a result; returns it once the success or failure threshold is reached, else None."""
         if succeeded:
-            self.successes, self.failures = self.successes + 1, 0
+            self.successes = self.successes + 1
+            self.failures = 0
             return True if self.successes >= (self.probe.success_threshold or 1) else None
-        self.successes, self.failures = 0, self.failures + 1
+        self.successes = 0
+        self.failures = self.failures + 1
         return False if self.failures >= (self.probe.failure_threshold or 3) else None
 
 
@@ -132,7 +136,8 @@ class ProbeManager:
 
     def _first_ns(self, prober: Prober) -> int:
         """The time of the first probe: readiness at once, others at the next tick since the Pod was admitted."""
-        now_ns, period_ns = self._sim.clock.now_ns(), prober.period_ns
+        now_ns = self._sim.clock.now_ns()
+        period_ns = prober.period_ns
         if prober.kind == READINESS:
             return now_ns
         origin_ns = prober.pod.admitted_ns
@@ -178,17 +183,23 @@ class ProbeManager:
     def _ask(self, prober: Prober) -> tuple[bool, bool]:
         """Runs the probe once: whether it failed, and whether it timed out."""
         failed, seconds, prober.is_up = self._runtime.probe(prober.container, prober.kind)
-        prober.output, prober.error, prober.is_waiting = "", "", False
-        action, spec = prober.probe.http_get or prober.probe.tcp_socket, prober.container.spec
+        prober.output = ""
+        prober.error = ""
+        prober.is_waiting = False
+        action = prober.probe.http_get or prober.probe.tcp_socket
+        spec = prober.container.spec
         port = number_of(action.port, spec.ports) if action is not None and spec is not None else None
         if isinstance(port, str) and not port.isdigit() and not self._runtime.is_hollow:
             prober.error = f'strconv.Atoi: parsing "{port}": invalid syntax'
         elif prober.container.state is not ContainerState.RUNNING:
-            failed, prober.is_up = True, False
+            failed = True
+            prober.is_up = False
         elif prober.probe.exec is not None and not failed and not self._runtime.is_hollow:
             ran = self._runtime.probe_exec(prober.container, prober.probe.exec.command)
             if ran is not None:
-                failed, seconds, prober.output = ran.code != 0, seconds + ran.seconds, ran.output
+                failed = ran.code != 0
+                seconds = seconds + ran.seconds
+                prober.output = ran.output
                 prober.error = ran.error and f"rpc error: code = Unknown desc = {ran.error}"
                 prober.is_waiting = ran.is_waiting
         elif not failed and not self._runtime.is_hollow:
@@ -203,7 +214,8 @@ class ProbeManager:
 
     def _believe(self, prober: Prober, opinion: bool) -> None:
         """Acts on a probe's result after its threshold was reached."""
-        pod, name = prober.pod, prober.container.name
+        pod = prober.pod
+        name = prober.container.name
         if prober.kind == READINESS:
             if pod.ready.get(name) != opinion:
                 pod.ready[name] = opinion

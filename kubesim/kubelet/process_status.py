@@ -18,7 +18,9 @@ ALL = """CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SET
 DEFAULT = """CHOWN DAC_OVERRIDE FOWNER FSETID KILL SETGID SETUID SETPCAP NET_BIND_SERVICE NET_RAW SYS_CHROOT MKNOD
     AUDIT_WRITE SETFCAP"""
 CAPABILITIES = ALL.split()  # In the order of their numbers.
-FILTERED, OPEN = 2, 0  # Whether seccomp filters its calls of the kernel.
+# Whether seccomp filters its calls of the kernel.
+FILTERED = 2
+OPEN = 0
 SOME_USER = 1000  # Of an image that is not known and must not run as root.
 POD_USERS = 65536  # Of a Pod with a user namespace of its own.
 
@@ -58,7 +60,8 @@ def id_map(pod: Object) -> File:
 
 def process_status(context: Object, name: str, user: int, group: int, groups: Collection[int]) -> File:
     """The file of process 1, whose program is called `name`."""
-    bound, none = mask(capabilities_of(context)), mask(())
+    bound = mask(capabilities_of(context))
+    none = mask(())
     own = none if user else bound
     profile = (context.get("seccompProfile") or {}).get("type", "Unconfined")
     lines = {

@@ -96,7 +96,8 @@ class RuntimeState:
 
     def _changed(self, is_up: bool) -> None:
         self._cancel_timers()
-        now_ns, call_at = self._sim.clock.now_ns(), self._sim.loop.call_at_ns
+        now_ns = self._sim.clock.now_ns()
+        call_at = self._sim.loop.call_at_ns
         if not is_up:
             self._died_ns = now_ns
             pause_ns = self._last(STATUS_NS) + DOWN_NS if self._ever else now_ns
@@ -110,8 +111,11 @@ class RuntimeState:
         self._paused = True
 
     def _recovered(self) -> None:
-        self._died_ns, self._ever, self._paused = None, True, False
-        waiters, self._waiters = self._waiters, []
+        self._died_ns = None
+        self._ever = True
+        self._paused = False
+        waiters = self._waiters
+        self._waiters = []
         for waiter in waiters:
             if not waiter.done():
                 waiter.set_result(None)

@@ -45,11 +45,14 @@ from kubesim.sim.clock import parse_timestamp_ns
 if TYPE_CHECKING:
     from prometheus_client.core import Metric
 
-BAD_REQUEST, NOT_FOUND, SERVER_ERROR = 400, 404, 500
+BAD_REQUEST = 400
+NOT_FOUND = 404
+SERVER_ERROR = 500
 JSON_HEAD = {"code": 200, "headers": {"Content-Type": "application/json"}}
 METRICS_HEAD = {"code": 200, "headers": {"Content-Type": "text/plain; version=0.0.4; charset=utf-8"}}
 TEXT_HEAD = {"code": 200, "headers": {"Content-Type": "text/plain; charset=utf-8"}}
-MEMORY, STARTED = "container_memory_working_set_bytes", "container_start_time_seconds"
+MEMORY = "container_memory_working_set_bytes"
+STARTED = "container_start_time_seconds"
 RESOURCE = ("container", "pod", "namespace")
 CADVISOR = ("container", "id", "image", "name", "namespace", "pod")
 Row = tuple[Sequence[str], float]
@@ -122,17 +125,21 @@ class KubeletServer:
 
     async def _exec(self, call: KubeletCall) -> Session:
         pod, container, spec = self._running(call)
-        options, environment = call.options, await self._environment(pod, spec, container)
+        options = call.options
+        environment = await self._environment(pod, spec, container)
 
         async def serve(session: Session) -> None:
-            words, stdin, tty = options.get("command") or (), bool(options.get("stdin")), bool(options.get("tty"))
+            words = options.get("command") or ()
+            stdin = bool(options.get("stdin"))
+            tty = bool(options.get("tty"))
             await self._runtime.exec(container, words, environment, session, stdin=stdin, tty=tty)
 
         return self._start(serve, f"exec/{call.pod}")
 
     async def _attach(self, call: KubeletCall) -> Session:
         pod, container, spec = self._running(call)
-        environment, stdin = await self._environment(pod, spec, container), bool(call.options.get("stdin"))
+        environment = await self._environment(pod, spec, container)
+        stdin = bool(call.options.get("stdin"))
         serve = partial(self._runtime.attach, container, environment, stdin=stdin)
         return self._start(serve, f"attach/{call.pod}")
 
@@ -146,7 +153,8 @@ class KubeletServer:
     async def _pod_http(self, call: KubeletCall) -> Session:
         """A request to the Pod's own address; a refused connection is the network's, not the kubelet's."""
         pod = self._pod(call, "pod does not exist")
-        asked, port = call.options, int(call.options["port"])
+        asked = call.options
+        port = int(call.options["port"])
         client = asked.get("client", "127.0.0.1")
         request = HttpRequest(asked["method"], asked["path"], asked.get("headers") or {}, client)
         answer = await self._runtime.answer_http(pod.uid, port, request)
@@ -349,7 +357,8 @@ class KubeletMetrics:
         """What every running container uses; those that have ended are forgotten."""
         found = [(pod, each) for pod in self._pods() for each in self._runtime.pod_status(pod.uid).running()]
         now = self._clock.now()
-        before, self._cpu = self._cpu, {}
+        before = self._cpu
+        self._cpu = {}
         used = []
         for pod, container in found:
             cores = self._runtime.container_stats(container).cpu_milli / 1000
@@ -374,7 +383,8 @@ def names(used: Used) -> Sequence[str]:
 
 def cgroup(used: Used) -> Sequence[str]:
     """The values of `CADVISOR`."""
-    pod, container = used.pod, used.container
+    pod = used.pod
+    container = used.container
     path = f"/kubepods/pod{pod.uid}/{container.id}"
     return (container.name, path, container.image, container.id, pod.stored.namespace, pod.stored.name)
 

@@ -29,8 +29,10 @@ def service_links(services: Iterable[Object], started_at: str) -> dict[str, str]
 
 def variables(service: Object) -> dict[str, str]:
     """The variables for one Service; a headless one has none."""
-    spec, name = service.get("spec") or {}, service["metadata"]["name"].upper().replace("-", "_")
-    address, ports = spec.get("clusterIP", ""), spec.get("ports") or ()
+    spec = service.get("spec") or {}
+    name = service["metadata"]["name"].upper().replace("-", "_")
+    address = spec.get("clusterIP", "")
+    ports = spec.get("ports") or ()
     if address in ("", "None") or not ports:
         return {}
     found = {f"{name}_SERVICE_HOST": address, f"{name}_SERVICE_PORT": str(ports[0]["port"])}
@@ -40,7 +42,8 @@ def variables(service: Object) -> dict[str, str]:
     first = ports[0]
     found[f"{name}_PORT"] = f"{first.get('protocol', 'TCP').lower()}://{address}:{first['port']}"
     for port in ports:
-        protocol, number = port.get("protocol", "TCP"), str(port["port"])
+        protocol = port.get("protocol", "TCP")
+        number = str(port["port"])
         prefix = f"{name}_PORT_{number}_{protocol}"
         found |= {
             prefix: f"{protocol.lower()}://{address}:{number}",

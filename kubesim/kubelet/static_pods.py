@@ -30,7 +30,8 @@ from kubesim.kubelet.pod_workers import PodWorkers
 from kubesim.kubelet.status_manager import StatusManager
 from kubesim.sim import Simulation, Tasks
 
-HASH, SEEN = "kubernetes.io/config.hash", "kubernetes.io/config.seen"
+HASH = "kubernetes.io/config.hash"
+SEEN = "kubernetes.io/config.seen"
 RETRY_SECONDS = 10.0
 PREDECESSOR_SECONDS = 1.0
 TOLERATES_ALL = {"operator": "Exists", "effect": "NoExecute"}
@@ -56,7 +57,8 @@ class StaticPods:
 
     def read(self, manifests: Sequence[Mapping[str, Any]]) -> None:
         """Runs what lies in the folder, and ends what lies there no longer. A changed manifest is another Pod."""
-        now, self._manifests = self._sim.clock.timestamp(), manifests
+        now = self._sim.clock.timestamp()
+        self._manifests = manifests
         found = {pod.key: pod for pod in (static_pod(each, self._node.name, now) for each in manifests)}
         for key in [key for key, pod in self._pods.items() if key not in found or found[key].uid != pod.uid]:
             self._end(key)
@@ -134,7 +136,8 @@ class StaticPods:
 
 def static_pod(manifest: Mapping[str, Any], node: str, now: str) -> Stored:
     """The Pod that a manifest stands for on a node."""
-    metadata, spec = manifest["metadata"], manifest["spec"]
+    metadata = manifest["metadata"]
+    spec = manifest["spec"]
     uid = hashlib.md5(orjson.dumps([node, manifest], option=orjson.OPT_SORT_KEYS), usedforsecurity=False).hexdigest()
     annotations = {**(metadata.get("annotations") or {}), HASH: uid, SEEN: now, STATIC_SOURCE: "file"}
     obj: Object = {

@@ -17,9 +17,12 @@ from kubesim.api.quantity import value
 from kubesim.kubelet.node_config import KubeletConfiguration
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
-MEMORY, ALLOCATABLE_MEMORY = "memory.available", "allocatableMemory.available"
-NODEFS, NODEFS_INODES = "nodefs.available", "nodefs.inodesFree"
-IMAGEFS, IMAGEFS_INODES = "imagefs.available", "imagefs.inodesFree"
+MEMORY = "memory.available"
+ALLOCATABLE_MEMORY = "allocatableMemory.available"
+NODEFS = "nodefs.available"
+NODEFS_INODES = "nodefs.inodesFree"
+IMAGEFS = "imagefs.available"
+IMAGEFS_INODES = "imagefs.inodesFree"
 PIDS = "pid.available"
 RESOURCES = {
     MEMORY: "memory", ALLOCATABLE_MEMORY: "memory", NODEFS: "ephemeral-storage", IMAGEFS: "ephemeral-storage",

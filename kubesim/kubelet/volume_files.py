@@ -39,9 +39,17 @@ from kubesim.sim import Clock
 
 WRITTEN = ("configMap", "secret", "downwardAPI", "projected", "image")  # Not by containers: mounted read-only.
 IN_MEMORY = ("secret", "downwardAPI", "projected")
-FILE_MODE, TOKEN_MODE = 0o644, 0o600
-DISK_MODE, MEMORY_MODE, HOST_MODE, TEMPORARY_MODE = 0o777, 0o1777, 0o755, 0o1777  # Of the volume's own directory.
-READ_BITS, WRITE_BITS, FOLDER_BITS = 0o440, 0o660, 0o2110  # What `fsGroup` adds.
+FILE_MODE = 0o644
+TOKEN_MODE = 0o600
+# Of the volume's own directory.
+DISK_MODE = 0o777
+MEMORY_MODE = 0o1777
+HOST_MODE = 0o755
+TEMPORARY_MODE = 0o1777
+# What `fsGroup` adds.
+READ_BITS = 0o440
+WRITE_BITS = 0o660
+FOLDER_BITS = 0o2110
 
 Values = Mapping[str, bytes]
 FilesByPath = dict[str, File]

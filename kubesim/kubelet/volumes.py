@@ -104,7 +104,8 @@ class VolumeManager:
         return min(waits, default=0)
 
     async def _try(self, pod: PodState, known: PodVolumes, volume: Object) -> int:
-        name, now_ns = volume["name"], self._clock.now_ns()
+        name = volume["name"]
+        now_ns = self._clock.now_ns()
         retry = known.retries.setdefault(name, Retry())
         if retry.at_ns > now_ns:
             return retry.at_ns - now_ns

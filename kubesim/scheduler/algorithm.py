@@ -115,7 +115,8 @@ class SchedulingAlgorithm:
         self, framework: Framework, state: CycleState, pod: PodInfo, narrowed: PreFiltered
     ) -> tuple[list[int], Diagnosis]:
         """The feasible nodes in the order of the search, and the statuses of rejected ones."""
-        snapshot, names = self.snapshot, narrowed.node_names
+        snapshot = self.snapshot
+        names = narrowed.node_names
         diagnosis = Diagnosis()
         candidates: Sequence[int] = range(len(snapshot))
         if names is not None:

@@ -121,7 +121,9 @@ class ColumnStore:
 # The arrays of one shape of Pod: what every node said of it, and the search that uses them.
 
 STALE_MAX = 32  # So many nodes without a verdict are kept in mind one by one.
-UNKNOWN, FEASIBLE = 0, 1  # Verdicts; from 2 on they are indices of `statuses`.
+# Verdicts; from 2 on they are indices of `statuses`.
+UNKNOWN = 0
+FEASIBLE = 1
 
 
 class WideView:
@@ -239,10 +241,12 @@ class ShapeColumns:
 
     def _count_promised(self, pod: PodInfo, changed: Iterable[int] | None) -> None:
         """Verdicts of nodes that are promised to Pods that go first; only what changed since the last Pod."""
-        nominator, snapshot = self._framework.nominator, self._snapshot
+        nominator = self._framework.nominator
+        snapshot = self._snapshot
         names = nominator.changes.since(self._promises_position) if self._promises_position >= 0 else None
         self._promises_position = -1  # Should a plugin fail on the way, all is counted anew.
-        own, before = nominator.node_of(pod.uid), self._own_promise
+        own = nominator.node_of(pod.uid)
+        before = self._own_promise
         self._own_promise = own
         # Only Pods of equal or higher priority are rivals, so another priority changes what counts on every node.
         if names is None or changed is None or pod.priority != self._promises_priority:
@@ -319,7 +323,8 @@ class ShapeColumns:
 
     def _ask(self, pod: PodInfo, index: int) -> None:
         """Fills in verdict and raw scores of one node."""
-        node, state = self._snapshot.nodes[index], self._state
+        node = self._snapshot.nodes[index]
+        state = self._state
         status = self._framework.run_filters(state, pod, node)
         if status is not SUCCESS:
             self._set_verdict(index, self._number(status))
@@ -363,7 +368,8 @@ class ShapeColumns:
         return totals
 
     def _diagnose(self, window: npt.NDArray[np.int16], start: int) -> Diagnosis:
-        statuses, verdicts = self._statuses, window.tolist()
+        statuses = self._statuses
+        verdicts = window.tolist()
         names = self._names
         in_order = names[start:] + names[:start]
         diagnosis = Diagnosis()

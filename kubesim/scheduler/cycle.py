@@ -121,7 +121,8 @@ class Cycle:
 
     def _assume(self, framework: Framework, queued: QueuedPod, decision: Decision) -> None:
         """Assumes the Pod on its node, so that the next Pod sees the room taken; binds beside the next cycle."""
-        pod, node = queued.info, decision.node
+        pod = queued.info
+        node = decision.node
         look = self._record(framework, queued, decision)
         self._cache.assume(pod, node)
         self._queue.nominator.forget(pod.uid)
@@ -147,7 +148,8 @@ class Cycle:
         self, framework: Framework, queued: QueuedPod, decision: Decision, look: Look | None = None
     ) -> None:
         """The binding cycle."""
-        pod, node = queued.info, decision.node
+        pod = queued.info
+        node = decision.node
         if pod.uid in framework.waiting:
             status = await framework.wait_on_permit(pod)
             if status is not SUCCESS:
@@ -187,7 +189,8 @@ class Cycle:
 
     def _reject(self, queued: QueuedPod, decision: Decision, nominated: str | None, status: Status) -> None:
         """Reports why no node is feasible, and starts the eviction of victims."""
-        diagnosis, snapshot = decision.diagnosis, self._algorithm.snapshot
+        diagnosis = decision.diagnosis
+        snapshot = self._algorithm.snapshot
         assert diagnosis is not None, "a decision without a node carries a diagnosis"
         diagnosis.post_filter_message = status.message
         queued.unschedulable_plugins = dict(diagnosis.unschedulable_plugins)
@@ -207,7 +210,8 @@ class Cycle:
         nominated: str | None = None,
     ) -> Look | None:  # fmt: skip
         """Writes the attempt to the trace, with the whole table if that is configured."""
-        algorithm, trace = self._algorithm, self._sim.trace
+        algorithm = self._algorithm
+        trace = self._sim.trace
         look = None
         if self._attempt_recorder.is_needed:
             look = self._attempt_recorder.look(framework, queued.info, decision, nominated or "")

@@ -118,11 +118,18 @@ class NodeInfo:
     def clone(self) -> NodeInfo:
         """A copy to try changes on, as preemption does."""
         copy = NodeInfo(self.name)
-        copy.node, copy.allocatable, copy.allowed_pods = self.node, self.allocatable, self.allowed_pods
-        copy.images, copy.requested, copy.pods = self.images, dict(self.requested), dict(self.pods)
-        copy.non_zero_cpu, copy.non_zero_memory = self.non_zero_cpu, self.non_zero_memory
-        copy.ports, copy.generation = dict(self.ports), self.generation
-        copy.groups, copy.affine_groups = dict(self.groups), dict(self.affine_groups)
+        copy.node = self.node
+        copy.allocatable = self.allocatable
+        copy.allowed_pods = self.allowed_pods
+        copy.images = self.images
+        copy.requested = dict(self.requested)
+        copy.pods = dict(self.pods)
+        copy.non_zero_cpu = self.non_zero_cpu
+        copy.non_zero_memory = self.non_zero_memory
+        copy.ports = dict(self.ports)
+        copy.generation = self.generation
+        copy.groups = dict(self.groups)
+        copy.affine_groups = dict(self.affine_groups)
         return copy
 
     def __repr__(self) -> str:

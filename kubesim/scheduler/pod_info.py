@@ -85,7 +85,8 @@ class PodInfo:
         renewed = PodInfo(stored, None, self.shape, self.priority)
         if self._group is not None:
             metadata = stored.object["metadata"]
-            labels, terminating = metadata.get("labels") or {}, "deletionTimestamp" in metadata
+            labels = metadata.get("labels") or {}
+            terminating = "deletionTimestamp" in metadata
             is_same = labels == self._group.labels and terminating == self._group.terminating
             renewed._group = self._group if is_same else self._group.renewed(labels, terminating)
         return renewed
@@ -120,7 +121,8 @@ def group_of(pod: Pod, shape: PodShape) -> PodGroup:
     """The group of a Pod; its terms are made once per shape and namespace."""
     metadata = pod.metadata
     affinity = shape.spec.affinity
-    terms, signature = NO_TERMS, b""
+    terms = NO_TERMS
+    signature = b""
     if affinity is not None and (affinity.pod_affinity or affinity.pod_anti_affinity):
         made: dict[str, PodTerms] = shape.memo.setdefault("PodGroup", {})
         found = made.get(metadata.namespace)

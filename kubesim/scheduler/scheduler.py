@@ -64,7 +64,8 @@ class Scheduler:
         self._sim = sim
         self._client = client
         self.informers = Informers(sim, client)
-        snapshot, nominator = Snapshot(), Nominator()
+        snapshot = Snapshot()
+        nominator = Nominator()
         self._preempting = Preempting(lambda key: self._pods().get(key))
         handle = Handle(
             snapshot, client, self.informers.of, sim.chance.stream("scheduler/preemption"), self._preempting,
@@ -245,7 +246,8 @@ class EventHandlers:
 
     def node_updated(self, old: Stored, new: Stored) -> None:
         """Labels, taints or capacity may have changed for the better."""
-        before, after = old.view(Node), new.view(Node)
+        before = old.view(Node)
+        after = new.view(Node)
         self._cache.set_node(after)
         for event in node_changes(before, after):
             self._queue.move(event, before, after)
@@ -351,7 +353,8 @@ def waiting_pod_changes(old: PodInfo, new: PodInfo) -> list[ClusterEvent]:
     same_labels = (labels_of(old) or {}) == (labels_of(new) or {})
     if same_labels and has_same_spec(old.stored, new.stored):
         return [ClusterEvent.POD_UPDATE]
-    before, after = old.pod, new.pod
+    before = old.pod
+    after = new.pod
     events = []
     if not same_labels:
         events.append(ClusterEvent.POD_LABEL)
@@ -366,7 +369,8 @@ def waiting_pod_changes(old: PodInfo, new: PodInfo) -> list[ClusterEvent]:
 
 def assigned_pod_changes(old: PodInfo, new: PodInfo) -> list[ClusterEvent]:
     """The events of an update of a Pod on a node; changes of its status make none."""
-    labels, before = labels_of(new), labels_of(old)
+    labels = labels_of(new)
+    before = labels_of(old)
     if old.shape is new.shape and labels == before:
         return []
     events = []

@@ -102,7 +102,10 @@ class NodeTable:
         self._position = snapshot.group_changes.position
         if self._layout != snapshot.layout or changed is None:
             self._layout = snapshot.layout
-            self.groups, self.terms, self._totals, self._sums = {}, {}, {}, {}
+            self.groups = {}
+            self.terms = {}
+            self._totals = {}
+            self._sums = {}
             self._counted = [{} for _ in snapshot.nodes]
             self.version += 1
             changed = range(len(snapshot))
@@ -226,7 +229,8 @@ class AffinityColumns:
 
     def layers(self, pod: PodInfo, table: NodeTable) -> list[Layer]:
         """The Pod's requirements, then those of Pods that are there."""
-        terms, layers = pod.group.terms, []
+        terms = pod.group.terms
+        layers = []
         if terms.required:
             layers.append((~self._has_company(pod, table), affinity.AFFINITY_RULES))
         if terms.anti_required:
@@ -253,7 +257,8 @@ class AffinityColumns:
             domains = table.domains(key)
             given[-1] = 0  # Nodes without the label are in no domain.
             raw += domains.spread(given, feasible)
-        lowest, highest = int(raw.min()), int(raw.max())
+        lowest = int(raw.min())
+        highest = int(raw.max())
         if lowest == highest:
             return np.zeros(len(feasible), np.int64)
         return (NODE_SCORE_MAX * ((raw - lowest) / (highest - lowest))).astype(np.int64)
@@ -261,8 +266,10 @@ class AffinityColumns:
     def _has_company(self, pod: PodInfo, table: NodeTable) -> Mask:
         required = pod.group.terms.required
         labels_of = self._plugin.namespace_labels
-        has_keys, is_near = np.ones(len(table), np.bool_), np.ones(len(table), np.bool_)
-        counts, has_company = self._meant(table, required), False
+        has_keys = np.ones(len(table), np.bool_)
+        is_near = np.ones(len(table), np.bool_)
+        counts = self._meant(table, required)
+        has_company = False
         for term in required:
             domains = table.domains(term.topology_key)
             sums = domains.add_up(counts)
@@ -283,7 +290,8 @@ class AffinityColumns:
 
     def _meant(self, table: NodeTable, terms: tuple[AffinityTerm, ...]) -> Counts:
         """The Pods that all of these terms mean."""
-        labels_of, revision = self._plugin.namespace_labels, self._plugin.namespaces_revision
+        labels_of = self._plugin.namespace_labels
+        revision = self._plugin.namespaces_revision
         return table.sum_where((terms, revision), lambda group: affinity.matches_all(terms, group, labels_of))
 
     def _having(self, table: NodeTable, terms: PodTerms) -> Counts:
@@ -292,7 +300,8 @@ class AffinityColumns:
 
     def _kept_away(self, pod: PodInfo, table: NodeTable) -> list[tuple[AffinityTerm, Counts]]:
         """The required anti-affinity of Pods that are there, as far as it means the new one."""
-        labels_of, new = self._plugin.namespace_labels, pod.group
+        labels_of = self._plugin.namespace_labels
+        new = pod.group
         found = self._remember(
             table, ("kept away", new),
             lambda: [
@@ -303,7 +312,9 @@ class AffinityColumns:
 
     def _wishes(self, pod: PodInfo, table: NodeTable) -> list[tuple[AffinityTerm, int, Counts]]:
         """Terms with their points, and the Pods that give them: the new one's terms, then those that mean it."""
-        labels_of, wishes, new = self._plugin.namespace_labels, self._plugin.wishes, pod.group
+        labels_of = self._plugin.namespace_labels
+        wishes = self._plugin.wishes
+        new = pod.group
         theirs = self._remember(
             table, ("wishes", new),
             lambda: [
@@ -335,7 +346,8 @@ class SpreadColumns:
 
     def layers(self, pod: PodInfo, table: NodeTable) -> list[Layer]:
         """Two layers for each hard constraint: no such label, and too many Pods already."""
-        constraints, layers = self._plugin.hard_constraints(pod), []
+        constraints = self._plugin.hard_constraints(pod)
+        layers = []
         for constraint in constraints:
             domains = table.domains(constraint.topology_key)
             nodes = self._counting(pod, table, constraint, self._with_all_keys(table, constraints))
@@ -363,7 +375,8 @@ class SpreadColumns:
                 continue  # No node has the label: nothing to spread over.
             counts = self._counts(pod, table, constraint)
             if constraint.topology_key == HOSTNAME:
-                size, of_scored = len(scored), counts[scored].astype(np.int64)
+                size = len(scored)
+                of_scored = counts[scored].astype(np.int64)
             else:
                 size = int(np.count_nonzero(domains.have_nodes(scored)))
                 nodes = self._counting(pod, table, constraint, has_keys)
@@ -374,7 +387,9 @@ class SpreadColumns:
         raw = (whole + (total - whole >= 0.5)).astype(np.int64)
         scores = np.zeros(len(feasible), np.int64)
         if len(raw):
-            highest, lowest = int(raw[raw.argmax()]), int(raw[raw.argmin()])  # Quicker than max and min.
+            # Quicker than max and min.
+            highest = int(raw[raw.argmax()])
+            lowest = int(raw[raw.argmin()])
             scores[is_scored] = NODE_SCORE_MAX * (highest + lowest - raw) // highest if highest else NODE_SCORE_MAX
         return scores
 

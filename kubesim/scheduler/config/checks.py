@@ -266,7 +266,8 @@ def no_shape(problems: Problems, path: str, value: Any) -> None:
 
 def added_affinity(problems: Problems, path: str, value: Any) -> NodeAffinity | None:
     """The node affinity that every Pod of the profile has beside its own."""
-    hard, soft = "requiredDuringSchedulingIgnoredDuringExecution", "preferredDuringSchedulingIgnoredDuringExecution"
+    hard = "requiredDuringSchedulingIgnoredDuringExecution"
+    soft = "preferredDuringSchedulingIgnoredDuringExecution"
     read = problems.mapping(path, value, (hard, soft))
     before = len(problems.found)
     required = problems.mapping(join(path, hard), read.get(hard), ("nodeSelectorTerms",))

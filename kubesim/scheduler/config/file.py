@@ -41,7 +41,8 @@ from kubesim.scheduler.extenders.config import ExtenderConfig
 from kubesim.scheduler.plugins.registry import Registration
 from kubesim.scheduler.pod_info import DEFAULT_SCHEDULER_NAME, is_extended
 
-API_VERSION, KIND = "kubescheduler.config.k8s.io/v1", "KubeSchedulerConfiguration"
+API_VERSION = "kubescheduler.config.k8s.io/v1"
+KIND = "KubeSchedulerConfiguration"
 FIELDS = (
     "apiVersion", "kind", "parallelism", "leaderElection", "clientConnection", "enableProfiling",
     "enableContentionProfiling", "percentageOfNodesToScore", "podInitialBackoffSeconds", "podMaxBackoffSeconds",
@@ -361,7 +362,8 @@ def _extender(
     def flag(name: str) -> bool:
         return problems.flag(join(path, name), read.get(name), default=False)
 
-    prefix, weight = text("urlPrefix"), problems.integer(join(path, "weight"), read.get("weight"), 0)
+    prefix = text("urlPrefix")
+    weight = problems.integer(join(path, "weight"), read.get("weight"), 0)
     if text("prioritizeVerb") and weight <= 0:
         problems.invalid(join(path, "weight"), weight, "must have a positive weight applied to it")
     call = None

@@ -20,7 +20,9 @@ PREFIX = "kube-scheduler-simulator.sigs.k8s.io/"
 HISTORY = f"{PREFIX}result-history"
 HISTORY_LENGTH_MAX = 128 * 1024  # All annotations of an object together may have 256 KiB.
 PREEMPTION = "DefaultPreemption"
-PASSED, SUCCEEDED, VICTIMS = "passed", "success", "preemption victim"
+PASSED = "passed"
+SUCCEEDED = "success"
+VICTIMS = "preemption victim"
 
 
 def annotations_of(framework: Framework, seen: Explanation, node: str = "", nominated: str = "") -> dict[str, str]:

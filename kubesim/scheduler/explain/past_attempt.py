@@ -53,7 +53,9 @@ class PastAttempt:
     def __init__(self, config: SchedulerConfiguration, attempt: Mapping[str, Any]) -> None:
         self._attempt = attempt
         self._informers: dict[Resource, Informer] = {}
-        self._cache, self._snapshot, self._shapes = SchedulerCache(), Snapshot(), PodShapes()
+        self._cache = SchedulerCache()
+        self._snapshot = Snapshot()
+        self._shapes = PodShapes()
         self._nominator = Nominator()
         chance = RecordedChance(attempt.get("offset", 0))
         handle = Handle(self._snapshot, cast("Client", None), self._informer, chance)  # Nothing is written.
@@ -104,7 +106,8 @@ class PastAttempt:
         framework = self._frameworks.get(profile_of(pod.pod))
         if framework is None or not len(self._snapshot):
             return None
-        attempt, looked_at = self._attempt, None
+        attempt = self._attempt
+        looked_at = None
         if "start" in attempt:
             looked_at = search(attempt["start"], attempt["evaluated"], len(self._snapshot))
         if pod.pod.status.nominated_node_name == attempt.get("chosen"):
@@ -115,7 +118,8 @@ class PastAttempt:
 
     def _dry_run(self, framework: Framework, pod: PodInfo) -> DryRun | None:
         """Preemption is tried again."""
-        state, diagnosis = CycleState(), Diagnosis()
+        state = CycleState()
+        diagnosis = Diagnosis()
         narrowed = framework.run_pre_filter(state, pod, self._snapshot)
         diagnosis.absent_nodes_status = narrowed.status
         if narrowed.status is SUCCESS:
@@ -140,7 +144,8 @@ def placed_before(records: Iterable[Record], until: Record) -> dict[str, str]:
         if record is until:
             break
         if record.event == until.event:
-            uid, node = record.fields["uid"], record.fields.get("chosen", "")
+            uid = record.fields["uid"]
+            node = record.fields.get("chosen", "")
             if node:
                 places[uid] = node
             else:

@@ -134,7 +134,8 @@ def _rejected(
     if not rivals or framework.run_filters(state, pod, node) is not SUCCESS:
         words = in_words(Seen(plugin, state, pod, node, status, snapshot))
         return NodeRow(node.name, status.plugin, status.reasons, words)
-    crowded, seen_state = node.clone(), state.clone()
+    crowded = node.clone()
+    seen_state = state.clone()
     for rival in rivals:
         crowded.add_pod(rival)
         framework.run_add_pod(seen_state, pod, rival, crowded)

@@ -40,7 +40,8 @@ from kubesim.scheduler.snapshot import Snapshot
 def volume_binding(seen: Seen) -> str:
     """Volumes that cannot be reached from the node, and claims that cannot be bound there."""
     notes: binding.Notes = seen.state.read(binding.VolumeBinding.name)
-    volumes, problems = seen.plugin.handle.informer(PERSISTENT_VOLUMES), []
+    volumes = seen.plugin.handle.informer(PERSISTENT_VOLUMES)
+    problems = []
     for claim in notes.bound:
         name = claim.object["spec"]["volumeName"]
         volume = volumes.get(name)
@@ -74,7 +75,8 @@ def _expression(key: str, operator: str, values: tuple[str, ...]) -> str:
 
 def volume_restrictions(seen: Seen) -> str:
     """The Pod that uses the disk or claim that only one Pod may use."""
-    pod, node = seen.pod, seen.node
+    pod = seen.pod
+    node = seen.node
     for volume in pod.pod.spec.volumes:
         for other in node.pods.values() if disk_of(volume) else ():
             if any(restrictions.conflict(volume, theirs) for theirs in other.pod.spec.volumes):
@@ -125,7 +127,8 @@ def topology_spread(seen: Seen) -> str:
         domain = labels.get(constraint.topology_key)
         if domain is None:
             return f"the Pod is to be spread over {constraint.topology_key}, and it has no such label"
-        count, fewest = notes.counts[number].get(domain, 0), notes.fewest(number, constraint)
+        count = notes.counts[number].get(domain, 0)
+        fewest = notes.fewest(number, constraint)
         itself = constraint.selector.matches(seen.pod.group.labels)
         if count + itself - fewest > constraint.max_skew:
             return _skew(constraint, domain, count, fewest, itself=itself, domains=len(notes.counts[number]))
@@ -150,7 +153,8 @@ def inter_pod_affinity(seen: Seen) -> str:
     plugin = seen.plugin
     assert isinstance(plugin, affinity.InterPodAffinity)
     notes: affinity.Notes = seen.state.read(plugin.name)
-    labels, terms = seen.node.known.metadata.labels, seen.pod.group.terms
+    labels = seen.node.known.metadata.labels
+    terms = seen.pod.group.terms
     if seen.status.reasons == affinity.AFFINITY_RULES.reasons:
         return _no_company(notes, terms.required, labels)
     if seen.status.reasons == affinity.ANTI_AFFINITY_RULES.reasons:
@@ -222,7 +226,8 @@ def in_words(seen: Seen) -> str:
 
 def resources_fit(seen: Seen) -> str:
     """Every resource that is short."""
-    node, short = seen.node, []
+    node = seen.node
+    short = []
     if len(node.pods) + 1 > node.allowed_pods:
         short.append(f"it has {counted(len(node.pods), 'Pod')} and may have no more than {node.allowed_pods}")
     for resource, asked in seen.pod.shape.requests.items():
@@ -309,7 +314,9 @@ def taints(seen: Seen) -> str:
 
 def node_affinity(seen: Seen) -> str:
     """The labels that the Pod asks for, and those that the node has."""
-    node, spec, problems = seen.node.known, seen.pod.pod.spec, []
+    node = seen.node.known
+    spec = seen.pod.pod.spec
+    problems = []
     labels = node.metadata.labels
     for key, value in sorted(spec.node_selector.items()):
         if labels.get(key) != value:

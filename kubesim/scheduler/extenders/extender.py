@@ -218,7 +218,8 @@ class Extenders:
 
     async def schedule(self, algorithm: SchedulingAlgorithm, framework: Framework, pod: PodInfo) -> Decision:
         """The node for `pod`, or why there is none; ExtenderError if one of them fails that may not."""
-        state, diagnosis = CycleState(), Diagnosis()
+        state = CycleState()
+        diagnosis = Diagnosis()
         narrowed, rejected = algorithm.pre_filter(framework, state, pod)
         if rejected is not None:
             return rejected

@@ -76,14 +76,16 @@ def _tls(config: ExtenderConfig) -> ssl.SSLContext | bool:
     authority = tls.get("caFile") or tls.get("caData")
     context = ssl.create_default_context()
     if tls.get("insecure") or (config.enable_https and not authority):
-        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
     if tls.get("caData"):
         context.load_verify_locations(cadata=base64.b64decode(tls["caData"]).decode())
     elif tls.get("caFile"):
         context.load_verify_locations(tls["caFile"])
     if tls.get("certData") and tls.get("keyData"):
         with tempfile.TemporaryDirectory() as folder:  # Python loads a key from files only.
-            certificate, key = Path(folder, "tls.crt"), Path(folder, "tls.key")
+            certificate = Path(folder, "tls.crt")
+            key = Path(folder, "tls.key")
             certificate.write_bytes(base64.b64decode(tls["certData"]))
             key.write_bytes(base64.b64decode(tls["keyData"]))
             context.load_cert_chain(certificate, key)

@@ -309,7 +309,8 @@ class Handle(msgspec.Struct, frozen=True):
 # A Go plugin that has nothing to object returns nil; one in Python may return None for the same. Upstream:
 # pkg/scheduler/framework/runtime/framework.go.
 
-SCORE_MIN, SCORE_MAX = 0, 100
+SCORE_MIN = 0
+SCORE_MAX = 100
 WORDS = {
     "Filter": 'running "{plugin}" filter plugin: {why}',
     "Score": 'running Score plugins: plugin "{plugin}" failed with: {why}',

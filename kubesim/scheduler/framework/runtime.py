@@ -327,7 +327,8 @@ class Framework(BindingPoints):
         """
         rivals = self.nominator.rivals(pod, node.name)
         if rivals:
-            crowded, noted = node.clone(), state.clone()
+            crowded = node.clone()
+            noted = state.clone()
             for rival in rivals:
                 crowded.add_pod(rival)
                 self.run_add_pod(noted, pod, rival, crowded)

@@ -36,7 +36,8 @@ class ImageLocality(ScorePlugin):
             return 0
         images = self._images(pod.shape)
         snapshot = self.handle.snapshot
-        spread, nodes = snapshot.image_nodes, len(snapshot)
+        spread = snapshot.image_nodes
+        nodes = len(snapshot)
         total = 0
         for image in images:
             size = node.images.get(image)

@@ -117,7 +117,8 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """SUCCESS, or the requirement that is not met: the Pod's own first, then those of placed Pods."""
         notes: Notes = state.read(self.name)
-        terms, labels = pod.group.terms, node.known.metadata.labels
+        terms = pod.group.terms
+        labels = node.known.metadata.labels
         if terms.required and not self._has_company(notes, pod, labels):
             return AFFINITY_RULES
         if notes.anti and notes.anti.holds(labels, (term.topology_key for term in terms.anti_required)):
@@ -136,7 +137,8 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
 
     def _note(self, notes: Notes, pod: PodInfo, group: PodGroup, node: NodeInfo, count: int) -> None:
         """Pods of one group on one node. To be of help they must meet all terms; to be in the way, one."""
-        new, labels_of = pod.group, self.namespace_labels
+        new = pod.group
+        labels_of = self.namespace_labels
         for term in group.terms.anti_required:
             if term.matches(new, labels_of):
                 notes.existing_anti.count(term, node, count)
@@ -160,7 +162,8 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
 
     def pre_score(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> Status:
         """SKIP if neither this Pod nor a placed one has preferences that match."""
-        snapshot, points = self.handle.snapshot, Points()
+        snapshot = self.handle.snapshot
+        points = Points()
         if self.is_content(pod):
             return SKIP
         wishes = bool(pod.group.terms.preferred or pod.group.terms.anti_preferred)
@@ -180,7 +183,8 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
 
     def normalize(self, state: CycleState, pod: PodInfo, scores: list[int]) -> list[int]:
         """The lowest becomes 0 and the highest 100; points may be negative."""
-        lowest, highest = min(scores), max(scores)
+        lowest = min(scores)
+        highest = max(scores)
         if lowest == highest:
             return [0] * len(scores)
         # The order of operations is upstream's: rounding shows.
@@ -217,7 +221,8 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
 
     def events(self) -> Sequence[EventWithHint]:
         """Pods came, went or changed their labels; nodes came or changed labels."""
-        on_pod, on_node = self.is_schedulable_after_pod_change, self.is_schedulable_after_node_change
+        on_pod = self.is_schedulable_after_pod_change
+        on_node = self.is_schedulable_after_node_change
         return (
             EventWithHint(ClusterEvent.ASSIGNED_POD_ADD, on_pod),
             EventWithHint(ClusterEvent.ASSIGNED_POD_LABEL, on_pod),
@@ -249,7 +254,8 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
         """The node joined a domain that may hold wanted Pods, or left one that holds Pods to avoid."""
         assert isinstance(new, Node)
-        terms, after = pod.group.terms, new.metadata.labels
+        terms = pod.group.terms
+        after = new.metadata.labels
         before: Mapping[str, str] = NO_LABELS if old is None else old.metadata.labels
 
         def moved(term: AffinityTerm) -> bool:

@@ -38,9 +38,11 @@ class NodeResourcesBalancedAllocation(PreScorePlugin, ScorePlugin):
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
         """75 plus half the change of balance."""
-        used, asked = node.requested, pod.shape.requests
+        used = node.requested
+        asked = pod.shape.requests
         if self._is_default:
-            cpu, memory = used.get(CPU, 0), used.get(MEMORY, 0)
+            cpu = used.get(CPU, 0)
+            memory = used.get(MEMORY, 0)
             before = balance(node, cpu, memory)
             after = balance(node, cpu + asked.get(CPU, 0), memory + asked.get(MEMORY, 0))
         else:
@@ -53,7 +55,8 @@ class NodeResourcesBalancedAllocation(PreScorePlugin, ScorePlugin):
 
 def balance(node: NodeInfo, cpu: int, memory: int) -> int:
     """100 when cpu and memory are used to the same degree, 50 when one is full and the other empty."""
-    cpu_capacity, memory_capacity = node.allocatable.get(CPU, 0), node.allocatable.get(MEMORY, 0)
+    cpu_capacity = node.allocatable.get(CPU, 0)
+    memory_capacity = node.allocatable.get(MEMORY, 0)
     if not cpu_capacity or not memory_capacity:
         return NODE_SCORE_MAX
     difference = min(cpu / cpu_capacity, 1.0) - min(memory / memory_capacity, 1.0)

@@ -52,7 +52,8 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
         code = Code.UNSCHEDULABLE
         if len(node.pods) + 1 > node.allowed_pods:
             reasons.append(TOO_MANY_PODS)
-        allocatable, requested = node.allocatable, node.requested
+        allocatable = node.allocatable
+        requested = node.requested
         for resource, asked in pod.shape.requests.items():
             capacity = allocatable.get(resource, 0)
             if asked and asked > capacity - requested.get(resource, 0) and not self.is_ignored(resource):
@@ -66,7 +67,8 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
         if self._score is not None:
             return self._score(pod.shape, node)
         total = weights = 0
-        cpu, memory = node.allocatable.get(CPU, 0), node.allocatable.get(MEMORY, 0)
+        cpu = node.allocatable.get(CPU, 0)
+        memory = node.allocatable.get(MEMORY, 0)
         if cpu:
             total += least_requested(node.non_zero_cpu + pod.shape.non_zero_cpu, cpu)
             weights += 1
@@ -97,7 +99,8 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
         assert isinstance(new, PodInfo)
         if new.uid == pod.uid:
             return True
-        before, after = old.shape.requests, new.shape.requests
+        before = old.shape.requests
+        after = new.shape.requests
         return any(before.get(name, 0) > after.get(name, 0) for name, asked in pod.shape.requests.items() if asked)
 
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:

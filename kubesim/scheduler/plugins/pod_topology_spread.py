@@ -74,7 +74,8 @@ class Constraint(msgspec.Struct, frozen=True):
         """How many Pods on the node count. A selector without requirements counts none, as upstream's does."""
         if not self.selector.requirements:
             return 0
-        counted, selector = 0, self.selector
+        counted = 0
+        selector = self.selector
         for group, count in node.groups.items():
             if group.is_selected_by(selector) and not group.terminating and group.namespace == namespace:
                 counted += count
@@ -351,7 +352,8 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
         notes: ScoreNotes = state.read(PRE_SCORE)
         if node.name in notes.ignored:
             return 0
-        labels, total = node.known.metadata.labels, 0.0
+        labels = node.known.metadata.labels
+        total = 0.0
         for constraint, counts, weight in zip(notes.constraints, notes.counts, notes.weights, strict=True):
             domain = labels.get(constraint.topology_key)
             if domain is None:
@@ -366,7 +368,8 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
         notes: ScoreNotes = state.read(PRE_SCORE)
         is_ignored = [name in notes.ignored for name in notes.order]
         eligible = [score for score, ignored in zip(scores, is_ignored, strict=True) if not ignored]
-        highest, lowest = max(eligible, default=0), min(eligible, default=0)
+        highest = max(eligible, default=0)
+        lowest = min(eligible, default=0)
 
         def scaled(score: int) -> int:
             return NODE_SCORE_MAX * (highest + lowest - score) // highest if highest else NODE_SCORE_MAX
@@ -377,7 +380,8 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
 
     def events(self) -> Sequence[EventWithHint]:
         """Pods that are counted came, went or changed; nodes came, went or changed labels or taints."""
-        on_pod, on_node = self.is_schedulable_after_pod_change, self.is_schedulable_after_node_change
+        on_pod = self.is_schedulable_after_pod_change
+        on_node = self.is_schedulable_after_node_change
         return (
             EventWithHint(ClusterEvent.ASSIGNED_POD_ADD, on_pod),
             EventWithHint(ClusterEvent.ASSIGNED_POD_LABEL, on_pod),

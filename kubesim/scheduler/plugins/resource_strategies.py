@@ -108,7 +108,8 @@ def on_line(shape: Sequence[tuple[int, int]], utilization: int) -> int:
         if utilization <= at:
             if before is None:
                 return score * percent
-            rise, run = (score - before[1]) * percent, at - before[0]
+            rise = (score - before[1]) * percent
+            run = at - before[0]
             step = abs(rise) * (utilization - before[0]) // run  # Go rounds towards zero.
             return before[1] * percent + (step if rise >= 0 else -step)
         before = (at, score)

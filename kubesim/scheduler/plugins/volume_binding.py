@@ -100,7 +100,8 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         mounted = claims_of(pod)
         if not mounted:
             return ALL_NODES, SKIP
-        bound, waiting = [], []
+        bound = []
+        waiting = []
         for one in mounted:
             claim = self._claims.get(f"{pod.namespace}/{one.name}")
             if (problem := _problem(pod, one, claim)) is not None:
@@ -205,7 +206,8 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         if state.read(self.name) is None:
             return SUCCESS  # No claims: nearly always.
         plan = self._planned(state, node)
-        client, namespace = self.handle.client, pod.namespace
+        client = self.handle.client
+        namespace = pod.namespace
         try:
             for claim, volume in plan.static:
                 if not is_for(volume.object, claim.object):
@@ -234,7 +236,8 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
                 return f'pod does not exist any more: pod "{pod.name}" not found', False
         claims = []
         for claim, volume in plan.static:
-            there, known = self._claims.get(claim.key), self._volumes.get(volume.name)
+            there = self._claims.get(claim.key)
+            known = self._volumes.get(volume.name)
             if there is None or known is None:
                 missing = f'"{claim.key}"' if there is None else f'"{volume.name}"'
                 return f"failed to check binding: could not find {missing}", False
@@ -285,7 +288,8 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
 
         if old is None:
             return True
-        before, after = limit(old), limit(new)
+        before = limit(old)
+        after = limit(new)
         return after is not None and (before is None or after > before)
 
     def is_schedulable_after_claim(self, pod: PodInfo, old: Any, new: Any) -> bool:

@@ -103,7 +103,8 @@ class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
         """The deleted Pod used a disk or claim that this Pod needs."""
         assert isinstance(old, PodInfo)
         claims = frozenset(claim.name for claim in claims_of(pod))
-        own, theirs = pod.pod.spec.volumes, old.pod.spec.volumes
+        own = pod.pod.spec.volumes
+        theirs = old.pod.spec.volumes
         return bool(uses(old, pod.namespace, claims)) or any(conflict(a, b) for a in own for b in theirs)
 
     def is_schedulable_after_claim(self, pod: PodInfo, old: Any, new: Any) -> bool:

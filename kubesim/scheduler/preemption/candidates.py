@@ -100,7 +100,8 @@ class VictimSearch:
 
     def _try_node(self, node: NodeInfo) -> Candidate | Status:
         """`on_node`, or what it said of the same node before; a plugin that fails spoils its node only."""
-        memo, promised = self._memo, self._filters.promised(node.name)
+        memo = self._memo
+        promised = self._filters.promised(node.name)
         if self._pod in promised:
             memo = None  # The Pod's own nomination counts only against other Pods of its shape.
         if memo is not None and (known := memo.get(node.name)) is not None and _holds(known, node, promised):
@@ -119,7 +120,8 @@ class VictimSearch:
         lower = [pod for pod in node.pods.values() if pod.priority < priority]
         if not lower:
             return NO_VICTIMS
-        emptier, state = node.clone(), self._state.clone()
+        emptier = node.clone()
+        state = self._state.clone()
         for pod in lower:
             self._remove(state, pod, emptier)
         status = self._fits(state, emptier)
@@ -234,7 +236,8 @@ def is_more_important(pod: PodInfo, other: PodInfo) -> bool:
     """Whether `pod` should be spared before `other`."""
     if pod.priority != other.priority:
         return pod.priority > other.priority
-    since, other_since = pod.pod.status.start_time, other.pod.status.start_time
+    since = pod.pod.status.start_time
+    other_since = other.pod.status.start_time
     if not since:
         return not other_since
     return not other_since or since < other_since

@@ -45,7 +45,8 @@ class BackoffQueue:
         initial_ns: int = INITIAL_BACKOFF_NS, max_ns: int = MAX_BACKOFF_NS,
     ) -> None:  # fmt: skip
         self._now_ns = now_ns
-        self._initial_ns, self._max_ns = initial_ns, max_ns
+        self._initial_ns = initial_ns
+        self._max_ns = max_ns
         self._rejected = PodHeap(Place.BACKOFF, lambda queued: (self.ends_ns(queued), *sort_key(queued)))
         self._failed = PodHeap(Place.ERROR_BACKOFF, lambda queued: (self.ends_ns(queued),))
 
@@ -103,7 +104,8 @@ FLUSH_PERIOD_NS = 30 * NANOSECONDS_PER_SECOND
 UNSCHEDULABLE_MAX_NS = 300 * NANOSECONDS_PER_SECOND
 # Each new volume wakes all Pods that wait for one. A real scheduler has tried few of them when the next comes; one that
 # takes no time would try them all: Pods times Pods. So while a crowd backs off, an early attempt takes time.
-CROWD, EARLY_ATTEMPT_SECONDS = 100, 0.001
+CROWD = 100
+EARLY_ATTEMPT_SECONDS = 0.001
 
 
 class SchedulingQueue:
@@ -149,7 +151,8 @@ class SchedulingQueue:
             await self._waiter
         queued.place = Place.IN_FLIGHT
         queued.attempts += 1
-        queued.unschedulable_plugins, queued.pending_plugins = {}, {}
+        queued.unschedulable_plugins = {}
+        queued.pending_plugins = {}
         self._in_flight.leave(queued.uid)
         return queued
 
@@ -499,7 +502,8 @@ class PodHeap:
         """Adds a Pod that waits nowhere else."""
         assert queued.place in (Place.NOWHERE, Place.IN_FLIGHT), f"{queued} waits already"
         self._serial += 1
-        queued.place, queued.ticket = self.place, self._serial
+        queued.place = self.place
+        queued.ticket = self._serial
         self._alive += 1
         heapq.heappush(self._heap, (self._key(queued), self._serial, queued))
 
