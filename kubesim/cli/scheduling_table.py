@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kubesim.scheduler.explain.words import counted, in_sentences, listed
+from kubesim.scheduler.explain.preemption import format_preemption
+from kubesim.scheduler.explain.text import join_names, pluralize
 
 ROWS_MAX = 20
 MIN_FEASIBLE_NODES = 100
@@ -41,7 +42,7 @@ def attempt_in_lines(attempt: Fields) -> list[str]:
     lines += [_rejection(entry) for entry in table.get("rejected", ())]
     lines.append(verdict(attempt, table))
     if "preemption" in table:
-        lines += in_sentences(table["preemption"])
+        lines += format_preemption(table["preemption"])
     return lines
 
 
@@ -52,7 +53,7 @@ def _without_table(attempt: Fields) -> list[str]:
         best = ", ".join(f"{node} {total}" for node, total in attempt["scores"].items())
         lines.append(f"The best nodes and their points: {best}.")
     for reason, count in (attempt.get("rejected") or {}).items():
-        lines.append(f"{counted(count, 'node')}: {reason}")
+        lines.append(f"{pluralize(count, 'node')}: {reason}")
     chosen = attempt.get("chosen")
     return [*lines, f"{chosen} was chosen." if chosen else f"No node would do: {attempt.get('message', '')}"]
 
@@ -94,7 +95,7 @@ def scores_in_lines(table: Fields, chosen: str) -> list[str]:
         hidden += entry.get("count", len(entry["nodes"])) - len(entry["nodes"])
     lines = in_columns([heads, *rows])
     if hidden:
-        lines.append(f"and {counted(hidden, 'node')} more (`--output json` names them)")
+        lines.append(f"and {pluralize(hidden, 'node')} more (`--output json` names them)")
     alike = [place for place in range(len(weights)) if place not in columns]
     if alike:
         same = ", ".join(f"{[*weights][place]} {entries[0]['weighted'][place]}" for place in alike)
@@ -110,7 +111,7 @@ def in_columns(rows: Sequence[Sequence[str]]) -> list[str]:
 
 def _rejection(entry: Fields) -> str:
     count = entry.get("count", len(entry["nodes"]))
-    names = listed(entry["nodes"][:count])
+    names = join_names(entry["nodes"][:count])
     if count > len(entry["nodes"]):
         names = f"{', '.join(entry['nodes'][:3])} and {count - 3} more"
     out = f"{names} is out" if count == 1 else f"{names} are out, each"
@@ -127,13 +128,16 @@ def verdict(attempt: Fields, table: Fields) -> str:
         return f"{chosen} is chosen: it is the only node that is left, so nothing is scored."
     total, ties = entries[0]["total"], table.get("bestCount", len(best))
     if chosen not in best and ties <= len(best):
-        return f"{chosen} is chosen, though by the plugins' points it would be {listed(best)}: an extender has its say."
+        names = join_names(best)
+        return f"{chosen} is chosen, though by the plugins' points it would be {names}: an extender has its say."
     if ties > 1:
-        others = listed(best) if ties == len(best) else f"{ties} nodes"
+        others = join_names(best) if ties == len(best) else f"{ties} nodes"
         return f"{others} are equally good ({total} points); chance, which the seed decides, chose {chosen}."
     if len(entries) == 1:
         return f"{chosen} is chosen with {total} points."
-    return f"{chosen} is chosen with {total} points; next is {listed(entries[1]['nodes'])} with {entries[1]['total']}."
+    return (
+        f"{chosen} is chosen with {total} points; next is {join_names(entries[1]['nodes'])} with {entries[1]['total']}."
+    )
 
 
 def pods_in_lines(pods: Sequence[Fields]) -> list[str]:

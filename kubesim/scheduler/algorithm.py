@@ -18,7 +18,7 @@ import msgspec
 from kubesim.scheduler.evaluation import Evaluation
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Diagnosis
-from kubesim.scheduler.framework.runtime import Framework, PreFiltered
+from kubesim.scheduler.framework.runtime import Framework, PreFilterOutcome
 from kubesim.scheduler.framework.status import SUCCESS, Status, unresolvable
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.pod_info import PodInfo
@@ -53,37 +53,38 @@ class SchedulingAlgorithm:
         *,
         percentage_of_nodes_to_score: int = 0,
         recorded_node: Callable[[str], str] = lambda _: "",
-        extenders_choose: bool = False,
+        extenders_filter_or_score: bool = False,
     ) -> None:
         self.snapshot = snapshot
         self.next_start_index = 0
         self.columns_min_nodes = COLUMNS_MIN_NODES
-        self.extenders_choose = extenders_choose  # Whether any extender filters or scores nodes.
+        self.extenders_filter_or_score = extenders_filter_or_score  # Whether any extender filters or scores nodes.
         self._random = random
         self._recorded_node = recorded_node  # Uid -> the node chosen in a recorded decision that is replayed.
         self._percentage = percentage_of_nodes_to_score
         self._columns: dict[str, ColumnStore] = {}
 
-    def schedule(self, framework: Framework, pod: PodInfo) -> Decision:
+    def schedule_pod(self, framework: Framework, pod: PodInfo) -> Decision:
         """Chooses a node for `pod` on the present snapshot; the decision says why if none fits."""
         state = CycleState()
-        promised = pod.promised_node
-        evaluation = None if promised else self._from_columns(framework, pod)
+        # In large clusters, cached per-node results give the same evaluation faster. Skip this on a first reading.
+        evaluation = self._try_fast_path(framework, state, pod)
         if evaluation is None:
             narrowed, rejected = self.pre_filter(framework, state, pod)
             if rejected is not None:
                 return rejected
-            if promised and (kept := self.as_promised(framework, state, pod, promised)) is not None:
-                return Decision(promised, kept, state)
-            evaluation = self._evaluate(framework, state, pod, narrowed)
-        elif not len(evaluation.feasible):
-            framework.run_pre_filter(state, pod, self.snapshot)  # Columns need no notes; PostFilter may.
-        self.move_start(evaluation.evaluated)
+            # A Pod that preempted others tries the node of its victims first.
+            nominated = pod.nominated_node_name
+            if nominated and (on_nominated := self.evaluate_nominated_node(framework, state, pod, nominated)):
+                return Decision(nominated, on_nominated, state)
+            evaluation = self._filter_and_score(framework, state, pod, narrowed)
+        self.advance_start_index(evaluation.evaluated)
         if not len(evaluation.feasible):
             return Decision("", evaluation, state, evaluation.diagnose())
-        return Decision(self.snapshot.nodes[self.select(evaluation, pod.uid)].name, evaluation, state)
+        host = self.snapshot.nodes[self.select_host(evaluation, pod.uid)]
+        return Decision(host.name, evaluation, state)
 
-    def feasible_nodes_wanted(self, nodes: int, percentage: int | None = None) -> int:
+    def num_feasible_nodes_to_find(self, nodes: int, percentage: int | None = None) -> int:
         """After how many feasible nodes the search stops; `percentage` is a profile's own (None: it has none)."""
         if nodes < MIN_FEASIBLE_NODES:
             return nodes
@@ -91,28 +92,29 @@ class SchedulingAlgorithm:
         percentage = percentage or max(50 - nodes // NODES_PER_PERCENT, MIN_PERCENTAGE)
         return max(nodes * percentage // 100, MIN_FEASIBLE_NODES)
 
-    def _wanted(self, framework: Framework, nodes: int) -> int:
+    def _num_nodes_to_find(self, framework: Framework, nodes: int) -> int:
         """The same for a profile: 1 if no plugin and no extender scores nodes, since any feasible node will do."""
-        if not framework.scores and not self.extenders_choose:
+        if not framework.scores and not self.extenders_filter_or_score:
             return 1
-        return self.feasible_nodes_wanted(nodes, framework.percentage_of_nodes_to_score)
+        return self.num_feasible_nodes_to_find(nodes, framework.percentage_of_nodes_to_score)
 
     def pre_filter(
         self, framework: Framework, state: CycleState, pod: PodInfo
-    ) -> tuple[PreFiltered, Decision | None]:  # fmt: skip
+    ) -> tuple[PreFilterOutcome, Decision | None]:
         """Runs PreFilter; the second result is the decision if PreFilter ends the search."""
-        narrowed = framework.run_pre_filter(state, pod, self.snapshot)
+        narrowed = framework.run_pre_filter_plugins(state, pod, self.snapshot)
         if narrowed.status is SUCCESS:
             return narrowed, None
         diagnosis = Diagnosis(
-            absent_nodes_status=narrowed.status, pre_filter_message=narrowed.status.message,
+            absent_nodes_status=narrowed.status,
+            pre_filter_message=narrowed.status.message,
             unschedulable_plugins=dict.fromkeys(narrowed.narrowed_by),
-        )  # fmt: skip
-        diagnosis.blame(narrowed.status)
+        )
+        diagnosis.add_plugin_status(narrowed.status)
         return narrowed, Decision("", None, state, diagnosis)
 
-    def look(
-        self, framework: Framework, state: CycleState, pod: PodInfo, narrowed: PreFiltered
+    def find_nodes_that_fit_pod(
+        self, framework: Framework, state: CycleState, pod: PodInfo, narrowed: PreFilterOutcome
     ) -> tuple[list[int], Diagnosis]:
         """The feasible nodes in the order of the search, and the statuses of rejected ones."""
         snapshot = self.snapshot
@@ -121,21 +123,23 @@ class SchedulingAlgorithm:
         candidates: Sequence[int] = range(len(snapshot))
         if names is not None:
             candidates = sorted(snapshot.index[name] for name in names if name in snapshot.index)
-            by = f"node(s) didn't satisfy plugin(s) [{' '.join(sorted(narrowed.narrowed_by))}]"
-            diagnosis.absent_nodes_status = unresolvable(by)
+            reason = f"node(s) didn't satisfy plugin(s) [{' '.join(sorted(narrowed.narrowed_by))}]"
+            diagnosis.absent_nodes_status = unresolvable(reason)
             diagnosis.unschedulable_plugins = dict.fromkeys(narrowed.narrowed_by)
-        return self._find_feasible(framework, state, pod, candidates, diagnosis), diagnosis
+        return self._find_nodes_that_pass_filters(framework, state, pod, candidates, diagnosis), diagnosis
 
-    def move_start(self, evaluated: int) -> None:
+    def advance_start_index(self, evaluated: int) -> None:
         """The next search begins where this one stopped."""
         self.next_start_index = (self.next_start_index + evaluated) % len(self.snapshot)
 
-    def _evaluate(self, framework: Framework, state: CycleState, pod: PodInfo, narrowed: PreFiltered) -> Evaluation:
+    def _filter_and_score(
+        self, framework: Framework, state: CycleState, pod: PodInfo, narrowed: PreFilterOutcome
+    ) -> Evaluation:
         """Filters and scores one node after another: the readable form."""
-        feasible, diagnosis = self.look(framework, state, pod, narrowed)
+        feasible, diagnosis = self.find_nodes_that_fit_pod(framework, state, pod, narrowed)
         evaluated = len(feasible) + len(diagnosis.node_to_status)
         nodes = [self.snapshot.nodes[index] for index in feasible]
-        totals = score(framework, state, pod, nodes) if len(nodes) > 1 else []
+        totals = prioritize_nodes(framework, state, pod, nodes) if len(nodes) > 1 else []
 
         def rejections() -> Mapping[Status, int]:
             counts: dict[Status, int] = {}
@@ -145,26 +149,32 @@ class SchedulingAlgorithm:
 
         return Evaluation(feasible, totals, evaluated, lambda: diagnosis, rejections)
 
-    def as_promised(self, framework: Framework, state: CycleState, pod: PodInfo, name: str) -> Evaluation | None:
+    def evaluate_nominated_node(
+        self, framework: Framework, state: CycleState, pod: PodInfo, name: str
+    ) -> Evaluation | None:
         """Tries the nominated node first: if the Pod fits there, no other node is evaluated."""
         index = self.snapshot.index.get(name)
         if index is None:
             return None
-        if framework.run_filters_with_nominated(state, pod, self.snapshot.nodes[index]) is not SUCCESS:
+        if framework.run_filter_plugins_with_nominated_pods(state, pod, self.snapshot.nodes[index]) is not SUCCESS:
             return None
         return Evaluation([index], [], 1, Diagnosis, dict)
 
-    def _find_feasible(
+    def _find_nodes_that_pass_filters(
         self, framework: Framework, state: CycleState, pod: PodInfo, candidates: Sequence[int], diagnosis: Diagnosis
     ) -> list[int]:
         nodes = self.snapshot.nodes
         count = len(candidates)
-        wanted = self._wanted(framework, count)
+        wanted = self._num_nodes_to_find(framework, count)
         feasible: list[int] = []
-        ask = framework.run_filters_with_nominated if len(framework.nominator) else framework.run_filters
+        run_filters = (
+            framework.run_filter_plugins_with_nominated_pods
+            if len(framework.nominator)
+            else framework.run_filter_plugins
+        )
         for step in range(count):
             index = candidates[(self.next_start_index + step) % count]
-            status = ask(state, pod, nodes[index])
+            status = run_filters(state, pod, nodes[index])
             if status is SUCCESS:
                 feasible.append(index)
                 if len(feasible) == wanted:
@@ -173,34 +183,41 @@ class SchedulingAlgorithm:
                 diagnosis.add(nodes[index].name, status)
         return feasible
 
-    def _from_columns(self, framework: Framework, pod: PodInfo) -> Evaluation | None:
-        """Evaluates by columns, the quick form; None if there are too few nodes or a plugin needs the readable form."""
-        nodes = len(self.snapshot)
-        if nodes < self.columns_min_nodes:
-            return None
-        store = self._columns.get(framework.profile)
-        if store is None:
-            try:
-                from kubesim.scheduler.columns import ColumnStore
-            except ModuleNotFoundError:  # Without numpy the readable form decides alone, with the same results.
-                self.columns_min_nodes = NEVER
-                return None
-            store = self._columns[framework.profile] = ColumnStore(framework, self.snapshot)
-        return store.evaluate(pod, self.next_start_index, self._wanted(framework, nodes))
-
-    def select(self, evaluation: Evaluation, uid: str) -> int:
+    def select_host(self, evaluation: Evaluation, uid: str) -> int:
         """One of the nodes with the highest total, each as likely as the other."""
         feasible = evaluation.feasible
+        # When a recording of a real scheduler is replayed, its choice replaces the random one.
         recorded = self.snapshot.index.get(self._recorded_node(uid))
         if recorded is not None and recorded in feasible:
             return recorded
         if not len(evaluation.totals):
             return feasible[0]
         ties = evaluation.best()
-        return feasible[ties[0] if len(ties) == 1 else ties[self._random.randrange(len(ties))]]
+        if len(ties) == 1:
+            return feasible[ties[0]]
+        return feasible[ties[self._random.randrange(len(ties))]]
+
+    def _try_fast_path(self, framework: Framework, state: CycleState, pod: PodInfo) -> Evaluation | None:
+        """Evaluates the Pod with `kubesim.scheduler.columns`. Returns None if the normal path must be used."""
+        nodes = len(self.snapshot)
+        if nodes < self.columns_min_nodes or pod.nominated_node_name:
+            return None
+        store = self._columns.get(framework.profile)
+        if store is None:
+            try:
+                from kubesim.scheduler.columns import ColumnStore
+            except ModuleNotFoundError:  # numpy is optional. The normal path gives the same results.
+                self.columns_min_nodes = NEVER
+                return None
+            store = self._columns[framework.profile] = ColumnStore(framework, self.snapshot)
+        evaluation = store.evaluate(pod, self.next_start_index, self._num_nodes_to_find(framework, nodes))
+        if evaluation is not None and not len(evaluation.feasible):
+            # The fast path skips PreFilter, but preemption reads its state.
+            framework.run_pre_filter_plugins(state, pod, self.snapshot)
+        return evaluation
 
 
-def score(framework: Framework, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> list[int]:
+def prioritize_nodes(framework: Framework, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> list[int]:
     """The totals of feasible nodes."""
-    framework.run_pre_score(state, pod, nodes)
-    return framework.run_scores(state, pod, nodes).totals
+    framework.run_pre_score_plugins(state, pod, nodes)
+    return framework.run_score_plugins(state, pod, nodes).totals

@@ -22,7 +22,7 @@ from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.framework.status import Status
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.preemption.candidates import DryRun
-from kubesim.scheduler.queue.scheduling_queue import QueuedPod
+from kubesim.scheduler.queue.queued_pod import QueuedPod
 from kubesim.scheduler.snapshot import Snapshot
 from kubesim.sim import Trace
 
@@ -36,7 +36,7 @@ EVENT = "scheduling_attempt"
 NODES_SHOWN_MAX = 10
 
 
-class Look(msgspec.Struct, frozen=True):
+class ExplainedAttempt(msgspec.Struct, frozen=True):
     """The explanation of one attempt."""
 
     table: dict[str, Any]
@@ -48,9 +48,15 @@ class AttemptRecorder:
     """Explains attempts of one scheduler while the snapshot they used is still current."""
 
     def __init__(
-        self, trace: Trace, client: Client, algorithm: SchedulingAlgorithm, pods: Informer, *, annotates: bool,
+        self,
+        trace: Trace,
+        client: Client,
+        algorithm: SchedulingAlgorithm,
+        pods: Informer,
+        *,
+        annotates: bool,
         has_extenders: bool = False,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._trace = trace
         self._client = client
         self._algorithm = algorithm
@@ -63,25 +69,29 @@ class AttemptRecorder:
         """Whether the attempt's table goes into annotations or the trace."""
         return self._annotates or DETAIL in self._trace.details
 
-    def look(self, framework: Framework, pod: PodInfo, decision: Decision, nominated: str) -> Look:
+    def explain(self, framework: Framework, pod: PodInfo, decision: Decision, nominated: str) -> ExplainedAttempt:
         """Explains a decision that has just been made."""
         from kubesim.scheduler.explain import explain, table_with_preemption
 
         snapshot = self._algorithm.snapshot
-        looked_at = None
+        evaluated_nodes = None
         if decision.evaluation is not None:
             start = self._algorithm.next_start_index - decision.evaluation.evaluated
-            looked_at = search(start, decision.evaluation.evaluated, len(snapshot))
+            evaluated_nodes = evaluated_indices(start, decision.evaluation.evaluated, len(snapshot))
         if decision.node and pod.pod.status.nominated_node_name == decision.node:
-            looked_at = [snapshot.index[decision.node]]  # Only the nominated node was evaluated.
+            evaluated_nodes = [snapshot.index[decision.node]]  # Only the nominated node was evaluated.
         explanation = explain(
-            framework, snapshot, pod, looked_at, outside=_extender_statuses(decision) if self._has_extenders else None
+            framework,
+            snapshot,
+            pod,
+            evaluated_nodes,
+            outside=_extender_statuses(decision) if self._has_extenders else None,
         )
-        return Look(
+        return ExplainedAttempt(
             table_with_preemption(explanation, decision.state.read(DryRun.KEY), nominated), explanation, nominated
         )
 
-    async def annotate(self, framework: Framework, pod: PodInfo, look: Look, node: str = "") -> None:
+    async def annotate(self, framework: Framework, pod: PodInfo, explained: ExplainedAttempt, node: str = "") -> None:
         """Writes the attempt into the Pod's annotations, if configured, through the status subresource."""
         if not self._annotates:
             return
@@ -91,7 +101,7 @@ class AttemptRecorder:
         from kubesim.scheduler.explain.annotations import annotations_of, with_history
 
         known = stored.object["metadata"].get("annotations") or {}
-        found = annotations_of(framework, look.explanation, node, look.nominated)
+        found = annotations_of(framework, explained.explanation, node, explained.nominated)
         patch = {"metadata": {"uid": pod.uid, "annotations": with_history(found, known)}}
         try:
             await self._client.patch(PODS, pod.name, patch, pod.namespace, subresource="status")
@@ -107,21 +117,29 @@ def _extender_statuses(decision: Decision) -> dict[str, Status]:
     return {node: status for node, status in verdicts.items() if not status.plugin}
 
 
-def search(start: int, evaluated: int, count: int) -> list[int]:
+def evaluated_indices(start: int, evaluated: int, count: int) -> list[int]:
     """The indices of the nodes that a search evaluated."""
     return [(start + step) % count for step in range(evaluated)]
 
 
 def record_attempt(
-    trace: Trace, queued: QueuedPod, decision: Decision, snapshot: Snapshot, message: str = "", *,
-    seen: tuple[int, int] = (0, 0), next_start: int = 0, look: Look | None = None, nominated: str = "",
-) -> None:  # fmt: skip
+    trace: Trace,
+    queued: QueuedPod,
+    decision: Decision,
+    snapshot: Snapshot,
+    message: str = "",
+    *,
+    seen: tuple[int, int] = (0, 0),
+    next_start: int = 0,
+    explained: ExplainedAttempt | None = None,
+    nominated: str = "",
+) -> None:
     """Adds one `scheduling_attempt` to the trace. `next_start` is where the search after this one begins."""
     fields: dict[str, Any] = {"pod": queued.info.key, "uid": queued.uid, "attempt": queued.attempts}
     fields["nodes"] = len(snapshot)
     fields["seen"] = seen
     if decision.evaluation is not None:
-        fields |= _search(decision.evaluation, snapshot)
+        fields |= _search_fields(decision.evaluation, snapshot)
         fields["start"] = (next_start - decision.evaluation.evaluated) % len(snapshot)
     elif decision.diagnosis is not None and decision.diagnosis.pre_filter_message:
         fields["rejected"] = {decision.diagnosis.pre_filter_message: len(snapshot)}
@@ -134,8 +152,8 @@ def record_attempt(
             fields["offset"] = dry_run.offset
     if nominated:
         fields["nominated"] = nominated
-    if look is not None:
-        fields["table"] = look.table
+    if explained is not None:
+        fields["table"] = explained.table
     trace.emit(EVENT, **fields)
 
 
@@ -144,12 +162,12 @@ def record_error(trace: Trace, queued: QueuedPod, message: str) -> None:
     trace.emit(EVENT, pod=queued.info.key, uid=queued.uid, attempt=queued.attempts, error=message)
 
 
-def _search(evaluation: Evaluation, snapshot: Snapshot) -> dict[str, Any]:
+def _search_fields(evaluation: Evaluation, snapshot: Snapshot) -> dict[str, Any]:
     fields: dict[str, Any] = {"evaluated": evaluation.evaluated, "feasible": len(evaluation.feasible)}
     if len(evaluation.feasible) < evaluation.evaluated:
         fields["rejected"] = _by_reason(evaluation.rejections())
     if len(evaluation.totals):
-        fields["scores"] = _best(evaluation, snapshot)
+        fields["scores"] = _top_scores(evaluation, snapshot)
     return fields
 
 
@@ -162,7 +180,7 @@ def _by_reason(rejections: Mapping[Status, int]) -> dict[str, int]:
     return dict(sorted(counts.items(), key=lambda item: (-item[1], item[0])))
 
 
-def _best(evaluation: Evaluation, snapshot: Snapshot) -> dict[str, int]:
+def _top_scores(evaluation: Evaluation, snapshot: Snapshot) -> dict[str, int]:
     """The best nodes and their totals, best first."""
     nodes = snapshot.nodes
     return {nodes[index].name: total for index, total in evaluation.ranking(NODES_SHOWN_MAX)}

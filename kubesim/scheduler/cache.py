@@ -20,7 +20,7 @@ class SchedulerCache:
 
     def __init__(self) -> None:
         self.nodes: dict[str, NodeInfo] = {}
-        self._places: dict[str, NodeInfo] = {}  # uid → where the Pod is counted.
+        self._node_by_pod: dict[str, NodeInfo] = {}  # uid → where the Pod is counted.
         self._assumed: dict[str, None] = {}
         self._changed: dict[str, bool] = {}  # Node → whether more changed than the groups of its Pods.
         self._layout_changed = True
@@ -37,7 +37,7 @@ class SchedulerCache:
             info = self.nodes[name] = NodeInfo(name)
         before = info.node
         images = info.images
-        if before is not None and not _visible_change(before, node):
+        if before is not None and not _affects_scheduling(before, node):
             info.node = node
             return
         info.set_node(node)
@@ -60,33 +60,33 @@ class SchedulerCache:
 
     def add_pod(self, pod: PodInfo, node_name: str) -> None:
         """The informer shows the Pod on `node_name`: adds it, confirms an assumption or corrects it."""
-        place = self._places.get(pod.uid)
+        current = self._node_by_pod.get(pod.uid)
         was_assumed = self.is_assumed(pod.uid)
         self._assumed.pop(pod.uid, None)
-        if place is not None:
-            if place.name == node_name:
-                before = place.pods[pod.uid]
-                if place.replace_pod(pod):
-                    is_whole = not (was_assumed and pod.group.is_bound_form_of(before.group))
-                    self._changed[node_name] = self._changed.get(node_name, False) or is_whole
+        if current is not None:
+            if current.name == node_name:
+                before = current.pods[pod.uid]
+                if current.replace_pod(pod):
+                    affects_node = not (was_assumed and pod.group.is_bound_form_of(before.group))
+                    self._changed[node_name] = self._changed.get(node_name, False) or affects_node
                 return
-            self._remove(pod.uid, place)
+            self._remove(pod.uid, current)
         self._add(pod, node_name)
 
     def remove_pod(self, uid: str) -> None:
         """The Pod was deleted or has ended: frees its resources."""
         self._assumed.pop(uid, None)
-        place = self._places.get(uid)
-        if place is not None:
-            self._remove(uid, place)
+        current = self._node_by_pod.get(uid)
+        if current is not None:
+            self._remove(uid, current)
 
-    def assume(self, pod: PodInfo, node_name: str) -> None:
+    def assume_pod(self, pod: PodInfo, node_name: str) -> None:
         """Counts the Pod on `node_name` before the apiserver knows of it."""
-        assert pod.uid not in self._places, f"{pod.key} has a place already"
+        assert pod.uid not in self._node_by_pod, f"{pod.key} has a place already"
         self._add(pod, node_name)
         self._assumed[pod.uid] = None
 
-    def forget(self, uid: str) -> None:
+    def forget_pod(self, uid: str) -> None:
         """Binding failed: takes an assumption back. No effect once the informer has confirmed it."""
         if uid in self._assumed:
             self.remove_pod(uid)
@@ -95,15 +95,15 @@ class SchedulerCache:
         """Whether the Pod has a place that the informer has not confirmed."""
         return uid in self._assumed
 
-    def place_of(self, uid: str) -> str:
+    def node_of(self, uid: str) -> str:
         """The node that the Pod is counted on, or ""."""
-        place = self._places.get(uid)
-        return place.name if place else ""
+        current = self._node_by_pod.get(uid)
+        return current.name if current else ""
 
     def pod(self, uid: str) -> PodInfo | None:
         """A Pod that is counted somewhere."""
-        place = self._places.get(uid)
-        return place.pods[uid] if place else None
+        current = self._node_by_pod.get(uid)
+        return current.pods[uid] if current else None
 
     # -- the snapshot ---------------------------------------------------------------------------------
 
@@ -126,21 +126,21 @@ class SchedulerCache:
         if info is None:
             info = self.nodes[node_name] = NodeInfo(node_name)
         info.add_pod(pod)
-        self._places[pod.uid] = info
+        self._node_by_pod[pod.uid] = info
         self._changed[node_name] = True
 
-    def _remove(self, uid: str, place: NodeInfo) -> None:
-        place.remove_pod(uid)
-        del self._places[uid]
-        self._changed[place.name] = True
-        self._drop_if_empty(place)
+    def _remove(self, uid: str, current: NodeInfo) -> None:
+        current.remove_pod(uid)
+        del self._node_by_pod[uid]
+        self._changed[current.name] = True
+        self._drop_if_empty(current)
 
     def _drop_if_empty(self, info: NodeInfo) -> None:
         if info.node is None and not info.pods:
             self.nodes.pop(info.name, None)
 
 
-def _visible_change(old: Node, new: Node) -> bool:
+def _affects_scheduling(old: Node, new: Node) -> bool:
     """Whether anything differs that a plugin reads; heartbeats of conditions do not count."""
     return (
         old.metadata.labels != new.metadata.labels

@@ -43,7 +43,8 @@ class NodeInfo:
         self.allowed_pods = allocatable.pop(PODS_RESOURCE, 0)
         self.allocatable = allocatable
         self.images: dict[str, int] = {}
-        for image in node.status.images if node else ():
+        images = node.status.images if node else ()
+        for image in images:
             for name in image.names:
                 self.images[name] = image.size_bytes
         self.generation += 1

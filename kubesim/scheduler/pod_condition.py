@@ -6,12 +6,10 @@ pkg/api/v1/pod.
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import Any
 
 from kubesim.api.services import DISRUPTION_TARGET
 from kubesim.api.views import Pod
-from kubesim.scheduler.framework.interface import Diagnosis
 from kubesim.scheduler.pod_info import PodInfo
 
 POD_SCHEDULED = "PodScheduled"
@@ -28,7 +26,7 @@ def condition_patch(
     `nominated` is the nominated node, "" to clear it, None to leave it as it is.
     """
     status = _scheduled_patch(pod, reason, message, now) or {}
-    if nominated is not None and nominated != pod.promised_node:
+    if nominated is not None and nominated != pod.nominated_node_name:
         status["nominatedNodeName"] = nominated or None
     return {"status": status} if status else None
 
@@ -41,8 +39,8 @@ def disruption_patch(victim: PodInfo, scheduler: str, now: str) -> dict[str, Any
     since = now
     for condition in known:
         if condition.type == DISRUPTION_TARGET and condition.status == "True":
-            said = (condition.reason, condition.message, condition.observed_generation)
-            if said == (REASON_PREEMPTION, message, generation):
+            current = (condition.reason, condition.message, condition.observed_generation)
+            if current == (REASON_PREEMPTION, message, generation):
                 return None
             since = condition.last_transition_time or now
     types = list(dict.fromkeys([*(condition.type for condition in known), DISRUPTION_TARGET]))
@@ -86,50 +84,3 @@ def _condition_fields(
         "message": message,
     }
     return {"$setElementOrder/conditions": [{"type": each} for each in order], "conditions": [condition]}
-
-
-# -- messages ------------------------------------------------------------------------------------------
-# Why a Pod could not be scheduled, in kube-scheduler's words.
-#
-#     0/3 nodes are available: 1 node(s) were unschedulable, 2 Insufficient cpu. no new claims to deallocate,
-#     preemption: 0/3 nodes are available: 1 Preemption is not helpful for scheduling, 2 No preemption victims …
-#
-# Reasons are counted over the nodes and sorted as texts, number included, so "10 …" comes before "2 …".
-# Upstream: `FitError` in pkg/scheduler/framework/types.go.
-
-NO_NODES = "no nodes available to schedule pods"
-EVENT_MESSAGE_LENGTH_MAX = 1024
-
-
-def fit_error(nodes: int, diagnosis: Diagnosis) -> str:
-    """The whole text for a cluster of `nodes` nodes."""
-    text = f"0/{nodes} nodes are available:"
-    if diagnosis.pre_filter_message:
-        text += f" {diagnosis.pre_filter_message}."
-    elif reasons := count_reasons(nodes, diagnosis):
-        text += f" {', '.join(sorted(f'{count} {reason}' for reason, count in reasons.items()))}."
-    if diagnosis.post_filter_message:
-        text += f" {diagnosis.post_filter_message}"
-    return text
-
-
-def count_reasons(nodes: int, diagnosis: Diagnosis) -> dict[str, int]:
-    """Reason → how many nodes gave it; a node may give several."""
-    counts: dict[str, int] = {}
-    verdicts = diagnosis.node_to_status.values()
-    different = dict(zip(map(id, verdicts), verdicts, strict=True))  # Thousands of nodes share a few.
-    statuses = [(different[key], count) for key, count in Counter(map(id, verdicts)).items()]
-    absent = nodes - len(verdicts)
-    if absent > 0:
-        statuses.append((diagnosis.absent_nodes_status, absent))
-    for status, count in statuses:
-        for reason in status.reasons:
-            counts[reason] = counts.get(reason, 0) + count
-    return counts
-
-
-def shorten(message: str) -> str:
-    """An event's message is at most 1024 characters long."""
-    if len(message) <= EVENT_MESSAGE_LENGTH_MAX:
-        return message
-    return f"{message[: EVENT_MESSAGE_LENGTH_MAX - 4]} ..."

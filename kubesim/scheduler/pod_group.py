@@ -49,7 +49,7 @@ NO_TERMS = PodTerms()
 class PodGroup:
     """What other Pods can see of a Pod. Equal groups count as one."""
 
-    __slots__ = ("_asked", "_hash", "_is_selected", "_key", "labels", "namespace", "terminating", "terms")
+    __slots__ = ("_hash", "_is_selected", "_key", "_last_selector", "labels", "namespace", "terminating", "terms")
 
     def __init__(
         self, namespace: str, labels: dict[str, str], terminating: bool, terms: PodTerms, signature: bytes
@@ -60,14 +60,14 @@ class PodGroup:
         self.terms = terms
         self._key = (namespace, tuple(sorted(labels.items())), terminating, signature)
         self._hash = hash(self._key)
-        self._asked: Selector | None = None  # The last selector that was asked about, and the answer.
+        self._last_selector: Selector | None = None  # The last selector that was asked about, and the answer.
         self._is_selected = False
 
     def is_selected_by(self, selector: Selector) -> bool:
         """Whether the labels match. One Pod after another of a set asks about the same selector."""
-        if self._asked is not selector:
+        if self._last_selector is not selector:
             self._is_selected = selector.matches(self.labels)
-            self._asked = selector
+            self._last_selector = selector
         return self._is_selected
 
     def renewed(self, labels: dict[str, str], terminating: bool) -> PodGroup:
@@ -88,8 +88,8 @@ class PodGroup:
 
 def compile_terms(affinity: Affinity, namespace: str) -> PodTerms:
     """The terms of a Pod in `namespace`, which is meant where a term names none."""
-    near = affinity.pod_affinity or PodAffinity()
-    away = affinity.pod_anti_affinity or PodAntiAffinity()
+    pod_affinity = affinity.pod_affinity or PodAffinity()
+    anti_affinity = affinity.pod_anti_affinity or PodAntiAffinity()
 
     def term(source: PodAffinityTerm | None, weight: int = 0) -> AffinityTerm:
         source = source or PodAffinityTerm()
@@ -106,7 +106,7 @@ def compile_terms(affinity: Affinity, namespace: str) -> PodTerms:
         return tuple(term(source) for source in kind.required_during_scheduling_ignored_during_execution)
 
     def preferred(kind: PodAffinity | PodAntiAffinity) -> tuple[AffinityTerm, ...]:
-        wishes = kind.preferred_during_scheduling_ignored_during_execution
-        return tuple(term(wish.pod_affinity_term, wish.weight) for wish in wishes)
+        weighted_terms = kind.preferred_during_scheduling_ignored_during_execution
+        return tuple(term(weighted.pod_affinity_term, weighted.weight) for weighted in weighted_terms)
 
-    return PodTerms(required(near), required(away), preferred(near), preferred(away))
+    return PodTerms(required(pod_affinity), required(anti_affinity), preferred(pod_affinity), preferred(anti_affinity))

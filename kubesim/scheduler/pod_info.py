@@ -100,10 +100,14 @@ class PodInfo:
         return pod
 
     @property
-    def promised_node(self) -> str:
+    def nominated_node_name(self) -> str:
         """`status.nominatedNodeName`: where it waits for its victims to end."""
         status = self.stored.object.get("status")
-        return status.get("nominatedNodeName") or "" if status else ""
+        if not status:
+            return ""
+        return status.get("nominatedNodeName") or ""
+
+    promised_node = nominated_node_name  # Alias, for existing custom plugins.
 
     @property
     def group(self) -> PodGroup:
@@ -124,13 +128,10 @@ def group_of(pod: Pod, shape: PodShape) -> PodGroup:
     terms = NO_TERMS
     signature = b""
     if affinity is not None and (affinity.pod_affinity or affinity.pod_anti_affinity):
-        made: dict[str, PodTerms] = shape.memo.setdefault("PodGroup", {})
-        found = made.get(metadata.namespace)
-        terms = (
-            found
-            if found is not None
-            else made.setdefault(metadata.namespace, compile_terms(affinity, metadata.namespace))
-        )
+        by_namespace: dict[str, PodTerms] = shape.memo.setdefault("PodGroup", {})
+        if metadata.namespace not in by_namespace:
+            by_namespace[metadata.namespace] = compile_terms(affinity, metadata.namespace)
+        terms = by_namespace[metadata.namespace]
         signature = shape.affinity_signature
     return PodGroup(metadata.namespace, metadata.labels, bool(metadata.deletion_timestamp), terms, signature)
 
@@ -150,7 +151,7 @@ class PodShapes:
 
     def shape_of(self, spec: PodSpec) -> PodShape:
         """The shape of a spec."""
-        signature = sign(spec)
+        signature = pod_signature(spec)
         shape = self._shapes.get(signature)
         if shape is None:
             if len(self._shapes) >= SHAPES_MAX:
@@ -159,7 +160,7 @@ class PodShapes:
         return shape
 
 
-def sign(spec: PodSpec) -> bytes:
+def pod_signature(spec: PodSpec) -> bytes:
     """The part of the spec that decides where a Pod can and would like to run, as bytes."""
     return _encode(
         (

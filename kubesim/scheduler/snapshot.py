@@ -8,10 +8,10 @@ Upstream: pkg/scheduler/backend/cache/snapshot.go and node_tree.go.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from itertools import chain, zip_longest
-from typing import Generic, TypeVar
 
+from kubesim.scheduler.change_log import ChangeLog
 from kubesim.scheduler.node_info import NodeInfo
 
 CHANGES_PER_NODE_MAX = 4
@@ -47,7 +47,7 @@ class Snapshot:
 
     def rebuild(self, nodes: Iterable[NodeInfo]) -> None:
         """Nodes came or went."""
-        self.nodes = in_turns(nodes)
+        self.nodes = interleave_zones(nodes)
         self.index = {node.name: number for number, node in enumerate(self.nodes)}
         self.layout += 1
         self.affine = {number: None for number, node in enumerate(self.nodes) if node.affine_groups}
@@ -58,12 +58,12 @@ class Snapshot:
 
     def touch(self, changed: Mapping[str, bool]) -> None:
         """These nodes changed, but are still there; False: only in the groups of their Pods."""
-        for name, is_whole in changed.items():
+        for name, affects_node in changed.items():
             index = self.index.get(name)
             if index is None:
                 continue
             self.group_changes.append(index)
-            if is_whole:
+            if affects_node:
                 self.changes.append(index)
             if self.nodes[index].affine_groups:
                 self.affine[index] = None
@@ -81,7 +81,7 @@ class Snapshot:
         self.images_version += 1
 
 
-def in_turns(nodes: Iterable[NodeInfo]) -> list[NodeInfo]:
+def interleave_zones(nodes: Iterable[NodeInfo]) -> list[NodeInfo]:
     """The first node of every zone, then the second of every zone, and so on; zones in order of appearance."""
     zones: dict[tuple[str, str], list[NodeInfo]] = {}
     for node in nodes:
@@ -89,40 +89,3 @@ def in_turns(nodes: Iterable[NodeInfo]) -> list[NodeInfo]:
     if len(zones) == 1:
         return next(iter(zones.values()))
     return [node for node in chain.from_iterable(zip_longest(*zones.values())) if node is not None]
-
-
-# A log of what changed, for readers that keep something per node and want to update only that.
-
-Entry = TypeVar("Entry", bound=Hashable)
-
-
-class ChangeLog(Generic[Entry]):
-    """Entries with a position. The older half is dropped when there are more than `limit`."""
-
-    def __init__(self, limit: int) -> None:
-        self.limit = limit
-        self._entries: list[Entry] = []
-        self._dropped = 0
-
-    @property
-    def position(self) -> int:
-        """The number of changes ever logged."""
-        return self._dropped + len(self._entries)
-
-    def since(self, position: int) -> Iterable[Entry] | None:
-        """What changed after `position`, each once; None if the log no longer reaches back that far."""
-        start = position - self._dropped
-        return None if start < 0 else dict.fromkeys(self._entries[start:])
-
-    def append(self, entry: Entry) -> None:
-        """Logs a change."""
-        self._entries.append(entry)
-        if len(self._entries) > self.limit:
-            half = len(self._entries) // 2
-            del self._entries[:half]
-            self._dropped += half
-
-    def clear(self) -> None:
-        """Drops all entries: every reader has to begin anew."""
-        self._dropped = self.position
-        self._entries = []

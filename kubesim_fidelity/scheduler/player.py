@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubesim.scheduler.evaluation import Evaluation
+from kubesim.scheduler.fit_error import fit_error
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Preemption
-from kubesim.scheduler.pod_condition import fit_error
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim_fidelity.scheduler.comparison import KINDS, Placement, StepResult, compare
 from kubesim_fidelity.scheduler.recordings import Recording
@@ -39,7 +39,7 @@ def place(world: World, pod: PodInfo) -> Placement:
         return _placed(world, pod, decision.evaluation)
     diagnosis = decision.diagnosis
     assert diagnosis is not None, "a decision without a node carries a diagnosis"
-    nominated, status = world.framework.run_post_filters(decision.state, pod, world.snapshot, diagnosis)
+    nominated, status = world.framework.run_post_filter_plugins(decision.state, pod, world.snapshot, diagnosis)
     diagnosis.post_filter_message = status.message
     message = fit_error(len(world.snapshot), diagnosis)
     preemption = decision.state.read(Preemption.KEY)
@@ -69,9 +69,9 @@ def _placed(world: World, pod: PodInfo, evaluation: Evaluation) -> Placement:
     if len(nodes) == 1:
         return Placement(frozenset(names), frozenset(names))
     state = CycleState()  # The quick form keeps no scores by plugin; the readable one is asked for them.
-    world.framework.run_pre_filter(state, pod, world.snapshot)
-    world.framework.run_pre_score(state, pod, nodes)
-    scores = world.framework.run_scores(state, pod, nodes).weighted
+    world.framework.run_pre_filter_plugins(state, pod, world.snapshot)
+    world.framework.run_pre_score_plugins(state, pod, nodes)
+    scores = world.framework.run_score_plugins(state, pod, nodes).weighted
     best = frozenset(names[place] for place in evaluation.best())
     summed = {name: int(total) for name, total in zip(names, evaluation.totals, strict=True)}
     columns = {plugin: dict(zip(names, column, strict=True)) for plugin, column in scores.items()}

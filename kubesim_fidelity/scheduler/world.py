@@ -73,7 +73,7 @@ class World:
         """What the scheduler would do with the Pod; changes nothing."""
         self.cache.update_snapshot(self.snapshot)
         self.algorithm.next_start_index = 0
-        return self.algorithm.schedule(self.framework, pod)
+        return self.algorithm.schedule_pod(self.framework, pod)
 
     def put(self, pod: PodInfo) -> None:
         """The Pod is on its node from now on."""

@@ -19,7 +19,7 @@ TABLE: dict[str, Any] = {
     ],
     "rejected": [
         {"nodes": ["b"], "plugin": "NodeResourcesFit", "reasons": ["Insufficient cpu"],
-         "words": "it has 300m cpu left, the Pod asks for 500m"},
+         "words": "it has 300m cpu left, the Pod requests 500m"},
     ],
     "best": ["a", "c"],
 }  # fmt: skip
@@ -36,7 +36,7 @@ def test_the_table_has_a_column_for_what_makes_a_difference() -> None:
         "d      70 (70)            370",
         "The same for all: TaintToleration 300",
         "",
-        "b is out (NodeResourcesFit): it has 300m cpu left, the Pod asks for 500m.",
+        "b is out (NodeResourcesFit): it has 300m cpu left, the Pod requests 500m.",
         "a and c are equally good (390 points); chance, which the seed decides, chose c.",
     ]
 
@@ -81,7 +81,7 @@ def test_attempts_that_came_to_the_same_are_a_line() -> None:
     ]}  # fmt: skip
     assert story_in_lines(story) == [
         "default/web, attempt 1, at 1.000 s",
-        "b is out (NodeResourcesFit): it has 300m cpu left, the Pod asks for 500m.",
+        "b is out (NodeResourcesFit): it has 300m cpu left, the Pod requests 500m.",
         "No node will do. kube-scheduler says: 0/1 nodes are available: 1 Too many pods.",
         "default/web, attempt 2, at 2.000 s: as attempt 1",
         "",
@@ -114,8 +114,8 @@ def test_preemption_is_told_in_sentences() -> None:
     }  # fmt: skip
     failed = {"attempt": 1, "t": 0.0, "nodes": 3, "evaluated": 3, "feasible": 0, "message": "0/3"}
     assert attempt_in_lines(failed | {"table": {"best": [], "preemption": preemption}})[1:] == [
-        "Preemption: 3 nodes looked at where Pods of lower priority might make room.",
-        "  a: default/x (priority 1, although its PodDisruptionBudget is overdrawn) would have to leave",
+        "Preemption: evaluated 3 nodes where evicting lower-priority Pods might help.",
+        "  a: default/x (priority 1, although its PodDisruptionBudget is violated) would be evicted",
         "    default/y (priority 2) is spared: there is room for both",
         "  c: No preemption victims found for incoming pod",
         "  a is chosen: fewest victims: a before b.",

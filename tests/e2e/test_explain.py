@@ -52,7 +52,7 @@ def test_a_pod_that_waits_is_explained_in_numbers(annotated: Served) -> None:
     annotated.kubectl("run", "big", "--image=nginx", f"--overrides={json.dumps(BIG)}")
     annotated.kubectl("wait", "--for=condition=PodScheduled=False", "pod/big", "--timeout=30s")
     told = annotated.kubesim("explain-schedule", "big")
-    assert "the Pod asks for 99" in told
+    assert "the Pod requests 99" in told
     message = annotated.kubectl(
         "get", "pod", "big", "-o", 'jsonpath={.status.conditions[?(@.type=="PodScheduled")].message}'
     )

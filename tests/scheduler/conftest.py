@@ -14,13 +14,13 @@ from kubesim.api.views import Node
 from kubesim.client.informer import Informer
 from kubesim.scheduler.algorithm import Decision, SchedulingAlgorithm
 from kubesim.scheduler.cache import SchedulerCache
+from kubesim.scheduler.fit_error import fit_error
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Handle
 from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.framework.status import Status
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
-from kubesim.scheduler.pod_condition import fit_error
 from kubesim.scheduler.pod_info import PodInfo, PodShapes
 from kubesim.scheduler.snapshot import Snapshot
 
@@ -125,28 +125,28 @@ class World:
     def verdict(self, pod: Stored, node: str) -> Status:
         """What the filters say."""
         state, info = CycleState(), SHAPES.pod_info(pod)
-        self.framework.run_pre_filter(state, info, self.snapshot)
-        return self.framework.run_filters(state, info, self.node(node))
+        self.framework.run_pre_filter_plugins(state, info, self.snapshot)
+        return self.framework.run_filter_plugins(state, info, self.node(node))
 
     def weighted(self, pod: Stored, plugin: str) -> dict[str, int] | None:
         """The weighted scores of one plugin over all nodes; None if it skips the Pod."""
         state, info, nodes = CycleState(), SHAPES.pod_info(pod), self.snapshot.nodes
-        self.framework.run_pre_filter(state, info, self.snapshot)
-        self.framework.run_pre_score(state, info, nodes)
-        column = self.framework.run_scores(state, info, nodes).weighted.get(plugin)
+        self.framework.run_pre_filter_plugins(state, info, self.snapshot)
+        self.framework.run_pre_score_plugins(state, info, nodes)
+        column = self.framework.run_score_plugins(state, info, nodes).weighted.get(plugin)
         return None if column is None else dict(zip((node.name for node in nodes), column, strict=True))
 
     def schedule(self, pod: Stored) -> Decision:
         """Decides, without acting upon it."""
         self.refresh()
-        return self.algorithm.schedule(self.framework, SHAPES.pod_info(pod))
+        return self.algorithm.schedule_pod(self.framework, SHAPES.pod_info(pod))
 
     def message(self, pod: Stored) -> str:
         """The FailedScheduling text."""
         decision = self.schedule(pod)
         assert decision.diagnosis is not None, f"scheduled to {decision.node}"
         info = SHAPES.pod_info(pod)
-        _, status = self.framework.run_post_filters(decision.state, info, self.snapshot, decision.diagnosis)
+        _, status = self.framework.run_post_filter_plugins(decision.state, info, self.snapshot, decision.diagnosis)
         decision.diagnosis.post_filter_message = status.message
         return fit_error(len(self.snapshot), decision.diagnosis)
 

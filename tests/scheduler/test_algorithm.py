@@ -22,19 +22,19 @@ from kubesim.scheduler.snapshot import Snapshot
 )
 def test_the_bigger_the_cluster_the_smaller_the_share_that_is_scored(nodes: int, wanted: int) -> None:
     """Teaches: 50 % less one per 125 nodes, at least 5 %, at least 100 nodes."""
-    assert SchedulingAlgorithm(Snapshot(), Random(0)).feasible_nodes_wanted(nodes) == wanted
+    assert SchedulingAlgorithm(Snapshot(), Random(0)).num_feasible_nodes_to_find(nodes) == wanted
 
 
 def test_the_share_can_be_set() -> None:
     """Teaches: percentageOfNodesToScore."""
     algorithm = SchedulingAlgorithm(Snapshot(), Random(0), percentage_of_nodes_to_score=80)
-    assert (algorithm.feasible_nodes_wanted(1000), algorithm.feasible_nodes_wanted(110)) == (800, 100)
+    assert (algorithm.num_feasible_nodes_to_find(1000), algorithm.num_feasible_nodes_to_find(110)) == (800, 100)
 
 
 def test_a_profile_has_its_own_share() -> None:
     """Teaches: none inherits the configuration's; an explicit 0 adapts to the size, whatever that one says."""
     algorithm = SchedulingAlgorithm(Snapshot(), Random(0), percentage_of_nodes_to_score=80)
-    assert [algorithm.feasible_nodes_wanted(1000, percentage) for percentage in (None, 0, 30)] == [800, 420, 300]
+    assert [algorithm.num_feasible_nodes_to_find(1000, percentage) for percentage in (None, 0, 30)] == [800, 420, 300]
 
 
 @pytest.mark.parametrize("columns_min_nodes", [0, 1000])
@@ -58,7 +58,7 @@ def test_without_scores_the_first_node_that_will_do_is_taken(
     plugins = [row for row in DEFAULT_PLUGINS if row.name in ("PrioritySort", "NodeUnschedulable", "DefaultBinder")]
     one = world([node(f"n{number}", unschedulable=number == 1) for number in range(4)], plugins=plugins)
     assert [one.schedule(pod(f"p{number}")).node for number in range(4)] == ["n0", "n2", "n3", "n0"]
-    one.algorithm.extenders_choose = True
+    one.algorithm.extenders_filter_or_score = True
     assert len(one.schedule(pod()).evaluation.feasible) == 3
 
 
@@ -83,7 +83,7 @@ def test_the_next_search_begins_where_the_last_one_stopped(
 ) -> None:
     """Teaches: every node gets its turn although no search sees all of them."""
     one = world([node(f"n{number}", unschedulable=number == 1) for number in range(6)])
-    one.algorithm.feasible_nodes_wanted = lambda nodes, percentage: 2
+    one.algorithm.num_feasible_nodes_to_find = lambda nodes, percentage: 2
     seen = []
     for number in range(3):
         evaluation = one.schedule(pod(f"p{number}")).evaluation

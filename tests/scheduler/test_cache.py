@@ -28,35 +28,35 @@ def cache(node: Callable[..., Stored]) -> SchedulerCache:
 def test_an_assumed_pod_takes_its_place_at_once(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
     """Teaches: the next Pod must see the place as taken, although the apiserver knows nothing yet."""
     pod = info("a", requests=HALF)
-    cache.assume(pod, "n1")
+    cache.assume_pod(pod, "n1")
     assert cache.nodes["n1"].requested == {"cpu": 500, "memory": 1024**3}
     assert cache.is_assumed(pod.uid)
 
 
 def test_the_informer_confirms_without_counting_twice(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
     """Teaches: assumption and confirmation are about one Pod."""
-    cache.assume(info("a", requests=HALF), "n1")
+    cache.assume_pod(info("a", requests=HALF), "n1")
     confirmed = info("a", requests=HALF, node="n1", revision=2)
     cache.add_pod(confirmed, "n1")
     assert cache.nodes["n1"].requested["cpu"] == 500
     assert cache.pod(confirmed.uid) is confirmed
     assert not cache.is_assumed(confirmed.uid)
-    cache.forget(confirmed.uid)  # Too late: it is a fact now.
-    assert cache.place_of(confirmed.uid) == "n1"
+    cache.forget_pod(confirmed.uid)  # Too late: it is a fact now.
+    assert cache.node_of(confirmed.uid) == "n1"
 
 
 def test_a_failed_binding_gives_the_place_back(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
     """Teaches: forget undoes assume."""
     pod = info("a", requests=HALF, ports=[{"hostPort": 80}])
-    cache.assume(pod, "n1")
-    cache.forget(pod.uid)
+    cache.assume_pod(pod, "n1")
+    cache.forget_pod(pod.uid)
     n1 = cache.nodes["n1"]
     assert (n1.requested, n1.pods, n1.ports, n1.non_zero_cpu) == ({}, {}, {}, 0)
 
 
 def test_the_informer_is_right_about_the_node(cache: SchedulerCache, info: Callable[..., PodInfo]) -> None:
     """Teaches: what was assumed elsewhere moves to where it really is."""
-    cache.assume(info("a", requests=HALF), "n1")
+    cache.assume_pod(info("a", requests=HALF), "n1")
     cache.add_pod(info("a", requests=HALF, node="n2", revision=2), "n2")
     assert cache.nodes["n1"].requested == {}
     assert cache.nodes["n2"].requested["cpu"] == 500
@@ -97,7 +97,7 @@ def test_a_snapshot_update_touches_only_what_changed(cache: SchedulerCache, info
     snapshot = Snapshot()
     cache.update_snapshot(snapshot)
     position, layout = snapshot.changes.position, snapshot.layout
-    cache.assume(info("a"), "n2")
+    cache.assume_pod(info("a"), "n2")
     cache.update_snapshot(snapshot)
     assert list(snapshot.changes.since(position)) == [snapshot.index["n2"]]
     assert snapshot.layout == layout
@@ -107,7 +107,7 @@ def test_labels_that_binding_copies_from_the_node_change_only_groups(
     cache: SchedulerCache, info: Callable[..., PodInfo]
 ) -> None:
     """Teaches: a bound Pod comes back with its node's zone, and the node need not be asked again for that."""
-    cache.assume(info("a", labels={"app": "a"}), "n1")
+    cache.assume_pod(info("a", labels={"app": "a"}), "n1")
     snapshot = Snapshot()
     cache.update_snapshot(snapshot)
     position, groups = snapshot.changes.position, snapshot.group_changes.position
@@ -144,10 +144,10 @@ def test_the_sums_always_equal_the_pods(
     for step, number in steps:
         pod = info(f"p{number}", requests={"cpu": f"{number}00m"}, ports=[{"hostPort": 80 + number}])
         match step:
-            case "assume" if not cache.place_of(pod.uid):
-                cache.assume(pod, f"n{number % 2}")
+            case "assume" if not cache.node_of(pod.uid):
+                cache.assume_pod(pod, f"n{number % 2}")
             case "forget":
-                cache.forget(pod.uid)
+                cache.forget_pod(pod.uid)
             case "add":
                 cache.add_pod(pod, f"n{(number + len(steps)) % 2}")
             case "remove":

@@ -9,9 +9,9 @@ import pytest
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node
+from kubesim.scheduler.event_handlers import assigned_pod_changes, node_changes, waiting_pod_changes
 from kubesim.scheduler.framework.cluster_event import ClusterEvent
 from kubesim.scheduler.pod_info import PodInfo
-from kubesim.scheduler.scheduler import assigned_pod_changes, node_changes, waiting_pod_changes
 
 
 @pytest.mark.parametrize(

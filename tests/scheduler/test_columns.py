@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node as NodeView
-from kubesim.scheduler.columns import ColumnEvaluation
 from kubesim.scheduler.evaluation import Evaluation
 from kubesim.scheduler.framework.interface import Diagnosis
+from kubesim.scheduler.shape_columns import ColumnEvaluation
 
 NODES = 9
 MEGABYTE = 1024 * 1024
@@ -76,7 +76,7 @@ def test_both_forms_choose_alike_with_the_same_luck(
     readable, quick = world(made, seed=seed), world(made, seed=seed)
     quick.algorithm.columns_min_nodes = 0
     for form in (readable, quick):
-        form.algorithm.feasible_nodes_wanted = lambda count, _: (
+        form.algorithm.num_feasible_nodes_to_find = lambda count, _: (
             max(count * percentage // 100, 2) if percentage else count
         )
     for number, (template, changed) in enumerate(rounds):

@@ -9,9 +9,10 @@ import pytest
 
 from kubesim.api.stored import Stored
 from kubesim.scheduler.cache import SchedulerCache
+from kubesim.scheduler.event_handlers import EventHandlers
 from kubesim.scheduler.pod_info import PodShapes
-from kubesim.scheduler.queue.scheduling_queue import Place, SchedulingQueue
-from kubesim.scheduler.scheduler import EventHandlers
+from kubesim.scheduler.queue.queued_pod import Place
+from kubesim.scheduler.queue.scheduling_queue import SchedulingQueue
 from kubesim.sim import Simulation
 
 UID = "uid-web"
@@ -27,7 +28,7 @@ class Parts:
     @property
     def state(self) -> tuple[bool, str]:
         """(is it waiting, the node that it is counted on)."""
-        return self.queue.get(UID) is not None, self.cache.place_of(UID)
+        return self.queue.get(UID) is not None, self.cache.node_of(UID)
 
 
 @pytest.fixture
@@ -71,7 +72,7 @@ async def test_an_update_of_an_assumed_pod_does_not_queue_it_again(
     parts = make_parts(sim)
     parts.handlers.pod_added(pod())
     parts.queue.delete(UID)
-    parts.cache.assume(info(), "n1")
+    parts.cache.assume_pod(info(), "n1")
     parts.handlers.pod_updated(pod(), pod(labels={"a": "b"}, revision=2))
     assert parts.state == (False, "n1")
     parts.handlers.pod_deleted(pod(revision=3))
@@ -88,7 +89,7 @@ async def test_a_pod_that_goes_makes_room_for_one_that_waits(
     parts.handlers.pod_added(pod(requests={"cpu": "1"}))
     queued = await parts.queue.pop()
     queued.unschedulable_plugins = {"NodeResourcesFit": None}
-    parts.queue.add_unschedulable(queued)
+    parts.queue.add_unschedulable_if_not_present(queued)
     updated = pod("running", node="n1", requests={"cpu": "1"}, phase="Running", revision=2)
     parts.handlers.pod_updated(running, updated)
     assert queued.place is Place.UNSCHEDULABLE
@@ -108,7 +109,7 @@ async def test_nodes_come_change_and_go(
     parts.handlers.pod_added(pod())
     queued = await parts.queue.pop()
     queued.unschedulable_plugins = {"NodeUnschedulable": None}
-    parts.queue.add_unschedulable(queued)
+    parts.queue.add_unschedulable_if_not_present(queued)
     parts.handlers.node_updated(cordoned, node("n1"))
     assert queued.place is Place.BACKOFF
     parts.handlers.node_deleted(node("n1"))

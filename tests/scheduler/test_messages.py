@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from kubesim.scheduler.fit_error import fit_error, truncate_message
 from kubesim.scheduler.framework.interface import Diagnosis
 from kubesim.scheduler.framework.status import unresolvable, unschedulable
-from kubesim.scheduler.pod_condition import fit_error, shorten
 
 
 def test_reasons_are_counted_and_sorted_as_texts() -> None:
@@ -44,5 +44,5 @@ def test_without_reasons_only_the_count_is_left() -> None:
 
 def test_long_messages_are_cut_for_events() -> None:
     """Teaches: an event holds 1024 characters."""
-    assert shorten("a" * 1024) == "a" * 1024
-    assert shorten("a" * 1025) == "a" * 1020 + " ..."
+    assert truncate_message("a" * 1024) == "a" * 1024
+    assert truncate_message("a" * 1025) == "a" * 1020 + " ..."

@@ -238,7 +238,7 @@ def test_preemption_takes_only_from_the_lower_and_makes_room(world: Any, node: M
         decision = one.schedule(new)
         if not decision.node:
             info = one.place_nowhere(new)
-            _, status = one.framework.run_post_filters(decision.state, info, one.snapshot, decision.diagnosis)
+            _, status = one.framework.run_post_filter_plugins(decision.state, info, one.snapshot, decision.diagnosis)
             plan = decision.state.read(Preemption.KEY)
             assert (status.code is Code.SUCCESS) == (plan is not None)
             if plan is None:
@@ -259,7 +259,7 @@ def test_preemption_takes_only_from_the_lower_and_makes_room(world: Any, node: M
 def best_nodes(one: Any, pod: Stored) -> set[str]:
     """The nodes that chance may choose from."""
     one.refresh()
-    evaluation = one.algorithm.schedule(one.framework, one.place_nowhere(pod)).evaluation
+    evaluation = one.algorithm.schedule_pod(one.framework, one.place_nowhere(pod)).evaluation
     if evaluation is None or not len(evaluation.feasible):
         return set()
     names = [one.snapshot.nodes[place].name for place in evaluation.feasible]

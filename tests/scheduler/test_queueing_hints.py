@@ -10,7 +10,8 @@ import pytest
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node
 from kubesim.scheduler.framework.cluster_event import ClusterEvent as Event
-from kubesim.scheduler.queue.scheduling_queue import Place, SchedulingQueue
+from kubesim.scheduler.queue.queued_pod import Place
+from kubesim.scheduler.queue.scheduling_queue import SchedulingQueue
 from kubesim.sim import Simulation
 
 ZONE, WAITS = "topology.kubernetes.io/zone", "WaitForFirstConsumer"
@@ -107,8 +108,8 @@ async def place_after(
     queue.add(waiting)
     queued = await queue.pop()
     queued.unschedulable_plugins = {plugin: None}
-    queue.add_unschedulable(queued)
-    queue.move(event, old, new)
+    queue.add_unschedulable_if_not_present(queued)
+    queue.move_all_to_active_or_backoff_queue(event, old, new)
     return queued.place
 
 

@@ -21,7 +21,7 @@ from kubesim.client.in_process import InProcessTransport
 from kubesim.cluster import SimCluster
 from kubesim.etcd.member import Member
 from kubesim.scheduler import Scheduler, SchedulerConfiguration
-from kubesim.scheduler.queue.scheduling_queue import Place
+from kubesim.scheduler.queue.queued_pod import Place
 from kubesim.sim import Simulation, Tasks, run
 
 MakeObject = Callable[..., Stored]

@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node as NodeView
-from kubesim.scheduler.columns import ColumnEvaluation
 from kubesim.scheduler.pod_group import AffinityTerm
+from kubesim.scheduler.shape_columns import ColumnEvaluation
 
 ZONE, HOSTNAME = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
 NODES = 6
@@ -113,7 +113,7 @@ def test_both_forms_choose_alike(
     forms = readable, quick = world(made), world(made)
     quick.algorithm.columns_min_nodes = 0
     for form in forms:
-        form.algorithm.feasible_nodes_wanted = lambda count, _: wanted or count
+        form.algorithm.num_feasible_nodes_to_find = lambda count, _: wanted or count
     for number, fields in enumerate(pods):
         place_alike(readable, quick, pod(f"p{number}", **fields))
         for form in forms:

@@ -7,121 +7,20 @@ k8s.io/component-helpers/scheduling/corev1/nodeaffinity.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from itertools import pairwise
 from typing import Any
 
 import msgspec
 
 from kubesim.api.views import NodeAffinity
+from kubesim.scheduler.config.problems import Problems, join
 from kubesim.scheduler.plugins.resource_strategies import (
     CPU_AND_MEMORY,
     REQUESTED_TO_CAPACITY_RATIO,
     STRATEGIES,
     ScoringStrategy,
 )
-
-# -- problems ------------------------------------------------------------------------------------------
-# Collects the problems of a configuration, each with the path of its field, to report them together.
-#
-# Upstream: k8s.io/apimachinery/pkg/util/validation/field.
-
-
-class ConfigurationError(Exception):
-    """The configuration is refused; `problems` are its reasons, one sentence each."""
-
-    def __init__(self, problems: Sequence[str]) -> None:
-        super().__init__("; ".join(problems))
-        self.problems = tuple(problems)
-
-
-class Problems:
-    """What was found so far. Readers return a usable value even where something is wrong, to find the rest, too."""
-
-    def __init__(self) -> None:
-        self.found: list[str] = []
-
-    def invalid(self, path: str, value: Any, why: str) -> None:
-        """Adds: the value is invalid."""
-        shown = f'"{value}"' if isinstance(value, str) else str(value)
-        self.found.append(f"{path}: Invalid value: {shown}: {why}")
-
-    def required(self, path: str, why: str = "") -> None:
-        """Adds: a required value is missing."""
-        self.found.append(f"{path}: Required value" + (f": {why}" if why else ""))
-
-    def unsupported(self, path: str, value: str, supported: Sequence[str]) -> None:
-        """Adds: the value is not one of the supported ones."""
-        listed = ", ".join(f'"{each}"' for each in supported)
-        self.found.append(f'{path}: Unsupported value: "{value}": supported values: {listed}')
-
-    def forbidden(self, path: str, why: str) -> None:
-        """Adds: the field may not be set here."""
-        self.found.append(f"{path}: Forbidden: {why}")
-
-    def unknown_fields(self, path: str, value: Mapping[str, Any], known: Sequence[str]) -> None:
-        """Adds each unknown field."""
-        for key in value:
-            if key not in known:
-                self.found.append(f'strict decoding error: unknown field "{join(path, str(key))}"')
-
-    def mapping(self, path: str, value: Any, known: Sequence[str] = ()) -> Mapping[str, Any]:
-        """An object with these fields at most ((): any); absent is empty."""
-        if value is None:
-            return {}
-        if not isinstance(value, dict):
-            self.invalid(path, value, "must be an object")
-            return {}
-        if known:
-            self.unknown_fields(path, value, known)
-        return value
-
-    def items(self, path: str, value: Any) -> Sequence[Any]:
-        """A list; absent is empty."""
-        if value is None:
-            return ()
-        if not isinstance(value, list):
-            self.invalid(path, value, "must be a list")
-            return ()
-        return value
-
-    def text(self, path: str, value: Any, default: str = "") -> str:
-        """A string."""
-        if value is None:
-            return default
-        if not isinstance(value, str):
-            self.invalid(path, value, "must be a string")
-            return default
-        return value
-
-    def flag(self, path: str, value: Any, default: bool) -> bool:
-        """true or false."""
-        if value is None:
-            return default
-        if not isinstance(value, bool):
-            self.invalid(path, value, "must be a boolean")
-            return default
-        return value
-
-    def integer(
-        self, path: str, value: Any, default: int, *, least: int | None = None, most: int | None = None, why: str = ""
-    ) -> int:
-        """A whole number in a range."""
-        if value is None:
-            return default
-        if not isinstance(value, int) or isinstance(value, bool):
-            self.invalid(path, value, "must be an integer")
-            return default
-        if (least is not None and value < least) or (most is not None and value > most):
-            self.invalid(path, value, why or f"not in valid range [{least}-{most}]")
-            return default
-        return value
-
-
-def join(path: str, field: str) -> str:
-    """The path of a field of what is at `path`."""
-    return f"{path}.{field}" if path else field
-
 
 # -- checks --------------------------------------------------------------------------------------------
 
@@ -276,9 +175,9 @@ def added_affinity(problems: Problems, path: str, value: Any) -> NodeAffinity | 
         _check_term(problems, f"{terms_path}[{number}]", each)
     for number, each in enumerate(problems.items(join(path, soft), read.get(soft))):
         here = f"{join(path, soft)}[{number}]"
-        wish = problems.mapping(here, each, ("weight", "preference"))
-        if problems.integer(join(here, "weight"), wish.get("weight"), 0):
-            _check_term(problems, here, wish.get("preference"))  # Without "preference" in the path, as upstream.
+        term = problems.mapping(here, each, ("weight", "preference"))
+        if problems.integer(join(here, "weight"), term.get("weight"), 0):
+            _check_term(problems, here, term.get("preference"))  # Without "preference" in the path, as upstream.
     if len(problems.found) > before:
         return None
     try:
@@ -316,7 +215,7 @@ def _check_term(problems: Problems, path: str, value: Any) -> None:
         if operator not in OPERATORS[:2]:
             problems.unsupported(join(at, "operator"), operator, OPERATORS[:2])
         elif len(values) != 1:
-            problems.invalid(join(at, "values"), _Shown(values), "must have one element")
+            problems.invalid(join(at, "values"), _GoStringSlice(values), "must have one element")
 
 
 def _check_expression(problems: Problems, path: str, value: Any) -> None:
@@ -329,12 +228,12 @@ def _check_expression(problems: Problems, path: str, value: Any) -> None:
     here = join(path, "values")
     values = problems.items(here, condition.get("values"))
     if operator in ("In", "NotIn") and not values:
-        problems.invalid(here, _Shown(values), "for 'in', 'notin' operators, values set can't be empty")
+        problems.invalid(here, _GoStringSlice(values), "for 'in', 'notin' operators, values set can't be empty")
     elif operator in ("Exists", "DoesNotExist") and values:
-        problems.invalid(here, _Shown(values), "values set must be empty for exists and does not exist")
+        problems.invalid(here, _GoStringSlice(values), "values set must be empty for exists and does not exist")
     elif operator in ("Gt", "Lt"):
         if len(values) != 1:
-            problems.invalid(here, _Shown(values), "for 'Gt', 'Lt' operators, exactly one value is required")
+            problems.invalid(here, _GoStringSlice(values), "for 'Gt', 'Lt' operators, exactly one value is required")
         elif not re.fullmatch(r"[-+]?[0-9]+", str(values[0])):
             why = "for 'Gt', 'Lt' operators, the value must be an integer"
             problems.invalid(f"{here}[0]", str(values[0]), why)
@@ -345,7 +244,7 @@ def _label_name(problems: Problems, path: str, name: str) -> None:
         problems.invalid(path, name, why)
 
 
-class _Shown:
+class _GoStringSlice:
     """A list as Go prints it."""
 
     def __init__(self, values: Any) -> None:

@@ -19,7 +19,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api.consent import RUNS_PYTHON, TRUSTED, Consent
-from kubesim.scheduler.config.checks import Problems, join
+from kubesim.scheduler.config.problems import Problems, join
 from kubesim.scheduler.framework.interface import (
     BindPlugin,
     FilterPlugin,
@@ -48,7 +48,7 @@ POINTS: dict[str, type] = {
 ALL = "*"
 
 
-class Enabled(msgspec.Struct, frozen=True):
+class EnabledPlugin(msgspec.Struct, frozen=True):
     """One entry of a list; weight 0 is not given."""
 
     name: str
@@ -59,15 +59,15 @@ class Enabled(msgspec.Struct, frozen=True):
 class PluginSet(msgspec.Struct, frozen=True):
     """What a point's list says."""
 
-    enabled: tuple[Enabled, ...] = ()
+    enabled: tuple[EnabledPlugin, ...] = ()
     disabled: frozenset[str] = frozenset()
 
 
 class PluginFinder:
-    """Finds plugins by the name that a configuration gives them; `folder` is where relative paths begin."""
+    """Finds plugins by the name that a configuration gives them; `directory` is where relative paths begin."""
 
-    def __init__(self, folder: Path, classes: Sequence[type[Plugin]] = (), consent: Consent = TRUSTED) -> None:
-        self._folder = folder
+    def __init__(self, directory: Path, classes: Sequence[type[Plugin]] = (), consent: Consent = TRUSTED) -> None:
+        self._directory = directory
         self._consent = consent
         self._found: dict[str, Any] = {row.name: row.make for row in DEFAULT_PLUGINS}
         self._found |= {each.name: each for each in classes}
@@ -78,16 +78,16 @@ class PluginFinder:
             self._found[name] = self._load(problems, path, name)
         return self._found[name]
 
-    def find_callable(self, problems: Problems, path: str, place: str) -> Any:
+    def find_callable(self, problems: Problems, path: str, reference: str) -> Any:
         """The callable at a place such as `file.py:function`; None, and a new problem, if it cannot be loaded."""
-        self._check_consent(place)
+        self._check_consent(reference)
         try:
-            found = _from_place(self._folder, place) if ":" in place else None
+            found = _import_object(self._directory, reference) if ":" in reference else None
         except Exception as error:
-            problems.invalid(path, place, f"the extender cannot be loaded: {error}")
+            problems.invalid(path, reference, f"the extender cannot be loaded: {error}")
             return None
         if not callable(found):
-            problems.invalid(path, place, "must be a URL, or the place of a callable such as file.py:function")
+            problems.invalid(path, reference, "must be a URL, or a reference to a callable such as file.py:function")
             return None
         return found
 
@@ -99,7 +99,7 @@ class PluginFinder:
     def _load(self, problems: Problems, path: str, name: str) -> Any:
         self._check_consent(name)
         try:
-            found = _from_place(self._folder, name) if ":" in name else _from_entry_point(name)
+            found = _import_object(self._directory, name) if ":" in name else _from_entry_point(name)
         except Exception as error:
             problems.invalid(path, name, f"the plugin cannot be loaded: {error}")
             return None
@@ -107,20 +107,20 @@ class PluginFinder:
             problems.invalid(path, name, "there is no plugin of that name")
         elif not (isinstance(found, type) and issubclass(found, Plugin)):
             problems.invalid(
-                path, name, "is no plugin: its class must extend one of kubesim.scheduler.framework.interface"
+                path, name, "is not a plugin: it must subclass a plugin class of kubesim.scheduler.framework.interface"
             )
             return None
         elif not hasattr(found, "name"):
-            problems.invalid(path, name, 'the plugin has no name: write `name = "…"` in its class')
+            problems.invalid(path, name, 'the plugin has no name: set `name = "…"` in its class')
             return None
         return found
 
 
-def _from_place(folder: Path, place: str) -> Any:
-    module_name, _, class_name = place.rpartition(":")
+def _import_object(directory: Path, reference: str) -> Any:
+    module_name, _, class_name = reference.rpartition(":")
     if not module_name.endswith(".py"):
         return getattr(importlib.import_module(module_name), class_name)
-    file = folder / module_name
+    file = directory / module_name
     spec = importlib.util.spec_from_file_location(file.stem, file)
     assert spec is not None, "a name that ends in .py has a loader"
     assert spec.loader is not None, "a name that ends in .py has a loader"
@@ -171,7 +171,7 @@ def choose_plugins(problems: Problems, path: str, given: Any, finder: PluginFind
 
 def _read_set(problems: Problems, path: str, given: Any, finder: PluginFinder) -> PluginSet:
     read = problems.mapping(path, given, ("enabled", "disabled"))
-    enabled: list[Enabled] = []
+    enabled: list[EnabledPlugin] = []
     for number, each in enumerate(problems.items(join(path, "enabled"), read.get("enabled"))):
         here = f"{path}.enabled[{number}]"
         item = problems.mapping(here, each, ("name", "weight"))
@@ -182,7 +182,7 @@ def _read_set(problems: Problems, path: str, given: Any, finder: PluginFinder) -
         elif any(known.name == name for known in enabled):
             problems.found.append(f'{join(here, "name")}: Duplicate value: "{name}"')
         elif (make := finder.find(problems, join(here, "name"), name)) is not None:
-            enabled.append(Enabled(name, weight, make))
+            enabled.append(EnabledPlugin(name, weight, make))
     disabled = []
     for number, each in enumerate(problems.items(join(path, "disabled"), read.get("disabled"))):
         item = problems.mapping(f"{path}.disabled[{number}]", each, ("name", "weight"))
@@ -190,28 +190,30 @@ def _read_set(problems: Problems, path: str, given: Any, finder: PluginFinder) -
     return PluginSet(tuple(enabled), frozenset(disabled))
 
 
-def _merge_defaults(given: PluginSet) -> list[Enabled]:
+def _merge_defaults(given: PluginSet) -> list[EnabledPlugin]:
     """The defaults that are not disabled, where one that is named again has its new weight; then what is added."""
     again = {each.name: each for each in given.enabled}
-    kept: list[Enabled] = []  # One that is named again stands where it stood.
+    kept: list[EnabledPlugin] = []  # One that is named again stands where it stood.
     if ALL not in given.disabled:
         left = [row for row in DEFAULT_PLUGINS if row.name not in given.disabled]
-        kept = [again.pop(row.name, Enabled(row.name, row.weight, row.make)) for row in left]
+        kept = [again.pop(row.name, EnabledPlugin(row.name, row.weight, row.make)) for row in left]
     return [*kept, *again.values()]
 
 
-def _at_point(problems: Problems, path: str, kind: type, given: PluginSet, multi: Sequence[Enabled]) -> list[Enabled]:
+def _at_point(
+    problems: Problems, path: str, kind: type, given: PluginSet, multi: Sequence[EnabledPlugin]
+) -> list[EnabledPlugin]:
     """First what the point's own list says of plugins of multiPoint, then the rest of multiPoint, then what it adds."""
 
-    def serves(each: Enabled) -> bool:
+    def implements(each: EnabledPlugin) -> bool:
         return isinstance(each.make, type) and issubclass(each.make, kind)
 
     point = path.rpartition(".")[2]
     for number, each in enumerate(given.enabled):
-        if not serves(each):
+        if not implements(each):
             problems.invalid(f"{path}.enabled[{number}].name", each.name, f"plugin does not extend {point}")
-    own = {each.name: each for each in given.enabled if serves(each)}
-    of_multi: Mapping[str, Enabled] = {each.name: each for each in multi if serves(each)}
+    own = {each.name: each for each in given.enabled if implements(each)}
+    of_multi: Mapping[str, EnabledPlugin] = {each.name: each for each in multi if implements(each)}
     disabled = of_multi if ALL in given.disabled else given.disabled
     first = [each for name, each in own.items() if name in of_multi]
     then = [each for name, each in of_multi.items() if name not in own and name not in disabled]

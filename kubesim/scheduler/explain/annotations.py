@@ -25,23 +25,27 @@ SUCCEEDED = "success"
 VICTIMS = "preemption victim"
 
 
-def annotations_of(framework: Framework, seen: Explanation, node: str = "", nominated: str = "") -> dict[str, str]:
+def annotations_of(
+    framework: Framework, explanation: Explanation, node: str = "", nominated: str = ""
+) -> dict[str, str]:
     """The annotations of one attempt; `node` is where the Pod was bound, `nominated` what it was promised."""
-    asked = seen.asked
-    after = node != ""
+    asked = explanation.asked
+    is_bound = node != ""
     results: dict[str, Any] = {
         "prefilter-result-status": asked.pre_filter,
         "prefilter-result": {plugin: list(names) for plugin, names in asked.pre_filter_nodes.items()},
-        "filter-result": {row.node: _filtered(row, asked.filters) for row in seen.rows} if asked.filters else {},
-        "postfilter-result": {} if after else _post_filtered(framework, seen, nominated),
+        "filter-result": {row.node: _filter_results(row, asked.filters) for row in explanation.rows}
+        if asked.filters
+        else {},
+        "postfilter-result": {} if is_bound else _post_filter_results(framework, explanation, nominated),
         "prescore-result": asked.pre_score,
-        "score-result": {row.node: _texts(row.raw) for row in seen.rows if row.raw},
-        "finalscore-result": {row.node: _texts(row.weighted) for row in seen.rows if row.weighted},
-        "reserve-result": {plugin.name: SUCCEEDED for plugin in framework.reserves} if after else {},
-        "permit-result": {plugin.name: SUCCEEDED for plugin in framework.permits} if after else {},
+        "score-result": {row.node: _as_strings(row.raw) for row in explanation.rows if row.raw},
+        "finalscore-result": {row.node: _as_strings(row.weighted) for row in explanation.rows if row.weighted},
+        "reserve-result": {plugin.name: SUCCEEDED for plugin in framework.reserves} if is_bound else {},
+        "permit-result": {plugin.name: SUCCEEDED for plugin in framework.permits} if is_bound else {},
         "permit-result-timeout": {},
-        "prebind-result": {plugin.name: SUCCEEDED for plugin in framework.pre_binds} if after else {},
-        "bind-result": {framework.binds[0].name: SUCCEEDED} if after and framework.binds else {},
+        "prebind-result": {plugin.name: SUCCEEDED for plugin in framework.pre_binds} if is_bound else {},
+        "bind-result": {framework.binds[0].name: SUCCEEDED} if is_bound and framework.binds else {},
     }
     return {PREFIX + name: _encode(result) for name, result in results.items()} | {f"{PREFIX}selected-node": node}
 
@@ -58,7 +62,7 @@ def with_history(found: Mapping[str, str], known: Mapping[str, str]) -> dict[str
     return {**found, HISTORY: _encode(history)}
 
 
-def _filtered(row: NodeRow, filters: tuple[str, ...]) -> dict[str, str]:
+def _filter_results(row: NodeRow, filters: tuple[str, ...]) -> dict[str, str]:
     """Filters are asked until one says no."""
     if not row.is_out:
         return dict.fromkeys(filters, PASSED)
@@ -66,15 +70,15 @@ def _filtered(row: NodeRow, filters: tuple[str, ...]) -> dict[str, str]:
     return dict.fromkeys(asked, PASSED) | {row.rejected_by: ", ".join(row.reasons)}
 
 
-def _post_filtered(framework: Framework, seen: Explanation, nominated: str) -> dict[str, dict[str, str]]:
-    result: dict[str, dict[str, str]] = {row.node: {} for row in seen.rows if row.is_out}
+def _post_filter_results(framework: Framework, explanation: Explanation, nominated: str) -> dict[str, dict[str, str]]:
+    result: dict[str, dict[str, str]] = {row.node: {} for row in explanation.rows if row.is_out}
     names = [plugin.name for plugin in framework.post_filters]
     if nominated and names:  # With several PostFilter plugins the last one made room.
         result[nominated] = {PREEMPTION if PREEMPTION in names else names[-1]: VICTIMS}
     return result
 
 
-def _texts(scores: Mapping[str, int]) -> dict[str, str]:
+def _as_strings(scores: Mapping[str, int]) -> dict[str, str]:
     return {plugin: str(score) for plugin, score in scores.items()}
 
 

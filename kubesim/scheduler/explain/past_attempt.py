@@ -20,10 +20,11 @@ from kubesim.api.stored import Stored
 from kubesim.api.views import Node
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer
-from kubesim.scheduler.attempt_recorder import search
+from kubesim.scheduler.attempt_recorder import evaluated_indices
 from kubesim.scheduler.cache import SchedulerCache
 from kubesim.scheduler.config.configuration import SchedulerConfiguration
-from kubesim.scheduler.explain.table import explain, table_with_preemption
+from kubesim.scheduler.explain.table import explain
+from kubesim.scheduler.explain.table_data import table_with_preemption
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Diagnosis, Handle
 from kubesim.scheduler.framework.runtime import Framework
@@ -35,7 +36,7 @@ from kubesim.scheduler.snapshot import Snapshot
 from kubesim.sim import Record
 
 
-class RecordedChance(Random):
+class RecordedRandom(Random):
     """Replays the random choice that was recorded."""
 
     def __init__(self, number: int) -> None:
@@ -57,8 +58,8 @@ class PastAttempt:
         self._snapshot = Snapshot()
         self._shapes = PodShapes()
         self._nominator = Nominator()
-        chance = RecordedChance(attempt.get("offset", 0))
-        handle = Handle(self._snapshot, cast("Client", None), self._informer, chance)  # Nothing is written.
+        random = RecordedRandom(attempt.get("offset", 0))
+        handle = Handle(self._snapshot, cast("Client", None), self._informer, random)  # Nothing is written.
         self._frameworks = {
             profile.scheduler_name: Framework(
                 profile.scheduler_name,
@@ -83,7 +84,7 @@ class PastAttempt:
         for resource, items in listed.items():
             if resource in self._informers:
                 self._informers[resource].replace(items, 1)
-        for stored in sorted(listed[NODES], key=_arrival):
+        for stored in sorted(listed[NODES], key=_creation_order):
             self._cache.set_node(stored.view(Node))
         order = {uid: number for number, uid in enumerate(placed)}
         for stored in sorted(listed[PODS], key=lambda stored: order.get(stored.uid, -1)):
@@ -94,7 +95,7 @@ class PastAttempt:
             if place:
                 self._cache.add_pod(pod, place)
             else:
-                self._nominator.read(pod)
+                self._nominator.add_from_status(pod)
         self._cache.update_snapshot(self._snapshot)
 
     def table(self, listed: Mapping[Resource, Sequence[Stored]]) -> dict[str, Any] | None:
@@ -107,12 +108,12 @@ class PastAttempt:
         if framework is None or not len(self._snapshot):
             return None
         attempt = self._attempt
-        looked_at = None
+        evaluated_nodes = None
         if "start" in attempt:
-            looked_at = search(attempt["start"], attempt["evaluated"], len(self._snapshot))
+            evaluated_nodes = evaluated_indices(attempt["start"], attempt["evaluated"], len(self._snapshot))
         if pod.pod.status.nominated_node_name == attempt.get("chosen"):
-            looked_at = [self._snapshot.index[attempt["chosen"]]]
-        explanation = explain(framework, self._snapshot, pod, looked_at)
+            evaluated_nodes = [self._snapshot.index[attempt["chosen"]]]
+        explanation = explain(framework, self._snapshot, pod, evaluated_nodes)
         dry_run = None if attempt.get("chosen") else self._dry_run(framework, pod)
         return table_with_preemption(explanation, dry_run, attempt.get("nominated", ""))
 
@@ -120,13 +121,13 @@ class PastAttempt:
         """Preemption is tried again."""
         state = CycleState()
         diagnosis = Diagnosis()
-        narrowed = framework.run_pre_filter(state, pod, self._snapshot)
+        narrowed = framework.run_pre_filter_plugins(state, pod, self._snapshot)
         diagnosis.absent_nodes_status = narrowed.status
         if narrowed.status is SUCCESS:
             for node in self._snapshot.nodes:
                 if narrowed.node_names is None or node.name in narrowed.node_names:
-                    diagnosis.add(node.name, framework.run_filters_with_nominated(state, pod, node))
-        framework.run_post_filters(state, pod, self._snapshot, diagnosis)
+                    diagnosis.add(node.name, framework.run_filter_plugins_with_nominated_pods(state, pod, node))
+        framework.run_post_filter_plugins(state, pod, self._snapshot, diagnosis)
         found: DryRun | None = state.read(DryRun.KEY)
         return found
 
@@ -153,6 +154,6 @@ def placed_before(records: Iterable[Record], until: Record) -> dict[str, str]:
     return places
 
 
-def _arrival(stored: Stored) -> tuple[str, int, str]:
+def _creation_order(stored: Stored) -> tuple[str, int, str]:
     """Sorts nodes by creationTimestamp, then by number: node-2 before node-10."""
     return stored.object["metadata"].get("creationTimestamp", ""), len(stored.name), stored.name

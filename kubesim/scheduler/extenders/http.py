@@ -28,7 +28,7 @@ async def send(config: ExtenderConfig, verb: str, arguments: dict[str, Any]) -> 
     url = f"{config.url_prefix.rstrip('/')}/{verb}"
     loop = asyncio.get_running_loop()
     if isinstance(loop, SimLoop) and loop.mode is Mode.VIRTUAL:
-        raise ExtenderError(f'Post "{url}": no socket answers in virtual time')
+        raise ExtenderError(f'Post "{url}": HTTP extenders cannot be called in virtual time')
     timers = WallTimers(loop)
     request = loop.create_task(_post(config, url, arguments))
     timer = timers.call_later(config.timeout_seconds, request.cancel)
@@ -54,7 +54,9 @@ async def send(config: ExtenderConfig, verb: str, arguments: dict[str, Any]) -> 
     try:
         return json.loads(body)
     except ValueError as error:
-        raise ExtenderError(f'extender "{config.url_prefix}" gave a malformed answer to {verb}: {error}') from None
+        raise ExtenderError(
+            f'extender "{config.url_prefix}" returned a malformed response to {verb}: {error}'
+        ) from None
 
 
 async def _post(config: ExtenderConfig, url: str, arguments: dict[str, Any]) -> tuple[int, bytes]:

@@ -130,13 +130,15 @@ class Diagnosis(msgspec.Struct):
     def add(self, node: str, status: Status) -> None:
         """Notes that `node` is out."""
         self.node_to_status[node] = status
-        self.blame(status)
+        self.add_plugin_status(status)
 
-    def blame(self, status: Status) -> None:
+    def add_plugin_status(self, status: Status) -> None:
         """Remembers the plugin that rejected the Pod, for the queueing hints."""
         if status.plugin:
             plugins = self.pending_plugins if status.code.value == "Pending" else self.unschedulable_plugins
             plugins[status.plugin] = None
+
+    blame = add_plugin_status  # Alias, for existing custom plugins.
 
     def status_of(self, node: str) -> Status:
         """What is wrong with `node`."""
@@ -146,19 +148,21 @@ class Diagnosis(msgspec.Struct):
 class Filters(Protocol):
     """All filters of a profile together, to try out what would be possible."""
 
-    def run_filters_with_nominated(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
+    def run_filter_plugins_with_nominated_pods(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """SUCCESS if the Pod fits both with and without the Pods nominated to `node`."""
 
-    def promised(self, node: str) -> Sequence[PodInfo]:
+    def nominated_pods_for_node(self, node: str) -> Sequence[PodInfo]:
         """The Pods that are nominated to `node`."""
 
-    def look_at_one_node(self, state: CycleState) -> bool:
+    def filters_are_node_local(self, state: CycleState) -> bool:
         """Whether every filter with something to say about the Pod is `node_local`."""
 
-    def run_add_pod(self, state: CycleState, pod: PodInfo, added: PodInfo, node: NodeInfo) -> None:
+    def run_pre_filter_extension_add_pod(self, state: CycleState, pod: PodInfo, added: PodInfo, node: NodeInfo) -> None:
         """Calls `add_pod` of the PreFilter plugins: `added` is now on `node`."""
 
-    def run_remove_pod(self, state: CycleState, pod: PodInfo, removed: PodInfo, node: NodeInfo) -> None:
+    def run_pre_filter_extension_remove_pod(
+        self, state: CycleState, pod: PodInfo, removed: PodInfo, node: NodeInfo
+    ) -> None:
         """Calls `remove_pod` of the PreFilter plugins: `removed` is no longer on `node`."""
 
 
@@ -311,7 +315,7 @@ class Handle(msgspec.Struct, frozen=True):
 
 SCORE_MIN = 0
 SCORE_MAX = 100
-WORDS = {
+ERROR_TEMPLATES = {
     "Filter": 'running "{plugin}" filter plugin: {why}',
     "Score": 'running Score plugins: plugin "{plugin}" failed with: {why}',
     "Normalize": 'running Normalize on Score plugins: plugin "{plugin}" failed with: {why}',
@@ -327,9 +331,9 @@ class PluginError(Exception):
     """A plugin failed, which says nothing about the Pod; the message names plugin and extension point."""
 
     def __init__(self, plugin: str, point: str, why: object) -> None:
-        told = repr(why).replace("'", '"') if isinstance(why, Exception) else str(why)
-        words = WORDS.get(point, f'running {point} plugin "{{plugin}}": {{why}}')
-        super().__init__(words.replace("{plugin}", plugin).replace("{why}", told))
+        detail = repr(why).replace("'", '"') if isinstance(why, Exception) else str(why)
+        template = ERROR_TEMPLATES.get(point, f'running {point} plugin "{{plugin}}": {{why}}')
+        super().__init__(template.replace("{plugin}", plugin).replace("{why}", detail))
         self.plugin = plugin
 
     @property
@@ -338,15 +342,15 @@ class PluginError(Exception):
         return failed(str(self)).by(self.plugin)
 
 
-def answer_of(plugin: str, point: str, said: Any) -> Status:
+def check_status(plugin: str, point: str, result: Any) -> Status:
     """What a plugin said, if that is an answer at all; an Error becomes one that names the plugin."""
-    if said is None:
+    if result is None:
         return SUCCESS
-    if not isinstance(said, Status):
-        raise PluginError(plugin, point, f"{said!r} is no Status")
-    if said.code is Code.ERROR:
-        raise PluginError(plugin, point, said.message)
-    return said
+    if not isinstance(result, Status):
+        raise PluginError(plugin, point, f"{result!r} is not a Status")
+    if result.code is Code.ERROR:
+        raise PluginError(plugin, point, result.message)
+    return result
 
 
 def check_score(plugin: str, score: Any) -> None:

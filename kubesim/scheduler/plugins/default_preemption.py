@@ -13,14 +13,17 @@ from collections.abc import Sequence
 from typing import Any
 
 from kubesim.api.resources import POD_DISRUPTION_BUDGETS
+from kubesim.scheduler.fit_error import fit_error
 from kubesim.scheduler.framework.cluster_event import ClusterEvent, EventWithHint
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Diagnosis, Handle, PostFilterPlugin, Preemption, PreEnqueuePlugin
 from kubesim.scheduler.framework.status import SUCCESS, Code, Status, failed, unresolvable, unschedulable
 from kubesim.scheduler.node_info import NodeInfo
-from kubesim.scheduler.pod_condition import fit_error, is_terminating_by_preemption
+from kubesim.scheduler.pod_condition import is_terminating_by_preemption
 from kubesim.scheduler.pod_info import PodInfo
-from kubesim.scheduler.preemption.candidates import DryRun, Memo, VictimSearch, best_candidates, read_budgets
+from kubesim.scheduler.preemption.budgets import read_budgets
+from kubesim.scheduler.preemption.candidates import DryRun, Memo, VictimSearch
+from kubesim.scheduler.preemption.selection import best_candidates
 from kubesim.scheduler.snapshot import Snapshot
 
 PREEMPT_NEVER = "Never"
@@ -39,9 +42,12 @@ class DefaultPreemption(PreEnqueuePlugin, PostFilterPlugin):
     name = "DefaultPreemption"
 
     def __init__(
-        self, handle: Handle, *, min_candidate_nodes_percentage: int = MIN_CANDIDATE_NODES_PERCENTAGE,
+        self,
+        handle: Handle,
+        *,
+        min_candidate_nodes_percentage: int = MIN_CANDIDATE_NODES_PERCENTAGE,
         min_candidate_nodes_absolute: int = MIN_CANDIDATE_NODES_ABSOLUTE,
-    ) -> None:  # fmt: skip
+    ) -> None:
         super().__init__(handle)
         self._budgets = handle.informer(POD_DISRUPTION_BUDGETS)
         self._memos: dict[tuple[bytes, int], Memo] = {}
@@ -64,7 +70,7 @@ class DefaultPreemption(PreEnqueuePlugin, PostFilterPlugin):
         reason = self._why_not_eligible(pod, snapshot, diagnosis)
         if reason is not None:
             return None, reason
-        nodes = helpable(snapshot, diagnosis)
+        nodes = potential_nodes(snapshot, diagnosis)
         found = self._dry_run(state, pod, nodes)
         state.write(DryRun.KEY, found)
         if not found.candidates:
@@ -88,7 +94,7 @@ class DefaultPreemption(PreEnqueuePlugin, PostFilterPlugin):
         """Always Skip: the plugins that rejected the Pod decide."""
         return False
 
-    def candidates_wanted(self, nodes: int) -> int:
+    def calculate_num_candidates(self, nodes: int) -> int:
         """After how many candidates the search among `nodes` stops."""
         return min(max(nodes * self._percentage // 100, self._absolute), nodes)
 
@@ -98,12 +104,12 @@ class DefaultPreemption(PreEnqueuePlugin, PostFilterPlugin):
         offset = self.handle.random.randrange(len(nodes))
         budgets = read_budgets(self._budgets.list())
         search = VictimSearch(self.filters, state, pod, budgets, self._memo_for(state, pod, is_simple=not budgets))
-        return search.run(nodes, offset, self.candidates_wanted(len(nodes)))
+        return search.run(nodes, offset, self.calculate_num_candidates(len(nodes)))
 
     def _memo_for(self, state: CycleState, pod: PodInfo, *, is_simple: bool) -> Memo | None:
         """The cached dry runs for Pods of this shape and priority; None if a result depends on more than the node."""
         has_claims = any(volume.persistent_volume_claim or volume.ephemeral for volume in pod.pod.spec.volumes)
-        if not (is_simple and not has_claims and self.filters.look_at_one_node(state)):
+        if not (is_simple and not has_claims and self.filters.filters_are_node_local(state)):
             return None
         key = (pod.shape.signature, pod.priority)
         memo = self._memos.pop(key, {})
@@ -116,24 +122,26 @@ class DefaultPreemption(PreEnqueuePlugin, PostFilterPlugin):
         """Why the Pod may not preempt: its policy forbids it, or earlier victims are still on its nominated node."""
         if pod.pod.spec.preemption_policy == PREEMPT_NEVER:
             return NOT_ELIGIBLE
-        nominated = pod.promised_node
+        nominated = pod.nominated_node_name
         if not nominated or diagnosis.status_of(nominated).code is Code.UNSCHEDULABLE_AND_UNRESOLVABLE:
             return None
         node = snapshot.get(nominated)
-        for other in node.pods.values() if node is not None else ():
+        if node is None:
+            return None
+        for other in node.pods.values():
             if other.priority < pod.priority and is_terminating_by_preemption(other.pod):
                 return VICTIMS_TERMINATING
         return None
 
 
-def helpable(snapshot: Snapshot, diagnosis: Diagnosis) -> Sequence[NodeInfo]:
+def potential_nodes(snapshot: Snapshot, diagnosis: Diagnosis) -> Sequence[NodeInfo]:
     """The nodes where removing Pods may help: those not rejected as unresolvable."""
-    verdicts = diagnosis.node_to_status
+    by_node = diagnosis.node_to_status
     if diagnosis.absent_nodes_status.code is Code.UNSCHEDULABLE:
         return [node for node in snapshot.nodes if diagnosis.status_of(node.name).code is Code.UNSCHEDULABLE]
-    different = dict(zip(map(id, verdicts.values()), verdicts.values(), strict=True))  # Nodes share a few statuses.
-    helped = {key for key, status in different.items() if status.code is Code.UNSCHEDULABLE}
-    if len(helped) == len(different) and len(verdicts) == len(snapshot):
+    distinct = dict(zip(map(id, by_node.values()), by_node.values(), strict=True))  # Nodes share a few statuses.
+    resolvable = {key for key, status in distinct.items() if status.code is Code.UNSCHEDULABLE}
+    if len(resolvable) == len(distinct) and len(by_node) == len(snapshot):
         return snapshot.nodes
-    indices = [snapshot.index[name] for name, status in verdicts.items() if id(status) in helped]
+    indices = [snapshot.index[name] for name, status in by_node.items() if id(status) in resolvable]
     return [snapshot.nodes[index] for index in sorted(indices)]

@@ -58,16 +58,16 @@ class PairCounts(dict[Pair, int]):
         else:
             self.pop((key, value), None)
 
-    def holds(self, labels: Mapping[str, str], keys: Iterable[str]) -> bool:
+    def has_match(self, labels: Mapping[str, str], keys: Iterable[str]) -> bool:
         """Whether one of the node's domains has any."""
         return any(self.get((key, labels[key]), 0) > 0 for key in keys if key in labels)
 
 
-class Points(dict[str, dict[str, int]]):
+class TopologyScores(dict[str, dict[str, int]]):
     """Points by topology key and value."""
 
 
-class Notes:
+class PreFilterState:
     """What PreFilter found: by domain, Pods that keep the new one away, that it needs, and that it avoids."""
 
     def __init__(self, existing_anti: PairCounts, affinity: PairCounts, anti: PairCounts) -> None:
@@ -75,9 +75,9 @@ class Notes:
         self.affinity = affinity
         self.anti = anti
 
-    def clone(self) -> Notes:
+    def clone(self) -> PreFilterState:
         """A copy to try changes on."""
-        return Notes(PairCounts(self.existing_anti), PairCounts(self.affinity), PairCounts(self.anti))
+        return PreFilterState(PairCounts(self.existing_anti), PairCounts(self.affinity), PairCounts(self.anti))
 
 
 class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugin):
@@ -87,99 +87,98 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
     scale = Scale.OWN
 
     def __init__(
-        self, handle: Handle, *, hard_pod_affinity_weight: int = HARD_POD_AFFINITY_WEIGHT,
+        self,
+        handle: Handle,
+        *,
+        hard_pod_affinity_weight: int = HARD_POD_AFFINITY_WEIGHT,
         ignore_preferred_terms_of_existing_pods: bool = False,
-    ) -> None:  # fmt: skip
+    ) -> None:
         super().__init__(handle)
         self._namespaces = handle.informer(NAMESPACES)
         self._hard_weight = hard_pod_affinity_weight
-        self._ignores_others_wishes = ignore_preferred_terms_of_existing_pods
+        self._ignore_existing_preferred_terms = ignore_preferred_terms_of_existing_pods
 
     # -- Filter ---------------------------------------------------------------------------------------
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
         """SKIP when neither the Pod nor a placed one has required terms that match the other."""
-        notes = Notes(PairCounts(), PairCounts(), PairCounts())
+        counts = PreFilterState(PairCounts(), PairCounts(), PairCounts())
         terms = pod.group.terms
-        if terms.required or terms.anti_required:
-            for node in snapshot.nodes:
-                for group, count in node.groups.items():
-                    self._note(notes, pod, group, node, count)
-        else:
-            for node in snapshot.affine_nodes():
-                for group, count in node.affine_groups.items():
-                    self._note(notes, pod, group, node, count)
-        if not (notes.existing_anti or terms.required or terms.anti_required):
+        has_required_terms = bool(terms.required or terms.anti_required)
+        for node, groups in _relevant_pods(snapshot, has_terms=has_required_terms):
+            for group, count in groups.items():
+                self._update_counts(counts, pod, group, node, count)
+        if not (counts.existing_anti or has_required_terms):
             return ALL_NODES, SKIP
-        state.write(self.name, notes)
+        state.write(self.name, counts)
         return ALL_NODES, SUCCESS
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """SUCCESS, or the requirement that is not met: the Pod's own first, then those of placed Pods."""
-        notes: Notes = state.read(self.name)
+        counts: PreFilterState = state.read(self.name)
         terms = pod.group.terms
         labels = node.known.metadata.labels
-        if terms.required and not self._has_company(notes, pod, labels):
+        if terms.required and not self._satisfies_pod_affinity(counts, pod, labels):
             return AFFINITY_RULES
-        if notes.anti and notes.anti.holds(labels, (term.topology_key for term in terms.anti_required)):
+        if counts.anti and counts.anti.has_match(labels, (term.topology_key for term in terms.anti_required)):
             return ANTI_AFFINITY_RULES
-        if notes.existing_anti and notes.existing_anti.holds(labels, labels):
+        if counts.existing_anti and counts.existing_anti.has_match(labels, labels):
             return EXISTING_ANTI_AFFINITY_RULES
         return SUCCESS
 
     def add_pod(self, state: CycleState, pod: PodInfo, added: PodInfo, node: NodeInfo) -> None:
         """What if `added` were on `node`, too?"""
-        self._note(state.read(self.name), pod, added.group, node, 1)
+        self._update_counts(state.read(self.name), pod, added.group, node, 1)
 
     def remove_pod(self, state: CycleState, pod: PodInfo, removed: PodInfo, node: NodeInfo) -> None:
         """What if `removed` were not on `node`?"""
-        self._note(state.read(self.name), pod, removed.group, node, -1)
+        self._update_counts(state.read(self.name), pod, removed.group, node, -1)
 
-    def _note(self, notes: Notes, pod: PodInfo, group: PodGroup, node: NodeInfo, count: int) -> None:
+    def _update_counts(self, counts: PreFilterState, pod: PodInfo, group: PodGroup, node: NodeInfo, count: int) -> None:
         """Pods of one group on one node. To be of help they must meet all terms; to be in the way, one."""
         new = pod.group
         labels_of = self.namespace_labels
         for term in group.terms.anti_required:
             if term.matches(new, labels_of):
-                notes.existing_anti.count(term, node, count)
-        if matches_all(new.terms.required, group, labels_of):
+                counts.existing_anti.count(term, node, count)
+        if pod_matches_all_affinity_terms(new.terms.required, group, labels_of):
             for term in new.terms.required:
-                notes.affinity.count(term, node, count)
+                counts.affinity.count(term, node, count)
         for term in new.terms.anti_required:
             if term.matches(group, labels_of):
-                notes.anti.count(term, node, count)
+                counts.anti.count(term, node, count)
 
-    def _has_company(self, notes: Notes, pod: PodInfo, labels: Mapping[str, str]) -> bool:
+    def _satisfies_pod_affinity(self, counts: PreFilterState, pod: PodInfo, labels: Mapping[str, str]) -> bool:
         """Whether required affinity holds; the first Pod of a group with affinity to itself may go anywhere."""
         required = pod.group.terms.required
         if any(term.topology_key not in labels for term in required):
             return False
-        if all(notes.affinity.get((term.topology_key, labels[term.topology_key]), 0) > 0 for term in required):
+        if all(counts.affinity.get((term.topology_key, labels[term.topology_key]), 0) > 0 for term in required):
             return True
-        return not notes.affinity and matches_all(required, pod.group, self.namespace_labels)
+        return not counts.affinity and pod_matches_all_affinity_terms(required, pod.group, self.namespace_labels)
 
     # -- Score ----------------------------------------------------------------------------------------
 
     def pre_score(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> Status:
         """SKIP if neither this Pod nor a placed one has preferences that match."""
         snapshot = self.handle.snapshot
-        points = Points()
-        if self.is_content(pod):
+        scores = TopologyScores()
+        if self.can_skip_scoring(pod):
             return SKIP
-        wishes = bool(pod.group.terms.preferred or pod.group.terms.anti_preferred)
-        for node in snapshot.nodes if wishes else snapshot.affine_nodes():
-            for group, count in (node.groups if wishes else node.affine_groups).items():
-                self._give(points, pod, group, node, count)
-        if not points:
+        has_preferred_terms = bool(pod.group.terms.preferred or pod.group.terms.anti_preferred)
+        for node, groups in _relevant_pods(snapshot, has_terms=has_preferred_terms):
+            for group, count in groups.items():
+                self._add_scores(scores, pod, group, node, count)
+        if not scores:
             return SKIP
-        state.write(PRE_SCORE, points)
+        state.write(PRE_SCORE, scores)
         return SUCCESS
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
         """The points of all domains that the node is in."""
         labels = node.known.metadata.labels
-        points: Points = state.read(PRE_SCORE)
-        return sum(given.get(labels[key], 0) for key, given in points.items() if key in labels)
+        scores: TopologyScores = state.read(PRE_SCORE)
+        return sum(by_value.get(labels[key], 0) for key, by_value in scores.items() if key in labels)
 
     def normalize(self, state: CycleState, pod: PodInfo, scores: list[int]) -> list[int]:
         """The lowest becomes 0 and the highest 100; points may be negative."""
@@ -190,28 +189,32 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
         # The order of operations is upstream's: rounding shows.
         return [int(NODE_SCORE_MAX * ((score - lowest) / (highest - lowest))) for score in scores]
 
-    def is_content(self, pod: PodInfo) -> bool:
+    def can_skip_scoring(self, pod: PodInfo) -> bool:
         """Whether the Pod has no preferred terms and `ignorePreferredTermsOfExistingPods` is set."""
-        return self._ignores_others_wishes and not (pod.group.terms.preferred or pod.group.terms.anti_preferred)
+        return self._ignore_existing_preferred_terms and not (
+            pod.group.terms.preferred or pod.group.terms.anti_preferred
+        )
 
-    def _give(self, points: Points, pod: PodInfo, group: PodGroup, node: NodeInfo, count: int) -> None:
+    def _add_scores(self, scores: TopologyScores, pod: PodInfo, group: PodGroup, node: NodeInfo, count: int) -> None:
         """The points that the Pods of one group on one node are worth to the new Pod, and it to them."""
         labels = node.known.metadata.labels
-        for term, weight in self.wishes_between(pod.group, group):
+        for term, weight in self.matching_weighted_terms(pod.group, group):
             value = labels.get(term.topology_key)
             if value is not None:
-                of_key = points.setdefault(term.topology_key, {})
-                of_key[value] = of_key.get(value, 0) + weight * count
+                by_value = scores.setdefault(term.topology_key, {})
+                by_value[value] = by_value.get(value, 0) + weight * count
 
-    def wishes_between(self, new: PodGroup, group: PodGroup) -> list[tuple[AffinityTerm, int]]:
+    def matching_weighted_terms(self, new: PodGroup, group: PodGroup) -> list[tuple[AffinityTerm, int]]:
         """(term, points) for every term of one that means the other."""
         labels_of = self.namespace_labels
-        met = [wish for wish in self.wishes(new.terms, is_placed=False) if wish[0].matches(group, labels_of)]
+        incoming = self.weighted_terms(new.terms, is_placed=False)
+        matching = [(term, weight) for term, weight in incoming if term.matches(group, labels_of)]
         if group.terms is not NO_TERMS:
-            met += [wish for wish in self.wishes(group.terms, is_placed=True) if wish[0].matches(new, labels_of)]
-        return met
+            existing = self.weighted_terms(group.terms, is_placed=True)
+            matching += [(term, weight) for term, weight in existing if term.matches(new, labels_of)]
+        return matching
 
-    def wishes(self, terms: PodTerms, *, is_placed: bool) -> list[tuple[AffinityTerm, int]]:
+    def weighted_terms(self, terms: PodTerms, *, is_placed: bool) -> list[tuple[AffinityTerm, int]]:
         """The terms that give points, with these. A Pod that is placed attracts those that it required."""
         found = [(term, self._hard_weight) for term in terms.required] if is_placed and self._hard_weight else []
         found += [(term, term.weight) for term in terms.preferred]
@@ -238,18 +241,22 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
             return True
         terms = pod.group.terms
 
-        def is_company(other: PodInfo) -> bool:
-            return matches_all(terms.required, other.group, self.namespace_labels)
+        def matches_affinity(other: PodInfo) -> bool:
+            return pod_matches_all_affinity_terms(terms.required, other.group, self.namespace_labels)
 
-        def is_avoided(other: PodInfo) -> bool:
-            return matches_all(terms.anti_required, other.group, self.namespace_labels)
+        def matches_anti_affinity(other: PodInfo) -> bool:
+            return pod_matches_all_affinity_terms(terms.anti_required, other.group, self.namespace_labels)
 
         if old is None:
-            return is_company(new)
+            return matches_affinity(new)
         if new is None:
-            kept_away = old.group.terms.anti_required
-            return is_avoided(old) or any(term.matches(pod.group, self.namespace_labels) for term in kept_away)
-        return (not is_company(old) and is_company(new)) or (is_avoided(old) and not is_avoided(new))
+            existing_terms = old.group.terms.anti_required
+            return matches_anti_affinity(old) or any(
+                term.matches(pod.group, self.namespace_labels) for term in existing_terms
+            )
+        return (not matches_affinity(old) and matches_affinity(new)) or (
+            matches_anti_affinity(old) and not matches_anti_affinity(new)
+        )
 
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
         """The node joined a domain that may hold wanted Pods, or left one that holds Pods to avoid."""
@@ -258,14 +265,14 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
         after = new.metadata.labels
         before: Mapping[str, str] = NO_LABELS if old is None else old.metadata.labels
 
-        def moved(term: AffinityTerm) -> bool:
+        def domain_changed(term: AffinityTerm) -> bool:
             return before.get(term.topology_key) != after.get(term.topology_key)
 
-        if any(term.topology_key in after and moved(term) for term in terms.required):
+        if any(term.topology_key in after and domain_changed(term) for term in terms.required):
             return True
         if old is None:
             return bool(terms.anti_required)
-        return any(term.topology_key in before and moved(term) for term in terms.anti_required)
+        return any(term.topology_key in before and domain_changed(term) for term in terms.anti_required)
 
     @property
     def namespaces_revision(self) -> int:
@@ -278,6 +285,16 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
         return NO_LABELS if stored is None else stored.object["metadata"].get("labels") or NO_LABELS
 
 
-def matches_all(terms: Sequence[AffinityTerm], group: PodGroup, labels_of: NamespaceLabels) -> bool:
+def _relevant_pods(snapshot: Snapshot, *, has_terms: bool) -> list[tuple[NodeInfo, dict[PodGroup, int]]]:
+    """The existing Pods to examine, by node and Pod group.
+
+    If the incoming Pod has no terms, only existing Pods with terms of their own can affect it. Those are usually few.
+    """
+    if has_terms:
+        return [(node, node.groups) for node in snapshot.nodes]
+    return [(node, node.affine_groups) for node in snapshot.affine_nodes()]
+
+
+def pod_matches_all_affinity_terms(terms: Sequence[AffinityTerm], group: PodGroup, labels_of: NamespaceLabels) -> bool:
     """Whether the group meets every term, and there is one."""
     return bool(terms) and all(term.matches(group, labels_of) for term in terms)

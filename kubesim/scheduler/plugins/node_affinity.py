@@ -69,7 +69,7 @@ class NodeAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugin):
         required = added_affinity.required_during_scheduling_ignored_during_execution if added_affinity else None
         preferred = added_affinity.preferred_during_scheduling_ignored_during_execution if added_affinity else ()
         self._added_required = compile_terms(required.node_selector_terms) if required is not None else None
-        self._added_preferred = [(compile_term(wish.preference), wish.weight) for wish in preferred if wish.weight]
+        self._added_preferred = [(compile_term(term.preference), term.weight) for term in preferred if term.weight]
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
         """SKIP without any requirement; else the named nodes, if the terms name any."""
@@ -92,13 +92,13 @@ class NodeAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugin):
         """SKIP without preferences."""
         affinity = pod.pod.spec.affinity
         node_affinity = affinity.node_affinity if affinity else None
-        wishes = node_affinity and node_affinity.preferred_during_scheduling_ignored_during_execution
-        return SUCCESS if wishes or self._added_preferred else SKIP
+        preferred_terms = node_affinity and node_affinity.preferred_during_scheduling_ignored_during_execution
+        return SUCCESS if preferred_terms or self._added_preferred else SKIP
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
         """The weights of the preferred terms that hold."""
-        wishes = [*self._added_preferred, *self.compiled(pod).preferred]
-        return sum(weight for matches, weight in wishes if matches(node.known))
+        preferred_terms = [*self._added_preferred, *self.compiled(pod).preferred]
+        return sum(weight for matches, weight in preferred_terms if matches(node.known))
 
     def events(self) -> Sequence[EventWithHint]:
         """A node with other labels, or a new one."""

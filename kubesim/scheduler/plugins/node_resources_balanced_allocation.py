@@ -39,15 +39,15 @@ class NodeResourcesBalancedAllocation(PreScorePlugin, ScorePlugin):
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
         """75 plus half the change of balance."""
         used = node.requested
-        asked = pod.shape.requests
+        request = pod.shape.requests
         if self._is_default:
             cpu = used.get(CPU, 0)
             memory = used.get(MEMORY, 0)
             before = balance(node, cpu, memory)
-            after = balance(node, cpu + asked.get(CPU, 0), memory + asked.get(MEMORY, 0))
+            after = balance(node, cpu + request.get(CPU, 0), memory + request.get(MEMORY, 0))
         else:
-            uses = [(name, use_with(node, name, asked.get(name, 0))) for name in self.resources]
-            counted = [(used_, capacity, asked.get(name, 0)) for name, (used_, capacity) in uses if capacity]
+            uses = [(name, use_with(node, name, request.get(name, 0))) for name in self.resources]
+            counted = [(used_, capacity, request.get(name, 0)) for name, (used_, capacity) in uses if capacity]
             after = balance_of([used_ / capacity for used_, capacity, _ in counted])
             before = balance_of([(used_ - more) / capacity for used_, capacity, more in counted])
         return (3 * NODE_SCORE_MAX // 2 + after - before) // 2

@@ -36,9 +36,13 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
     node_local = True
 
     def __init__(
-        self, handle: Handle, *, scoring_strategy: ScoringStrategy = DEFAULT_STRATEGY,
-        ignored_resources: Sequence[str] = (), ignored_resource_groups: Sequence[str] = (),
-    ) -> None:  # fmt: skip
+        self,
+        handle: Handle,
+        *,
+        scoring_strategy: ScoringStrategy = DEFAULT_STRATEGY,
+        ignored_resources: Sequence[str] = (),
+        ignored_resource_groups: Sequence[str] = (),
+    ) -> None:
         super().__init__(handle)
         self.strategy = scoring_strategy
         self._score = None if scoring_strategy == DEFAULT_STRATEGY else strategy_scorer(scoring_strategy)
@@ -54,11 +58,13 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
             reasons.append(TOO_MANY_PODS)
         allocatable = node.allocatable
         requested = node.requested
-        for resource, asked in pod.shape.requests.items():
+        for resource, request in pod.shape.requests.items():
             capacity = allocatable.get(resource, 0)
-            if asked and asked > capacity - requested.get(resource, 0) and not self.is_ignored(resource):
+            # Only requests count here. The scheduler never looks at limits or at actual usage.
+            free = capacity - requested.get(resource, 0)
+            if request and request > free and not self.is_ignored(resource):
                 reasons.append(f"Insufficient {resource}")
-                if asked > capacity:
+                if request > capacity:  # The Pod would not fit on the empty node either, so preemption cannot help.
                     code = Code.UNSCHEDULABLE_AND_UNRESOLVABLE
         return Status(code, tuple(reasons)) if reasons else SUCCESS
 
@@ -101,16 +107,20 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
             return True
         before = old.shape.requests
         after = new.shape.requests
-        return any(before.get(name, 0) > after.get(name, 0) for name, asked in pod.shape.requests.items() if asked)
+        return any(before.get(name, 0) > after.get(name, 0) for name, request in pod.shape.requests.items() if request)
 
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
         """The node, were it empty, would do, and it offers more of something wanted than before."""
         assert isinstance(new, Node)
-        offered = amounts(new.status.allocatable)
-        wanted = {name: asked for name, asked in pod.shape.requests.items() if asked and not self.is_ignored(name)}
-        if offered.get(PODS_RESOURCE, 0) < 1 or any(asked > offered.get(name, 0) for name, asked in wanted.items()):
+        allocatable = amounts(new.status.allocatable)
+        requests = {
+            name: request for name, request in pod.shape.requests.items() if request and not self.is_ignored(name)
+        }
+        if allocatable.get(PODS_RESOURCE, 0) < 1 or any(
+            request > allocatable.get(name, 0) for name, request in requests.items()
+        ):
             return False
         if old is None:
             return True
         before = amounts(old.status.allocatable)
-        return any(offered.get(name, 0) > before.get(name, 0) for name in (*wanted, PODS_RESOURCE))
+        return any(allocatable.get(name, 0) > before.get(name, 0) for name in (*requests, PODS_RESOURCE))

@@ -29,7 +29,7 @@ class NodeUnschedulable(FilterPlugin):
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """SUCCESS unless the node is cordoned and the Pod does not bear that."""
-        return SUCCESS if _is_open(pod, node.known) else UNSCHEDULABLE
+        return SUCCESS if _is_schedulable(pod, node.known) else UNSCHEDULABLE
 
     def events(self) -> Sequence[EventWithHint]:
         """A new node, an uncordoned one, or a toleration added to the Pod."""
@@ -42,7 +42,7 @@ class NodeUnschedulable(FilterPlugin):
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
         """The node is open to the Pod now and was not before."""
         assert isinstance(new, Node)
-        return _is_open(pod, new) and (old is None or not _is_open(pod, old))
+        return _is_schedulable(pod, new) and (old is None or not _is_schedulable(pod, old))
 
     def is_schedulable_after_toleration(self, pod: PodInfo, old: Any, new: Any) -> bool:
         """The Pod itself bears a cordon now."""
@@ -53,5 +53,5 @@ class NodeUnschedulable(FilterPlugin):
         )
 
 
-def _is_open(pod: PodInfo, node: Node) -> bool:
+def _is_schedulable(pod: PodInfo, node: Node) -> bool:
     return not node.spec.unschedulable or tolerates_any(pod.pod.spec.tolerations, UNSCHEDULABLE_TAINT)

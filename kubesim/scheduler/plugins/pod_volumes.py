@@ -36,6 +36,6 @@ def disk_of(volume: Volume) -> dict[str, Any] | None:
     return volume.gce_persistent_disk or volume.aws_elastic_block_store or volume.iscsi or volume.rbd
 
 
-def is_particular(pod: PodInfo) -> bool:
+def has_restricted_volumes(pod: PodInfo) -> bool:
     """Whether the Pod has volumes that placement depends on, which are not part of its shape."""
     return any(volume.persistent_volume_claim or volume.ephemeral or disk_of(volume) for volume in pod.pod.spec.volumes)

@@ -42,19 +42,19 @@ def strategy_scorer(strategy: ScoringStrategy) -> Callable[[PodShape, NodeInfo],
     names = tuple(name for name, _ in strategy.resources)
     weights = tuple(weight for _, weight in strategy.resources)
 
-    def of_line(shape: PodShape, node: NodeInfo) -> int:
+    def score_by_ratio(shape: PodShape, node: NodeInfo) -> int:
         return ratio_score(list(non_zero_use(shape, node, names)), weights, strategy.shape)
 
-    def of_share(shape: PodShape, node: NodeInfo) -> int:
-        total = of_weights = 0
+    def score_by_share(shape: PodShape, node: NodeInfo) -> int:
+        total = weight_sum = 0
         for (requested, capacity), weight in zip(non_zero_use(shape, node, names), weights, strict=True):
             if capacity:
-                total += weight * one_resource(requested, capacity)
-                of_weights += weight
-        return total // of_weights if of_weights else 0
+                total += weight * score_resource(requested, capacity)
+                weight_sum += weight
+        return total // weight_sum if weight_sum else 0
 
-    one_resource = most_requested if strategy.type == MOST_ALLOCATED else least_requested
-    return of_line if strategy.type == REQUESTED_TO_CAPACITY_RATIO else of_share
+    score_resource = most_requested if strategy.type == MOST_ALLOCATED else least_requested
+    return score_by_ratio if strategy.type == REQUESTED_TO_CAPACITY_RATIO else score_by_share
 
 
 def non_zero_use(shape: PodShape, node: NodeInfo, names: Sequence[str]) -> Iterator[Used]:
@@ -68,12 +68,12 @@ def non_zero_use(shape: PodShape, node: NodeInfo, names: Sequence[str]) -> Itera
             yield use_with(node, name, shape.requests.get(name, 0))
 
 
-def use_with(node: NodeInfo, name: str, asked: int) -> Used:
+def use_with(node: NodeInfo, name: str, request: int) -> Used:
     """What would be used of one resource, as it was asked for."""
     capacity = node.allocatable.get(name, 0)
-    if not capacity or (not asked and name not in NATIVE):
+    if not capacity or (not request and name not in NATIVE):
         return 0, 0
-    return node.requested.get(name, 0) + asked, capacity
+    return node.requested.get(name, 0) + request, capacity
 
 
 def least_requested(requested: int, capacity: int) -> int:
@@ -88,19 +88,19 @@ def most_requested(requested: int, capacity: int) -> int:
 
 def ratio_score(uses: Sequence[Used], weights: Sequence[int], shape: Sequence[tuple[int, int]]) -> int:
     """The weighted mean of the line's values; a resource of value 0 has no say at all."""
-    total = of_weights = 0
+    total = weight_sum = 0
     for (requested, capacity), weight in zip(uses, weights, strict=True):
         if capacity:
             utilization = 100 if requested > capacity else requested * 100 // capacity
-            score = on_line(shape, utilization)
+            score = interpolate_score(shape, utilization)
             if score > 0:
                 total += score * weight
-                of_weights += weight
+                weight_sum += weight
     # Rounded half up; both are positive, so that whole numbers do.
-    return (2 * total + of_weights) // (2 * of_weights) if of_weights else 0
+    return (2 * total + weight_sum) // (2 * weight_sum) if weight_sum else 0
 
 
-def on_line(shape: Sequence[tuple[int, int]], utilization: int) -> int:
+def interpolate_score(shape: Sequence[tuple[int, int]], utilization: int) -> int:
     """The value of the line through the points, level before the first and after the last; scores become percents."""
     percent = NODE_SCORE_MAX // SHAPE_SCORE_MAX
     before: tuple[int, int] | None = None

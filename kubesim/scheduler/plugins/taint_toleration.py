@@ -15,7 +15,12 @@ from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import FilterPlugin, Scale, ScorePlugin
 from kubesim.scheduler.framework.status import SUCCESS, Status, unresolvable
 from kubesim.scheduler.node_info import NodeInfo
-from kubesim.scheduler.plugins.taints import PREFER_NO_SCHEDULE, keeps_out, tolerates_any, untolerated
+from kubesim.scheduler.plugins.taints import (
+    PREFER_NO_SCHEDULE,
+    find_matching_untolerated_taint,
+    is_hard_effect,
+    tolerates_any,
+)
 from kubesim.scheduler.pod_info import PodInfo
 
 UNTOLERATED = unresolvable("node(s) had untolerated taint(s)")
@@ -33,7 +38,11 @@ class TaintToleration(FilterPlugin, ScorePlugin):
         taints = node.known.spec.taints
         if not taints:
             return SUCCESS
-        return SUCCESS if untolerated(taints, pod.pod.spec.tolerations, keeps_out) is None else UNTOLERATED
+        return (
+            SUCCESS
+            if find_matching_untolerated_taint(taints, pod.pod.spec.tolerations, is_hard_effect) is None
+            else UNTOLERATED
+        )
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
         """How many soft taints the Pod does not bear."""
@@ -62,4 +71,4 @@ class TaintToleration(FilterPlugin, ScorePlugin):
 
 
 def _is_tolerated(pod: PodInfo, node: Node) -> bool:
-    return untolerated(node.spec.taints, pod.pod.spec.tolerations, keeps_out) is None
+    return find_matching_untolerated_taint(node.spec.taints, pod.pod.spec.tolerations, is_hard_effect) is None

@@ -32,7 +32,7 @@ def tolerates_any(tolerations: Iterable[Toleration], taint: Taint) -> bool:
     return any(tolerates(toleration, taint) for toleration in tolerations)
 
 
-def untolerated(
+def find_matching_untolerated_taint(
     taints: Iterable[Taint], tolerations: Iterable[Toleration], effects: Callable[[str], bool]
 ) -> Taint | None:
     """The first taint with one of `effects` that no toleration bears."""
@@ -42,6 +42,6 @@ def untolerated(
     return None
 
 
-def keeps_out(effect: str) -> bool:
+def is_hard_effect(effect: str) -> bool:
     """Whether a taint of this effect keeps new Pods away."""
     return effect in (NO_SCHEDULE, NO_EXECUTE)

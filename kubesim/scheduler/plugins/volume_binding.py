@@ -69,7 +69,7 @@ class Plan(msgspec.Struct, frozen=True):
     reason: str = ""
 
 
-class Notes(msgspec.Struct):
+class PreFilterState(msgspec.Struct):
     """The Pod's claims, and what Filter planned for each node."""
 
     bound: tuple[Stored, ...]
@@ -104,43 +104,46 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         waiting = []
         for one in mounted:
             claim = self._claims.get(f"{pod.namespace}/{one.name}")
-            if (problem := _problem(pod, one, claim)) is not None:
+            if (problem := _check_claim(pod, one, claim)) is not None:
                 return ALL_NODES, problem
             assert claim is not None, "a claim that is not there is a problem"
             if is_bound(claim):
                 bound.append(claim)
-            elif self._waits(claim) and not claim.object["spec"].get("volumeName"):
+            elif self._is_delay_binding_mode(claim) and not claim.object["spec"].get("volumeName"):
                 waiting.append(claim)
             else:
                 return ALL_NODES, UNBOUND
         # The smallest first, so that it does not take a volume that only it could leave to others.
         waiting.sort(key=lambda claim: wanted_size(claim.object))
-        state.write(self.name, Notes(tuple(bound), tuple((claim, self._matches(claim)) for claim in waiting)))
+        state.write(
+            self.name,
+            PreFilterState(tuple(bound), tuple((claim, self._find_matching_volumes(claim)) for claim in waiting)),
+        )
         return ALL_NODES, SUCCESS
 
-    def _matches(self, claim: Stored) -> Sequence[Stored]:
+    def _find_matching_volumes(self, claim: Stored) -> Sequence[Stored]:
         """The volumes that suit a claim and are not reserved for another, the best first."""
         free = [one for one in self._volumes.open_to(claim) if self._reserved.get(one.name, claim.key) == claim.key]
         return matches(claim.object, free)
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """SUCCESS when all volumes can be reached from the node, or provisioned for it."""
-        notes: Notes = state.read(self.name)
+        data: PreFilterState = state.read(self.name)
         reasons = []
-        volumes = [self._volumes.get(claim.object["spec"]["volumeName"]) for claim in notes.bound]
+        volumes = [self._volumes.get(claim.object["spec"]["volumeName"]) for claim in data.bound]
         wrong = next((volume for volume in volumes if volume is None or not reaches(volume, node.known)), SUCCESS)
         if isinstance(wrong, Stored):
             reasons.append(NODE_CONFLICT)
-        plan = self._plan(notes.waiting, node.known)
+        plan = self._find_pod_volumes(data.waiting, node.known)
         if plan.reason:
             reasons.append(plan.reason)
         else:
-            notes.plans[node.name] = plan
+            data.plans[node.name] = plan
         if wrong is None:
             reasons.append(NO_SUCH_VOLUME)
         return unresolvable(*reasons) if reasons else SUCCESS
 
-    def _plan(self, waiting: Sequence[tuple[Stored, Sequence[Stored]]], node: Node) -> Plan:
+    def _find_pod_volumes(self, waiting: Sequence[tuple[Stored, Sequence[Stored]]], node: Node) -> Plan:
         """How all claims could be bound, or why one could not."""
         static: list[tuple[Stored, Stored]] = []
         provisioned = []
@@ -158,7 +161,7 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         for claim in provisioned:
             if not self._can_provision(claim, node):
                 return Plan(reason=BIND_CONFLICT)
-            if not self._has_capacity(claim, node):
+            if not self._has_enough_capacity(claim, node):
                 return Plan(reason=NOT_ENOUGH_SPACE)
         return Plan(tuple(static), tuple(provisioned))
 
@@ -173,7 +176,7 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
             for term in topologies
         )
 
-    def _has_capacity(self, claim: Stored, node: Node) -> bool:
+    def _has_enough_capacity(self, claim: Stored, node: Node) -> bool:
         """Whether the driver's reported capacity for the node's topology suffices for the claim."""
         class_ = self._classes.get(class_of(claim.object))
         driver = self._drivers.get(class_.object.get("provisioner", "")) if class_ is not None else None
@@ -218,7 +221,7 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         except (ApiError, TransportError) as error:
             return failed(str(error))
         for _ in range(self._timeout_seconds // POLL_SECONDS):
-            problem, is_done = self._progress(pod, plan, node)
+            problem, is_done = self._check_bindings(pod, plan, node)
             if problem:
                 return failed(f"binding volumes: {problem}")
             if is_done:
@@ -227,7 +230,7 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
             await asyncio.sleep(POLL_SECONDS)
         return TIMED_OUT
 
-    def _progress(self, pod: PodInfo, plan: Plan, node: str) -> tuple[str, bool]:
+    def _check_bindings(self, pod: PodInfo, plan: Plan, node: str) -> tuple[str, bool]:
         """(why the binding has to be given up, whether all claims are bound)."""
         if plan.static or plan.provisioned:
             find_pod = self.handle.find_pod
@@ -236,24 +239,24 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
                 return f'pod does not exist any more: pod "{pod.name}" not found', False
         claims = []
         for claim, volume in plan.static:
-            there = self._claims.get(claim.key)
+            current = self._claims.get(claim.key)
             known = self._volumes.get(volume.name)
-            if there is None or known is None:
-                missing = f'"{claim.key}"' if there is None else f'"{volume.name}"'
+            if current is None or known is None:
+                missing = f'"{claim.key}"' if current is None else f'"{volume.name}"'
                 return f"failed to check binding: could not find {missing}", False
-            claims.append(there)
+            claims.append(current)
         for claim in plan.provisioned:
-            there = self._claims.get(claim.key)
-            if there is None:
+            current = self._claims.get(claim.key)
+            if current is None:
                 return f'failed to check provisioning pvc: could not find v1.PersistentVolumeClaim "{claim.key}"', False
-            if there.revision > claim.revision and _annotation(there, SELECTED_NODE) != node:
+            if current.revision > claim.revision and _annotation(current, SELECTED_NODE) != node:
                 return f'provisioning failed for PVC "{claim.name}"', False
-            claims.append(there)
+            claims.append(current)
         return "", all(is_bound(claim) for claim in claims)
 
     def _planned(self, state: CycleState, node: str) -> Plan:
-        notes = state.read(self.name)
-        return notes.plans.get(node, Plan()) if isinstance(notes, Notes) else Plan()
+        data = state.read(self.name)
+        return data.plans.get(node, Plan()) if isinstance(data, PreFilterState) else Plan()
 
     # -- the queue ------------------------------------------------------------------------------------
 
@@ -283,8 +286,8 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         assert isinstance(new, Stored)
 
         def limit(stored: Stored) -> int | None:
-            told = stored.object.get("maximumVolumeSize") or stored.object.get("capacity")
-            return None if told is None else size({"storage": told})
+            reported = stored.object.get("maximumVolumeSize") or stored.object.get("capacity")
+            return None if reported is None else size({"storage": reported})
 
         if old is None:
             return True
@@ -297,7 +300,7 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         assert isinstance(new, Stored)
         return new.namespace == pod.namespace and any(one.name == new.name for one in claims_of(pod))
 
-    def _waits(self, claim: Stored) -> bool:
+    def _is_delay_binding_mode(self, claim: Stored) -> bool:
         class_name = class_of(claim.object)
         class_ = self._classes.get(class_name) if class_name else None
         return class_ is not None and class_.object.get("volumeBindingMode") == "WaitForFirstConsumer"
@@ -310,10 +313,10 @@ def is_bound(claim: Stored) -> bool:
 
 def reaches(volume: Stored, node: Node) -> bool:
     """Whether the volume can be used on the node."""
-    return volume.derived(_reach)(node)
+    return volume.derived(_node_affinity_predicate)(node)
 
 
-def _reach(volume: Stored) -> NodePredicate:
+def _node_affinity_predicate(volume: Stored) -> NodePredicate:
     affinity = volume.view(PersistentVolume).spec.node_affinity
     required = affinity.required if affinity else None
     return compile_terms(required.node_selector_terms) if required else lambda _: True
@@ -337,7 +340,7 @@ def _claimed_by(claim: Stored) -> dict[str, Any]:
     return {"metadata": {"annotations": {BOUND_BY_CONTROLLER: "yes"}}, "spec": {"claimRef": reference}}
 
 
-def _problem(pod: PodInfo, mounted: MountedClaim, claim: Stored | None) -> Status | None:
+def _check_claim(pod: PodInfo, mounted: MountedClaim, claim: Stored | None) -> Status | None:
     """Why the Pod cannot be placed anywhere."""
     name = mounted.name
     if claim is None:

@@ -29,16 +29,16 @@ CLAIM_CONFLICT = unschedulable(
 READ_WRITE_ONCE_POD = "ReadWriteOncePod"
 
 
-class Notes:
+class PreFilterState:
     """The Pod's ReadWriteOncePod claims, and how many other Pods use them."""
 
     def __init__(self, claims: frozenset[str], users: int) -> None:
         self.claims = claims
         self.users = users
 
-    def clone(self) -> Notes:
+    def clone(self) -> PreFilterState:
         """A copy to try changes on."""
-        return Notes(self.claims, self.users)
+        return PreFilterState(self.claims, self.users)
 
 
 class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
@@ -68,7 +68,7 @@ class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
             users = sum(uses(other, pod.namespace, names) for node in snapshot.nodes for other in node.pods.values())
         if not users and not any(disk_of(volume) for volume in pod.pod.spec.volumes):
             return ALL_NODES, SKIP
-        state.write(self.name, Notes(names, users))
+        state.write(self.name, PreFilterState(names, users))
         return ALL_NODES, SUCCESS
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
@@ -78,18 +78,18 @@ class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
                 conflict(volume, other) for there in node.pods.values() for other in there.pod.spec.volumes
             ):
                 return DISK_CONFLICT
-        notes: Notes = state.read(self.name)
-        return CLAIM_CONFLICT if notes.users > 0 else SUCCESS
+        data: PreFilterState = state.read(self.name)
+        return CLAIM_CONFLICT if data.users > 0 else SUCCESS
 
     def add_pod(self, state: CycleState, pod: PodInfo, added: PodInfo, node: NodeInfo) -> None:
         """What if `added` were on `node`, too?"""
-        notes: Notes = state.read(self.name)
-        notes.users += uses(added, pod.namespace, notes.claims)
+        data: PreFilterState = state.read(self.name)
+        data.users += uses(added, pod.namespace, data.claims)
 
     def remove_pod(self, state: CycleState, pod: PodInfo, removed: PodInfo, node: NodeInfo) -> None:
         """What if `removed` were not on `node`?"""
-        notes: Notes = state.read(self.name)
-        notes.users -= uses(removed, pod.namespace, notes.claims)
+        data: PreFilterState = state.read(self.name)
+        data.users -= uses(removed, pod.namespace, data.claims)
 
     def events(self) -> Sequence[EventWithHint]:
         """A Pod with the same disk or claim left, a node was added, a claim came."""
@@ -123,17 +123,17 @@ def uses(pod: PodInfo, namespace: str, claims: frozenset[str]) -> int:
 def conflict(one: Volume, other: Volume) -> bool:
     """Whether the two volumes are one disk that cannot be shared."""
     if (gce := one.gce_persistent_disk) and (there := other.gce_persistent_disk):
-        return bool(gce.get("pdName") == there.get("pdName")) and not _only_read(gce, there)
+        return bool(gce.get("pdName") == there.get("pdName")) and not _both_read_only(gce, there)
     if (ebs := one.aws_elastic_block_store) and (there := other.aws_elastic_block_store):
         return bool(ebs.get("volumeID") == there.get("volumeID"))
     if (iscsi := one.iscsi) and (there := other.iscsi):
-        return bool(iscsi.get("iqn") == there.get("iqn")) and not _only_read(iscsi, there)
+        return bool(iscsi.get("iqn") == there.get("iqn")) and not _both_read_only(iscsi, there)
     if (rbd := one.rbd) and (there := other.rbd):
         shares_monitor = bool(set(rbd.get("monitors") or ()) & set(there.get("monitors") or ()))
         is_same = (rbd.get("pool", "rbd"), rbd.get("image")) == (there.get("pool", "rbd"), there.get("image"))
-        return shares_monitor and is_same and not _only_read(rbd, there)
+        return shares_monitor and is_same and not _both_read_only(rbd, there)
     return False
 
 
-def _only_read(one: dict[str, Any], other: dict[str, Any]) -> bool:
+def _both_read_only(one: dict[str, Any], other: dict[str, Any]) -> bool:
     return bool(one.get("readOnly") and other.get("readOnly"))

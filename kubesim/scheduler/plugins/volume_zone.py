@@ -30,7 +30,7 @@ LABELS = {
     ZONE: ZONE,
     REGION: REGION,
 }
-Places = list[tuple[str, frozenset[str]]]
+Topologies = list[tuple[str, frozenset[str]]]
 
 
 class VolumeZone(PreFilterPlugin, FilterPlugin):
@@ -47,22 +47,22 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
         """SKIP unless a volume says where it is."""
-        places: Places = []
+        topologies: Topologies = []
         for claim in claims_of(pod):
-            if not claim.is_ephemeral and (problem := self._add_places(places, pod, claim.name)) is not None:
+            if not claim.is_ephemeral and (problem := self._add_topologies(topologies, pod, claim.name)) is not None:
                 return ALL_NODES, problem
-        if not places:
+        if not topologies:
             return ALL_NODES, SKIP
-        state.write(self.name, places)
+        state.write(self.name, topologies)
         return ALL_NODES, SUCCESS
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """SUCCESS when the node has the volumes' zone and region labels, or none of these labels."""
         labels = {LABELS.get(key, key): value for key, value in node.known.metadata.labels.items()}
-        places: Places = state.read(self.name)
+        topologies: Topologies = state.read(self.name)
         if not any(key in labels for key in LABELS.values()):
             return SUCCESS
-        return SUCCESS if all(labels.get(key) in values for key, values in places) else CONFLICT
+        return SUCCESS if all(labels.get(key) in values for key, values in topologies) else CONFLICT
 
     def events(self) -> Sequence[EventWithHint]:
         """A claim was bound, a volume or a class came, a node came or moved."""
@@ -88,7 +88,7 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
         assert isinstance(new, Stored)
         return bool(new.object.get("volumeBindingMode") == "WaitForFirstConsumer")
 
-    def _add_places(self, places: Places, pod: PodInfo, name: str) -> Status | None:
+    def _add_topologies(self, topologies: Topologies, pod: PodInfo, name: str) -> Status | None:
         claim = self._claims.get(f"{pod.namespace}/{name}")
         if claim is None:
             return unresolvable(f'persistentvolumeclaim "{name}" not found')
@@ -100,7 +100,7 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
             return unresolvable(f'persistentvolume "{volume_name}" not found')
         for key, value in (volume.object["metadata"].get("labels") or {}).items():
             if key in LABELS:
-                places.append((LABELS[key], frozenset(value.split("__"))))
+                topologies.append((LABELS[key], frozenset(value.split("__"))))
         return None
 
     def _why_unbound(self, class_name: str) -> Status | None:

@@ -27,9 +27,15 @@ class PreemptionExecutor:
     """Carries out what was decided. `activate` puts a Pod whose preemption failed back into the active queue."""
 
     def __init__(
-        self, sim: Simulation, client: Client, *, preempting: Preempting, nominator: Nominator,
-        recorder_of: Callable[[PodInfo], EventRecorder], activate: Callable[[str], None],
-    ) -> None:  # fmt: skip
+        self,
+        sim: Simulation,
+        client: Client,
+        *,
+        preempting: Preempting,
+        nominator: Nominator,
+        recorder_of: Callable[[PodInfo], EventRecorder],
+        activate: Callable[[str], None],
+    ) -> None:
         self._sim = sim
         self._client = client
         self._preempting = preempting
@@ -43,14 +49,14 @@ class PreemptionExecutor:
         if not victims:
             return None
         self._preempting.begin(pod.uid)
-        return lambda: self._run(pod, preemption.node, victims)
+        return lambda: self._prepare_candidate(pod, preemption.node, victims)
 
-    async def _run(self, pod: PodInfo, node: str, victims: Sequence[PodInfo]) -> None:
-        succeeded = await self._clear_promises(pod, node)
+    async def _prepare_candidate(self, pod: PodInfo, node: str, victims: Sequence[PodInfo]) -> None:
+        succeeded = await self._clear_nominated_node_names(pod, node)
         try:
             if await self._preempt_all(pod, node, victims[:-1]):
                 self._preempting.wait_for(pod.uid, victims[-1].key)
-                succeeded = await self._preempt(pod, node, victims[-1]) and succeeded
+                succeeded = await self._preempt_pod(pod, node, victims[-1]) and succeeded
             else:
                 succeeded = False
         finally:
@@ -58,21 +64,21 @@ class PreemptionExecutor:
         if not succeeded:
             self._activate(pod.uid)
 
-    async def _clear_promises(self, pod: PodInfo, node: str) -> bool:
+    async def _clear_nominated_node_names(self, pod: PodInfo, node: str) -> bool:
         """Clears nominations of lower priority to the node: those Pods may no longer fit there."""
         succeeded = True
-        for rival in self._nominator.on(node):
-            if rival.priority < pod.priority and rival.promised_node:
+        for other in self._nominator.nominated_pods_for_node(node):
+            if other.priority < pod.priority and other.nominated_node_name:
                 patch = {"status": {"nominatedNodeName": None}}
-                succeeded = await self._patch(rival, patch) and succeeded
+                succeeded = await self._patch(other, patch) and succeeded
         return succeeded
 
     async def _preempt_all(self, pod: PodInfo, node: str, victims: Sequence[PodInfo]) -> bool:
         async with Tasks("preemption") as tasks:
-            asked = [tasks.spawn(self._preempt(pod, node, victim), victim.key) for victim in victims]
-            return all([await each for each in asked])
+            evictions = [tasks.spawn(self._preempt_pod(pod, node, victim), victim.key) for victim in victims]
+            return all([await each for each in evictions])
 
-    async def _preempt(self, pod: PodInfo, node: str, victim: PodInfo) -> bool:
+    async def _preempt_pod(self, pod: PodInfo, node: str, victim: PodInfo) -> bool:
         """Evicts one victim: condition, deletion, event. A victim that is already gone is no error."""
         patch = disruption_patch(victim, profile_of(pod.pod), self._sim.clock.timestamp())
         try:

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from kubesim.scheduler.change_log import ChangeLog
 from kubesim.scheduler.pod_info import PodInfo
-from kubesim.scheduler.snapshot import ChangeLog
 
 LOG_MAX = 4096
 
@@ -18,14 +18,14 @@ LOG_MAX = 4096
 class Nominator:
     """Nominated Pods by node. An empty one costs nothing to ask.
 
-    `wary` are those that keep others away by required anti-affinity.
+    `with_anti_affinity` are those that keep others away by required anti-affinity.
     """
 
     def __init__(self) -> None:
         self.by_node: dict[str, dict[str, PodInfo]] = {}  # Node → uid → Pod.
-        self.wary: dict[str, PodInfo] = {}
+        self.with_anti_affinity: dict[str, PodInfo] = {}
         self._node_of: dict[str, str] = {}
-        self._on: dict[str, tuple[PodInfo, ...]] = {}  # `by_node` as it is handed out.
+        self._tuples_by_node: dict[str, tuple[PodInfo, ...]] = {}  # `by_node` as it is handed out.
         self.changes = ChangeLog[str](LOG_MAX)  # Nodes whose nominated Pods changed.
 
     def __len__(self) -> int:
@@ -42,18 +42,18 @@ class Nominator:
             self._node_of[pod.uid] = node
             self.by_node.setdefault(node, {})[pod.uid] = pod
             if pod.group.terms.anti_required:
-                self.wary[pod.uid] = pod
-            self._note(node)
+                self.with_anti_affinity[pod.uid] = pod
+            self._record_change(node)
 
-    def read(self, pod: PodInfo) -> None:
+    def add_from_status(self, pod: PodInfo) -> None:
         """The informer shows the Pod for the first time: what its status says holds."""
-        if self._node_of or pod.promised_node:
-            self.nominate(pod, pod.promised_node)
+        if self._node_of or pod.nominated_node_name:
+            self.nominate(pod, pod.nominated_node_name)
 
     def update(self, old: PodInfo, new: PodInfo) -> None:
         """The Pod changed. Keeps a nomination that its status does not show yet, because the patch is under way."""
-        node = new.promised_node
-        if not node and not old.promised_node:
+        node = new.nominated_node_name
+        if not node and not old.nominated_node_name:
             node = self.node_of(new.uid)
         if node or new.uid in self._node_of:
             self.nominate(new, node)
@@ -66,23 +66,23 @@ class Nominator:
             del pods[uid]
             if not pods:
                 del self.by_node[node]
-            self.wary.pop(uid, None)
-            self._note(node)
+            self.with_anti_affinity.pop(uid, None)
+            self._record_change(node)
 
-    def on(self, node: str) -> Sequence[PodInfo]:
+    def nominated_pods_for_node(self, node: str) -> Sequence[PodInfo]:
         """The Pods nominated to `node`: the same tuple until that changes."""
-        return self._on.get(node, ())
+        return self._tuples_by_node.get(node, ())
 
-    def rivals(self, pod: PodInfo, node: str) -> list[PodInfo]:
+    def competing_pods(self, pod: PodInfo, node: str) -> list[PodInfo]:
         """Nominated Pods on `node` that go before `pod`: those of its priority or above."""
         pods = self.by_node.get(node)
         if not pods:
             return []
         return [other for other in pods.values() if other.priority >= pod.priority and other.uid != pod.uid]
 
-    def _note(self, node: str) -> None:
+    def _record_change(self, node: str) -> None:
         if pods := self.by_node.get(node):
-            self._on[node] = tuple(pods.values())
+            self._tuples_by_node[node] = tuple(pods.values())
         else:
-            self._on.pop(node, None)
+            self._tuples_by_node.pop(node, None)
         self.changes.append(node)

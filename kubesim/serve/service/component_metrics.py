@@ -19,7 +19,7 @@ from kubesim.cluster import SimCluster
 from kubesim.controllers import ControllerManager
 from kubesim.scheduler import Scheduler
 from kubesim.scheduler.attempt_recorder import EVENT
-from kubesim.scheduler.queue.scheduling_queue import Place
+from kubesim.scheduler.queue.queued_pod import Place
 from kubesim.sim import Record
 
 PROFILE = "default-scheduler"

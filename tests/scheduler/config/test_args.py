@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from kubesim.scheduler.config.checks import ConfigurationError
 from kubesim.scheduler.config.file import parse_configuration
+from kubesim.scheduler.config.problems import ConfigurationError
 
 ARGS = "profiles[0].pluginConfig[0].args"
 

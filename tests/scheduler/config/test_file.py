@@ -45,7 +45,7 @@ def test_an_empty_configuration_is_the_default_one() -> None:
     of_file, default = framework(profile()), framework(Profile())
     assert [plugin.name for plugin in of_file.filters] == [plugin.name for plugin in default.filters]
     assert [(s.plugin.name, s.weight) for s in of_file.scores] == [(s.plugin.name, s.weight) for s in default.scores]
-    assert not of_file.is_trimmed
+    assert not of_file.has_custom_points
 
 
 def test_a_file_as_kubeadm_users_write_it(tmp_path: Path) -> None:
@@ -80,8 +80,8 @@ profiles:
     packer = framework(read.profiles[1])
     assert (packer.scores[0].plugin.name, packer.scores[0].weight) == ("ImageLocality", 5)
     assert "NodeResourcesBalancedAllocation" not in [each.plugin.name for each in packer.scores]
-    assert packer.post_filters[-1].candidates_wanted(1000) == 100  # type: ignore[attr-defined]
-    assert packer.post_filters[-1].candidates_wanted(50) == 7  # type: ignore[attr-defined]
+    assert packer.post_filters[-1].calculate_num_candidates(1000) == 100  # type: ignore[attr-defined]
+    assert packer.post_filters[-1].calculate_num_candidates(50) == 7  # type: ignore[attr-defined]
 
 
 def test_a_profile_may_ask_for_the_share_that_fits_the_size() -> None:
@@ -94,7 +94,7 @@ def test_a_star_disables_what_multi_point_would_enable() -> None:
     """Teaches: one point can be written anew from nothing."""
     scores = framework(profile("{score: {disabled: [{name: '*'}], enabled: [{name: NodeAffinity}]}}")).scores
     assert [(each.plugin.name, each.weight) for each in scores] == [("NodeAffinity", 1)]
-    assert framework(profile("{score: {disabled: [{name: NodeAffinity}]}}")).is_trimmed  # Columns stand aside.
+    assert framework(profile("{score: {disabled: [{name: NodeAffinity}]}}")).has_custom_points  # Columns stand aside.
 
 
 def test_multi_point_weighs_and_disables_at_all_points() -> None:
@@ -192,7 +192,7 @@ def test_a_plugin_of_ones_own_is_named_by_its_place(tmp_path: Path) -> None:
         ("none.py:FewestPods", "cannot be loaded"),
         ("no.such.module:X", "cannot be loaded"),
         ("own.py:Nameless", "has no name"),
-        ("os:getcwd", "is no plugin"),
+        ("os:getcwd", "is not a plugin"),
     ],
 )
 def test_a_plugin_that_is_none_is_refused(tmp_path: Path, name: str, why: str) -> None:

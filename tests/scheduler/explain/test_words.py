@@ -9,7 +9,7 @@ import pytest
 
 from kubesim.api.stored import Stored
 from kubesim.scheduler.explain import explain
-from kubesim.scheduler.explain.words import distinguishable, shown
+from kubesim.scheduler.explain.rejections import format_amount, format_amount_pair
 
 Make = Callable[..., Stored]
 HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
@@ -36,18 +36,23 @@ def test_resources_are_told_in_numbers(world: Any, node: Make, pod: Make) -> Non
     )
     asks = pod("new", requests={"cpu": "500m", "memory": "512Mi", "example.com/gpu": "1"})
     assert words(one, asks) == {
-        "full": "it has 300m cpu left, the Pod asks for 500m; it has no example.com/gpu, the Pod asks for 1",
-        "tiny": "it has 250m cpu even when empty, the Pod asks for 500m; it has no example.com/gpu, the Pod asks for 1",
-        "plain": "it has 1 Pod and may have no more than 1; it has 324Mi memory left, the Pod asks for 512Mi; "
-        "it has no example.com/gpu, the Pod asks for 1",
+        "full": "it has 300m cpu left, the Pod requests 500m; it has no example.com/gpu, the Pod requests 1",
+        "tiny": "it has only 250m allocatable cpu, the Pod requests 500m; "
+        "it has no example.com/gpu, the Pod requests 1",
+        "plain": "it has 1 Pod and allows at most 1; it has 324Mi memory left, the Pod requests 512Mi; "
+        "it has no example.com/gpu, the Pod requests 1",
     }
 
 
 def test_amounts_are_rounded_unless_they_would_look_alike() -> None:
     """Teaches: 7.6Gi reads well, but not where the other one is 7.6Gi, too."""
-    assert shown("memory", 8013316 * 1024) == "7.6Gi"
-    assert distinguishable("memory", 8013316 * 1024, 8013320 * 1024) == ("8013316Ki", "8013320Ki")
-    assert (shown("cpu", 2000), shown("memory", 1000), shown("hugepages-2Mi", 4 << 20)) == ("2", "1k", "4Mi")
+    assert format_amount("memory", 8013316 * 1024) == "7.6Gi"
+    assert format_amount_pair("memory", 8013316 * 1024, 8013320 * 1024) == ("8013316Ki", "8013320Ki")
+    assert (format_amount("cpu", 2000), format_amount("memory", 1000), format_amount("hugepages-2Mi", 4 << 20)) == (
+        "2",
+        "1k",
+        "4Mi",
+    )
 
 
 def test_taints_cordons_names_and_ports_are_named(world: Any, node: Make, pod: Make) -> None:
@@ -62,16 +67,16 @@ def test_taints_cordons_names_and_ports_are_named(world: Any, node: Make, pod: M
         "dear": "it has the taint gpu=a100:NoSchedule, which the Pod does not tolerate",
         "both": "it has the taints gpu=a100:NoSchedule and spot:NoExecute, which the Pod does not tolerate",
         "shut": "it is cordoned (spec.unschedulable), and the Pod does not tolerate that",
-        "busy": "the Pod wants host port 8080/TCP, which default/web has",
+        "busy": "the Pod needs host port 8080/TCP, which is used by default/web",
     }
-    assert words(one, pod("named", nodeName="dear"))["busy"] == "the Pod asks for dear by name (spec.nodeName)"
+    assert words(one, pod("named", nodeName="dear"))["busy"] == "the Pod requires the node dear (spec.nodeName)"
 
 
 def test_node_affinity_says_what_is_wanted_and_what_is_there(world: Any, node: Make, pod: Make) -> None:
     """Teaches: nodeSelector, and every term of an affinity, with the node's own labels."""
     one = world([node("hdd", labels={"disk": "hdd", "size": "3"})])
     assert words(one, pod("a", nodeSelector={"disk": "ssd"})) == {
-        "hdd": "the Pod's nodeSelector wants disk=ssd, it has disk=hdd"
+        "hdd": "the Pod's nodeSelector requires disk=ssd, it has disk=hdd"
     }
     expressions = [
         [{"key": "disk", "operator": "In", "values": ["ssd", "nvme"]}, {"key": "gpu", "operator": "Exists"}],
@@ -80,8 +85,8 @@ def test_node_affinity_says_what_is_wanted_and_what_is_there(world: Any, node: M
     terms = [{"matchExpressions": each} for each in expressions]
     required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}
     assert words(one, pod("b", affinity={"nodeAffinity": required})) == {
-        "hdd": "the Pod's node affinity wants disk one of ssd, nvme (it has disk=hdd) and a label gpu (it has no label "
-        "gpu), or size above 4 (it has size=3)"
+        "hdd": "the Pod's node affinity requires disk one of ssd, nvme (it has disk=hdd) and a label gpu "
+        "(it has no label gpu), or size above 4 (it has size=3)"
     }
 
 
@@ -91,7 +96,7 @@ def test_a_pod_that_names_its_nodes_rules_out_the_others(world: Any, node: Make,
     required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}
     one = world([node("a"), node("b")])
     assert words(one, pod(affinity={"nodeAffinity": required})) == {
-        "a": "the Pod asks for other nodes by name (NodeAffinity)"
+        "a": "the Pod requires other nodes by name (NodeAffinity)"
     }
 
 
@@ -105,14 +110,13 @@ def test_spread_tells_the_counts_of_the_domains(world: Any, node: Make, pod: Mak
     }  # fmt: skip
     new = pod("new", labels={"app": "web"}, topologySpreadConstraints=[constraint])
     assert words(one, new) == {
-        "a": "zone east has 2 Pods with app=web, the emptiest 0: one more makes a difference of 3, "
-        "and maxSkew allows 1",
-        "c": f"the Pod is to be spread over {ZONE}, and it has no such label",
+        "a": "zone east has 2 Pods with app=web, and the minimum is 0: with this Pod the skew is 3, and maxSkew is 1",
+        "c": f"the Pod has a spread constraint on {ZONE}, and the node has no such label",
     }
     new = pod("new", labels={"app": "web"}, topologySpreadConstraints=[constraint | {"minDomains": 3}])
     assert words(one, new)["a"] == (
-        "zone east has 2 Pods with app=web, and with 2 of at least 3 domains the emptiest counts as 0: one more makes "
-        "a difference of 3, and maxSkew allows 1"
+        "zone east has 2 Pods with app=web, and with 2 of at least 3 domains the minimum counts as 0: with this Pod "
+        "the skew is 3, and maxSkew is 1"
     )
 
 
@@ -122,13 +126,13 @@ def test_affinity_between_pods_names_who_is_missing_or_in_the_way(world: Any, no
     shy = pod("shy", node="b", labels={"app": "shy"}, affinity={"podAntiAffinity": near("app=web", ZONE)})
     one = world(nodes, [pod("db", node="a", labels={"app": "db"}), shy])
     assert words(one, pod("new", affinity={"podAffinity": near("app=db")})) == {
-        "b": "the Pod must be near Pods with app=db, and it has none"
+        "b": "the Pod has affinity to Pods with app=db, and it has none"
     }
     assert words(one, pod("new", affinity={"podAntiAffinity": near("app=db", ZONE)})) == {
-        "a": "the Pod may not be near Pods with app=db, and zone east has 1 such Pod"
+        "a": "the Pod has anti-affinity to Pods with app=db, and zone east has 1 such Pod"
     }
     assert words(one, pod("new", labels={"app": "web"})) == {
-        "b": "default/shy in zone west does not want Pods with app=web near (anti-affinity)"
+        "b": "default/shy in zone west has anti-affinity to Pods with app=web"
     }
 
 
@@ -138,7 +142,7 @@ def test_a_place_that_is_promised_is_counted(world: Any, node: Make, pod: Make) 
     rival = one.place_nowhere(pod("first", priority=5, requests={"cpu": "1500m"}))
     one.framework.nominator.nominate(rival, "a")
     assert words(one, pod("new", requests={"cpu": "1"})) == {
-        "a": "it has 500m cpu left, the Pod asks for 1, counting default/first, promised a place there"
+        "a": "it has 500m cpu left, the Pod requests 1, counting default/first (nominated to this node)"
     }
 
 
@@ -171,7 +175,7 @@ def test_volumes_say_where_they_are_and_who_has_them(world: Any, node: Make, pod
     one = world([node("a", labels={ZONE: "east"}), node("b", labels={ZONE: "west"})])
     one.know(claim("local", "here"), volume("here", host="b"), claim("zonal", "there"), volume("there", zone="west"))
     assert words(one, pod(volumes=mounting("local"))) == {
-        "a": f"the claim local is bound to the volume here, which can be reached only from nodes with {HOSTNAME}=b"
+        "a": f"the PVC local is bound to the volume here, which is accessible only from nodes with {HOSTNAME}=b"
     }
     assert words(one, pod(volumes=mounting("zonal"))) == {"a": "the Pod's volume is in zone west, it is in zone east"}
 
@@ -185,7 +189,7 @@ def test_a_claim_that_waits_finds_no_volume(world: Any, node: Make, pod: Make) -
     }  # fmt: skip
     one.know(claim("data"), class_)
     assert words(one, pod(volumes=mounting("data"))) == {
-        "a": "no volume for the claim data is free there, and none can be made there"
+        "a": "no volume for the PVC data is available or can be provisioned on this node"
     }
 
 
@@ -200,13 +204,13 @@ def test_disks_claims_and_limits(world: Any, node: Make, pod: Make) -> None:
          "spec": {"drivers": [{"name": "csi.example.com", "allocatable": {"count": 1}}]}},
     )  # fmt: skip
     assert words(one, pod("new", volumes=disk)) == {
-        "a": "default/first there uses the disk of the volume d, which two Pods cannot share"
+        "a": "default/first on this node uses the disk of the volume d, which two Pods cannot share"
     }
     assert words(one, pod("new", volumes=mounting("mine"))) == {
-        "a": "the claim mine is for one Pod in the whole cluster (ReadWriteOncePod), and default/owner uses it"
+        "a": "the PVC mine allows only one Pod (ReadWriteOncePod), and default/owner uses it"
     }
     assert words(one, pod("new", volumes=mounting("more"))) == {
-        "a": "it may attach 1 volume of csi.example.com and has 1, the Pod brings 1 more"
+        "a": "it can attach 1 volume of csi.example.com and has 1, the Pod needs 1 more"
     }
 
 
@@ -220,6 +224,6 @@ def test_what_prefilter_says_is_said_of_every_node(world: Any, node: Make, pod: 
 @pytest.mark.parametrize(("count", "text"), [(1, "a"), (2, "a and b"), (4, "a, b, c and d"), (6, "a, b, c and 3 more")])
 def test_lists_stay_short(count: int, text: str) -> None:
     """Teaches: three names say enough."""
-    from kubesim.scheduler.explain.words import listed
+    from kubesim.scheduler.explain.text import join_names
 
-    assert listed("abcdef"[:count]) == text
+    assert join_names("abcdef"[:count]) == text

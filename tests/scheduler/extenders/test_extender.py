@@ -104,8 +104,8 @@ async def test_an_extender_looks_only_at_pods_that_want_its_resources() -> None:
 @pytest.mark.parametrize(
     ("answer", "message"),
     [
-        ("nonsense", f'extender "{URL}" gave a malformed answer: it is no object'),
-        ({"nodenames": 3}, f'extender "{URL}" gave a malformed answer: nodenames is 3'),
+        ("nonsense", f'extender "{URL}" returned a malformed response: expected a JSON object'),
+        ({"nodenames": 3}, f'extender "{URL}" returned a malformed response: nodenames is 3'),
         ({"nodenames": ["nowhere"]},
          f'extender "{URL}" claims a filtered node "nowhere" which is not found in the input node list'),
         ({"error": "database is down"}, "database is down"),
@@ -194,7 +194,7 @@ HEAD = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerCo
         ([{"urlPrefix": "http://x", "managedResources": [{"name": "a.b/c"}, {"name": "a.b/c"}]}],
          'extenders[0].managedResources[1].name: Invalid value: "a.b/c": duplicate extender managed resource name'),
         ([{"urlPrefix": "nowhere"}], 'extenders[0].urlPrefix: Invalid value: "nowhere": '
-         "must be a URL, or the place of a callable such as file.py:function"),
+         "must be a URL, or a reference to a callable such as file.py:function"),
         ([{"urlPrefix": "none.py:f"}],
          'extenders[0].urlPrefix: Invalid value: "none.py:f": the extender cannot be loaded'),
         ([{"filterVerb": "f"}], "extenders[0].urlPrefix: Required value"),
@@ -228,7 +228,9 @@ def test_an_extender_is_read_with_its_defaults(tmp_path: Path) -> None:
 
 async def test_http_needs_time_that_passes_in_the_world(sim: Simulation) -> None:
     """Teaches: a virtual run waits for no socket."""
-    with pytest.raises(ExtenderError, match=r'Post "http://127.0.0.1:1/filter": no socket answers in virtual time'):
+    with pytest.raises(
+        ExtenderError, match=r'Post "http://127.0.0.1:1/filter": HTTP extenders cannot be called in virtual time'
+    ):
         await send(ExtenderConfig("http://127.0.0.1:1/"), "filter", {})
 
 
@@ -266,7 +268,7 @@ async def test_real_http(sim: Simulation) -> None:
         assert await send(there, "filter", {"Pod": 1}) == {"asked": {"Pod": 1}, "type": "application/json"}
         with pytest.raises(ExtenderError, match=f"^failed broken with extender at URL {prefix}/broken, code 500$"):
             await send(there, "broken", {})
-        with pytest.raises(ExtenderError, match=f'^extender "{prefix}/" gave a malformed answer to odd: '):
+        with pytest.raises(ExtenderError, match=f'^extender "{prefix}/" returned a malformed response to odd: '):
             await send(there, "odd", {})
         late = ExtenderConfig(prefix, timeout_seconds=0.05)
         words = f'^Post "{prefix}/slow": context deadline exceeded .Client.Timeout exceeded while awaiting headers.$'

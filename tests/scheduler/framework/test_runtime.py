@@ -67,7 +67,7 @@ def test_pre_filter_results_are_intersected(info: Callable[..., PodInfo]) -> Non
     two = plugin(PreFilterPlugin, "Two", pre_filter=(PreFilterResult(frozenset("cd")), SUCCESS))
     bored = plugin(PreFilterPlugin, "Bored", pre_filter=(ALL_NODES, SKIP))
     state = CycleState()
-    result = framework(one, bored, two).run_pre_filter(state, info(), HANDLE.snapshot)
+    result = framework(one, bored, two).run_pre_filter_plugins(state, info(), HANDLE.snapshot)
     assert (result.status, result.node_names, result.narrowed_by) == (SUCCESS, frozenset("c"), ("One", "Two"))
     assert state.skip_filter == {"Bored"}
 
@@ -85,7 +85,7 @@ def test_no_node_left_by_name_is_unresolvable(
         plugin(PreFilterPlugin, f"P{number}", pre_filter=(PreFilterResult(frozenset(name)), SUCCESS))
         for number, name in enumerate(names)
     ]
-    result = framework(*plugins).run_pre_filter(CycleState(), info(), HANDLE.snapshot)
+    result = framework(*plugins).run_pre_filter_plugins(CycleState(), info(), HANDLE.snapshot)
     assert (result.status.code, result.status.message) == (Code.UNSCHEDULABLE_AND_UNRESOLVABLE, message)
 
 
@@ -95,10 +95,10 @@ def test_the_first_filter_that_says_no_is_the_last_asked(world: Any, node: Calla
     no = plugin(FilterPlugin, "No", filter=unschedulable("not today"))
     never = plugin(FilterPlugin, "Never", filter=unresolvable("never"))
     some_node = world([node("a")]).node("a")
-    assert framework(yes, no, never).run_filters(STATE, info(), some_node).plugin == "No"
+    assert framework(yes, no, never).run_filter_plugins(STATE, info(), some_node).plugin == "No"
     state = CycleState()
     state.skip_filter.add("No")
-    assert framework(no, yes).run_filters(state, info(), some_node) is SUCCESS
+    assert framework(no, yes).run_filter_plugins(state, info(), some_node) is SUCCESS
 
 
 def broken(*_: Any) -> Any:
@@ -109,11 +109,12 @@ def broken(*_: Any) -> Any:
     ("kind", "method", "told", "run"),
     [
         (PreFilterPlugin, "pre_filter", 'running PreFilter plugin "Bad"',
-         lambda f, pod: f.run_pre_filter(STATE, pod, HANDLE.snapshot)),
-        (FilterPlugin, "filter", 'running "Bad" filter plugin', lambda f, pod: f.run_filters(STATE, pod, None)),
-        (PreScorePlugin, "pre_score", 'running PreScore plugin "Bad"', lambda f, pod: f.run_pre_score(STATE, pod, ())),
+         lambda f, pod: f.run_pre_filter_plugins(STATE, pod, HANDLE.snapshot)),
+        (FilterPlugin, "filter", 'running "Bad" filter plugin', lambda f, pod: f.run_filter_plugins(STATE, pod, None)),
+        (PreScorePlugin, "pre_score", 'running PreScore plugin "Bad"',
+         lambda f, pod: f.run_pre_score_plugins(STATE, pod, ())),
         (ScorePlugin, "score", 'running Score plugins: plugin "Bad" failed with',
-         lambda f, pod: f.run_scores(CycleState(), pod, (None,))),
+         lambda f, pod: f.run_score_plugins(CycleState(), pod, (None,))),
     ],
 )  # fmt: skip
 def test_an_exception_names_plugin_and_point(
@@ -130,7 +131,7 @@ def test_scores_must_be_whole_numbers_from_0_to_100(info: Callable[..., PodInfo]
     """Teaches: a plugin with another scale would drown all others."""
     for score in (101, -1, 0.5, None):
         with pytest.raises(PluginError) as raised:
-            framework(plugin(ScorePlugin, "Loud", score=score)).run_scores(CycleState(), info(), (None,))  # type: ignore[arg-type]
+            framework(plugin(ScorePlugin, "Loud", score=score)).run_score_plugins(CycleState(), info(), (None,))  # type: ignore[arg-type]
         assert str(raised.value) == (
             f'applying score defaultWeights on Score plugins: plugin "Loud" returns an invalid score {score}, '
             "it should in the range of [0, 100] after normalizing"
@@ -140,15 +141,15 @@ def test_scores_must_be_whole_numbers_from_0_to_100(info: Callable[..., PodInfo]
 def test_nothing_to_say_is_a_yes_and_nonsense_an_error(info: Callable[..., PodInfo]) -> None:
     """Teaches: in Go nil is success; what is no answer at all must not pass for one."""
     silent, odd = plugin(FilterPlugin, "Silent", filter=None), plugin(FilterPlugin, "Odd", filter="no")
-    assert framework(silent).run_filters(CycleState(), info(), None) is SUCCESS  # type: ignore[arg-type]
-    with pytest.raises(PluginError, match="running \"Odd\" filter plugin: 'no' is no Status"):
-        framework(odd).run_filters(CycleState(), info(), None)  # type: ignore[arg-type]
+    assert framework(silent).run_filter_plugins(CycleState(), info(), None) is SUCCESS  # type: ignore[arg-type]
+    with pytest.raises(PluginError, match="running \"Odd\" filter plugin: 'no' is not a Status"):
+        framework(odd).run_filter_plugins(CycleState(), info(), None)  # type: ignore[arg-type]
 
 
 def test_a_post_filter_that_fails_has_its_say_in_the_message(info: Callable[..., PodInfo]) -> None:
     """Teaches: that no room could be made does not change that the Pod found none."""
     bad = type("Bad", (PostFilterPlugin,), {"name": "Bad", "post_filter": broken})(HANDLE)
-    nominated, status = framework(bad).run_post_filters(STATE, info(), HANDLE.snapshot, Diagnosis())
+    nominated, status = framework(bad).run_post_filter_plugins(STATE, info(), HANDLE.snapshot, Diagnosis())
     assert (nominated, status.message) == (None, 'running PostFilter plugin "Bad": RuntimeError("boom")')
 
 
@@ -158,7 +159,7 @@ def test_post_filters_speak_together_until_one_makes_room(info: Callable[..., Po
     two = plugin(PostFilterPlugin, "Two", post_filter=("", unschedulable("no victims")))
     room = plugin(PostFilterPlugin, "Room", post_filter=("n1", SUCCESS))
     final = plugin(PostFilterPlugin, "Final", post_filter=("", unresolvable("hopeless")))
-    run = lambda *plugins: framework(*plugins).run_post_filters(STATE, info(), HANDLE.snapshot, Diagnosis())  # noqa: E731
+    run = lambda *plugins: framework(*plugins).run_post_filter_plugins(STATE, info(), HANDLE.snapshot, Diagnosis())  # noqa: E731
     assert run(one, two)[1].message == "no claims, no victims"
     assert run(one, room, two) == ("n1", SUCCESS)
     assert run(final, room)[1].message == "hopeless"
@@ -171,7 +172,7 @@ def test_scores_are_normalised_then_weighed(world: Any, node: Callable[..., Stor
         "name": "Longest", "scale": Scale.BY_MAXIMUM,
         "score": lambda self, state, pod, node: {"a": 5, "b": 20}[node.name],
     })(HANDLE)  # fmt: skip
-    scores = framework(longest).run_scores(CycleState(), info(), nodes)
+    scores = framework(longest).run_score_plugins(CycleState(), info(), nodes)
     assert (scores.raw, scores.weighted, scores.totals) == (
         {"Longest": [5, 20]}, {"Longest": [75, 300]}, [75, 300],
     )  # fmt: skip
@@ -198,8 +199,8 @@ def test_reservations_are_given_back_in_the_opposite_order(info: Callable[..., P
         })(HANDLE)  # fmt: skip
 
     both = framework(make("A", SUCCESS), make("B", unschedulable("taken")))
-    assert both.run_reserve(STATE, info(), "n1") == Status(Code.UNSCHEDULABLE, ("taken",), "B")
-    both.run_unreserve(STATE, info(), "n1")
+    assert both.run_reserve_plugins_reserve(STATE, info(), "n1") == Status(Code.UNSCHEDULABLE, ("taken",), "B")
+    both.run_reserve_plugins_unreserve(STATE, info(), "n1")
     assert told == ["+A", "+B", "-B", "-A"]
 
 

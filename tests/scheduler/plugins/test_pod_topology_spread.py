@@ -13,7 +13,7 @@ from kubesim.api.views import Node as NodeView
 from kubesim.client.informer import Informer
 from kubesim.scheduler.framework.interface import Handle
 from kubesim.scheduler.framework.status import SUCCESS, Code
-from kubesim.scheduler.plugins.pod_topology_spread import DefaultConstraints
+from kubesim.scheduler.plugins.spread_constraints import DefaultConstraints
 from kubesim.scheduler.snapshot import Snapshot
 
 HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"

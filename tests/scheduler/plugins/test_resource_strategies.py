@@ -11,7 +11,7 @@ from kubesim.scheduler.framework.status import SUCCESS, Code
 from kubesim.scheduler.plugins.node_resources_balanced_allocation import NodeResourcesBalancedAllocation, balance_of
 from kubesim.scheduler.plugins.node_resources_fit import NodeResourcesFit
 from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
-from kubesim.scheduler.plugins.resource_strategies import ScoringStrategy, on_line
+from kubesim.scheduler.plugins.resource_strategies import ScoringStrategy, interpolate_score
 
 Make = Callable[..., Stored]
 
@@ -60,7 +60,7 @@ def test_a_line_of_ones_own(world: Any, node: Make, pod: Make) -> None:
 def test_the_line_is_level_outside_its_points() -> None:
     """Teaches: between two points Go rounds towards the lower point's score, rising or falling."""
     shape = ((10, 2), (40, 10), (60, 3))
-    found = [on_line(shape, utilization) for utilization in (0, 10, 15, 20, 40, 47, 60, 99)]
+    found = [interpolate_score(shape, utilization) for utilization in (0, 10, 15, 20, 40, 47, 60, 99)]
     assert found == [20, 20, 20 + 80 * 5 // 30, 20 + 80 * 10 // 30, 100, 100 - 70 * 7 // 20, 30, 30]
 
 

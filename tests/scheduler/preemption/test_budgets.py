@@ -7,7 +7,7 @@ from typing import Any
 
 from kubesim.api.stored import Stored
 from kubesim.scheduler.pod_info import PodInfo
-from kubesim.scheduler.preemption.candidates import read_budgets, split_by_budget
+from kubesim.scheduler.preemption.budgets import filter_pods_with_pdb_violation, read_budgets
 
 Make = Callable[..., PodInfo]
 
@@ -23,7 +23,7 @@ WEB = {"matchLabels": {"app": "web"}}
 
 
 def violating(pods: list[PodInfo], *budgets: Stored) -> list[str]:
-    return [pod.name for pod in split_by_budget(pods, read_budgets(budgets))[0]]
+    return [pod.name for pod in filter_pods_with_pdb_violation(pods, read_budgets(budgets))[0]]
 
 
 def test_so_many_pods_as_the_budget_allows_may_go(info: Make) -> None:

@@ -12,7 +12,8 @@ from kubesim.api.stored import Stored
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.status import SUCCESS, Code, Status
 from kubesim.scheduler.pod_info import PodInfo
-from kubesim.scheduler.preemption.candidates import NO_VICTIMS, Candidate, Memo, VictimSearch, best_candidates
+from kubesim.scheduler.preemption.candidates import NO_VICTIMS, Candidate, Memo, VictimSearch
+from kubesim.scheduler.preemption.selection import best_candidates
 from tests.scheduler.conftest import World, make_node, make_pod
 
 MakeObject = Callable[..., Stored]
@@ -20,12 +21,12 @@ MakeObject = Callable[..., Stored]
 
 def search(world: World, pod: Stored) -> VictimSearch:
     state, info = CycleState(), world.place_nowhere(pod)
-    world.framework.run_pre_filter(state, info, world.snapshot)
+    world.framework.run_pre_filter_plugins(state, info, world.snapshot)
     return VictimSearch(world.framework, state, info, [])
 
 
 def on_node(world: World, pod: Stored, node: str = "n") -> Candidate | Status:
-    return search(world, pod).on_node(world.node(node))
+    return search(world, pod).select_victims_on_node(world.node(node))
 
 
 def victims(found: Candidate | Status) -> list[str]:
@@ -84,7 +85,7 @@ def test_what_is_remembered_of_a_node_holds_until_it_or_its_pods_change() -> Non
 
     def victim() -> PodInfo:
         state, info = CycleState(), world.place_nowhere(new)
-        world.framework.run_pre_filter(state, info, world.snapshot)
+        world.framework.run_pre_filter_plugins(state, info, world.snapshot)
         found = VictimSearch(world.framework, state, info, [], memo).run(world.snapshot.nodes, 0, 1)
         return found.candidates[0].victims[0]
 
@@ -104,7 +105,7 @@ def test_what_is_remembered_of_a_node_holds_until_others_are_promised_it() -> No
 
     def candidates(pod: Stored = new) -> int:
         state, info = CycleState(), world.place_nowhere(pod)
-        world.framework.run_pre_filter(state, info, world.snapshot)
+        world.framework.run_pre_filter_plugins(state, info, world.snapshot)
         found = VictimSearch(world.framework, state, info, [], memo)
         return len(found.run(world.snapshot.nodes, 0, 1).candidates)
 

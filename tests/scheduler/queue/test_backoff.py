@@ -7,7 +7,8 @@ from collections.abc import Callable
 import pytest
 
 from kubesim.scheduler.pod_info import PodInfo
-from kubesim.scheduler.queue.scheduling_queue import BackoffQueue, Place, QueuedPod
+from kubesim.scheduler.queue.backoff_queue import BackoffQueue
+from kubesim.scheduler.queue.queued_pod import Place, QueuedPod
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
 

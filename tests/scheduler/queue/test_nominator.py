@@ -21,11 +21,11 @@ def test_a_pod_makes_way_for_its_equals_and_betters_but_not_for_itself(info: Mak
     """Teaches: the place of a Pod that waits for its victims is not given to the next one of the same priority."""
     nominator, waiting = Nominator(), info("waiting", priority=10)
     nominator.nominate(waiting, "node-1")
-    assert nominator.rivals(info("low", priority=0), "node-1") == [waiting]
-    assert nominator.rivals(info("equal", priority=10), "node-1") == [waiting]
-    assert nominator.rivals(info("high", priority=11), "node-1") == []
-    assert nominator.rivals(waiting, "node-1") == []
-    assert nominator.rivals(info("low"), "node-2") == []
+    assert nominator.competing_pods(info("low", priority=0), "node-1") == [waiting]
+    assert nominator.competing_pods(info("equal", priority=10), "node-1") == [waiting]
+    assert nominator.competing_pods(info("high", priority=11), "node-1") == []
+    assert nominator.competing_pods(waiting, "node-1") == []
+    assert nominator.competing_pods(info("low"), "node-2") == []
 
 
 def test_a_promise_survives_an_update_that_does_not_know_of_it_yet(info: Make) -> None:
@@ -42,7 +42,7 @@ def test_a_promise_survives_an_update_that_does_not_know_of_it_yet(info: Make) -
 def test_a_new_scheduler_reads_promises_from_status(info: Make) -> None:
     """Teaches: what must survive a restart is in the API, not in memory."""
     nominator = Nominator()
-    nominator.read(promised(info, "web", "node-2"))
-    assert [pod.name for pod in nominator.on("node-2")] == ["web"]
+    nominator.add_from_status(promised(info, "web", "node-2"))
+    assert [pod.name for pod in nominator.nominated_pods_for_node("node-2")] == ["web"]
     nominator.forget("uid-web")
-    assert nominator.on("node-2") == ()
+    assert nominator.nominated_pods_for_node("node-2") == ()

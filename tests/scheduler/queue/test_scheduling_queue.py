@@ -12,7 +12,8 @@ from kubesim.api.stored import Stored
 from kubesim.api.views import Node
 from kubesim.scheduler.framework.cluster_event import ClusterEvent
 from kubesim.scheduler.pod_info import PodInfo
-from kubesim.scheduler.queue.scheduling_queue import Place, QueuedPod, SchedulingQueue
+from kubesim.scheduler.queue.queued_pod import Place, QueuedPod
+from kubesim.scheduler.queue.scheduling_queue import SchedulingQueue
 from kubesim.sim import CAUSES, Simulation, because
 
 FIT = "NodeResourcesFit"
@@ -30,7 +31,7 @@ async def reject(queue: SchedulingQueue, *plugins: str) -> QueuedPod:
     """Takes the next Pod and brings it back, turned down by `plugins` (none: an error)."""
     queued = await queue.pop()
     queued.unschedulable_plugins = dict.fromkeys(plugins)
-    queue.add_unschedulable(queued)
+    queue.add_unschedulable_if_not_present(queued)
     return queued
 
 
@@ -61,10 +62,10 @@ async def test_an_event_that_helps_nobody_wakes_nobody(
     queue.add(info("big", requests={"cpu": "8"}))
     big = await reject(queue, FIT)
     small, large = node("n", cpu="4").view(Node), node("n", cpu="16").view(Node)
-    queue.move(ClusterEvent.NODE_LABEL, small, small)
-    queue.move(ClusterEvent.NODE_ADD, None, small)
+    queue.move_all_to_active_or_backoff_queue(ClusterEvent.NODE_LABEL, small, small)
+    queue.move_all_to_active_or_backoff_queue(ClusterEvent.NODE_ADD, None, small)
     assert big.place is Place.UNSCHEDULABLE
-    queue.move(ClusterEvent.NODE_ALLOCATABLE, small, large)
+    queue.move_all_to_active_or_backoff_queue(ClusterEvent.NODE_ALLOCATABLE, small, large)
     assert big.place is Place.BACKOFF
 
 
@@ -75,7 +76,7 @@ async def test_an_idle_scheduler_does_not_wait_for_the_end_of_a_backoff(
     queue = make_queue(sim)
     queue.add(info("a"))
     await reject(queue, FIT)
-    queue.move(ClusterEvent.NODE_ADD, None, node("n").view(Node))
+    queue.move_all_to_active_or_backoff_queue(ClusterEvent.NODE_ADD, None, node("n").view(Node))
     queued = await queue.pop()
     assert (queued.info.name, queued.attempts, sim.clock.now()) == ("a", 2, 0.0)
 
@@ -126,7 +127,7 @@ async def test_rejections_add_up_while_others_are_served(
     queue.add(info("a"))
     for _ in range(6):
         queued = await reject(queue, FIT)
-        queue.move(ClusterEvent.NODE_ADD, None, node("n").view(Node))
+        queue.move_all_to_active_or_backoff_queue(ClusterEvent.NODE_ADD, None, node("n").view(Node))
         assert queued.place is Place.BACKOFF
         waits.append(queued.backoff_until_ns / 10**9 - sim.clock.unix_ns() / 10**9)
     assert waits == [1, 2, 4, 8, 10, 10]
@@ -153,7 +154,7 @@ async def test_a_gated_pod_is_not_tried_until_its_last_gate_is_gone(
     queue.add(gated)
     queued = queue.get(gated.uid)
     assert (queued.place, queued.gating_plugin) == (Place.UNSCHEDULABLE, "SchedulingGates")
-    queue.move(ClusterEvent.NODE_ADD, None, node("n").view(Node))
+    queue.move_all_to_active_or_backoff_queue(ClusterEvent.NODE_ADD, None, node("n").view(Node))
     assert queued.place is Place.UNSCHEDULABLE
     queue.update(gated, info("a"), [ClusterEvent.POD_GATES_ELIMINATED])
     assert queued.place is Place.ACTIVE
@@ -167,9 +168,9 @@ async def test_an_event_during_the_attempt_is_not_missed(
     queue = make_queue(sim)
     queue.add(info("a"))
     queued = await queue.pop()
-    queue.move(ClusterEvent.NODE_ADD, None, node("n").view(Node))
+    queue.move_all_to_active_or_backoff_queue(ClusterEvent.NODE_ADD, None, node("n").view(Node))
     queued.unschedulable_plugins = {FIT: None}
-    queue.add_unschedulable(queued)
+    queue.add_unschedulable_if_not_present(queued)
     assert queued.place is Place.BACKOFF
 
 
@@ -216,7 +217,7 @@ async def test_the_queue_remembers_why_a_pod_is_tried(
         queue.add(info("a"))
     await reject(queue, FIT)
     with because(9):
-        queue.move(ClusterEvent.NODE_ADD, None, node("n").view(Node))
+        queue.move_all_to_active_or_backoff_queue(ClusterEvent.NODE_ADD, None, node("n").view(Node))
     assert CAUSES.get() == ()
     assert (await queue.pop()).causes == (7, 9)
 

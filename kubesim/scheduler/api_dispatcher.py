@@ -1,0 +1,71 @@
+"""Runs the scheduler's API writes concurrently, with a limit, and starts them in order.
+
+A scheduling cycle must not wait for the API server, so bindings and status patches run in the background. When too many
+are pending, the scheduling loop waits. This is its only backpressure from a slow API server.
+
+Upstream starts one goroutine per binding, throttled by the client's rate limit.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Awaitable, Callable
+
+from kubesim.sim import CAUSES, Cause, Tasks, merge_causes
+
+Job = tuple[Callable[[], Awaitable[None]], tuple[Cause, ...]]
+
+
+class ApiDispatcher:
+    """A pool of at most `limit` workers, made as they are needed; one that has nothing to do waits for more."""
+
+    def __init__(self, tasks: Tasks, limit: int) -> None:
+        self._tasks = tasks
+        self._limit = limit
+        self._jobs: deque[Job] = deque()
+        self._busy = 0
+        self._spawned = 0
+        self._idle: list[asyncio.Future[None]] = []
+        self._capacity: asyncio.Future[None] | None = None
+
+    def start(self, work: Callable[[], Awaitable[None]], causes: tuple[Cause, ...]) -> None:
+        """Runs `work` as soon as a worker is free, in the order of these calls."""
+        self._jobs.append((work, causes))
+        if self._busy >= self._limit:
+            return
+        self._busy += 1
+        if self._idle:
+            self._idle.pop().set_result(None)
+        else:
+            self._spawned += 1
+            self._tasks.spawn(self._work(), f"writer-{self._spawned}")
+
+    def start_unlimited(self, work: Callable[[], Awaitable[None]], causes: tuple[Cause, ...]) -> None:
+        """Runs `work` at once, outside of the limit: for work that mostly waits for others."""
+
+        async def run() -> None:
+            CAUSES.set(merge_causes(causes))
+            await work()
+
+        self._tasks.spawn(run(), "waiting")
+
+    async def wait_for_capacity(self) -> None:
+        """Waits while as many jobs wait as there may be workers."""
+        while len(self._jobs) >= self._limit:
+            self._capacity = asyncio.get_running_loop().create_future()
+            await self._capacity
+
+    async def _work(self) -> None:
+        jobs = self._jobs
+        while True:
+            while jobs:
+                work, causes = jobs.popleft()
+                if self._capacity is not None and not self._capacity.done():
+                    self._capacity.set_result(None)
+                CAUSES.set(merge_causes(causes))
+                await work()
+            self._busy -= 1
+            wakeup: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+            self._idle.append(wakeup)
+            await wakeup

@@ -1,0 +1,94 @@
+"""Explains preemption: the candidate nodes, their victims and reprieved Pods, and why one node was selected."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubesim.api.stored import Object
+from kubesim.scheduler.explain.text import join_names, pluralize
+from kubesim.scheduler.pod_info import PodInfo
+from kubesim.scheduler.preemption.candidates import Candidate, DryRun
+from kubesim.scheduler.preemption.selection import elimination_rounds
+
+
+def preemption_as_data(search: DryRun, chosen: str) -> Object:
+    """The dry run as plain data: `candidates` could be cleared, of the `rejected` it is said why not."""
+    rejected: dict[str, list[str]] = {}
+    for node, status in search.statuses.items():
+        rejected.setdefault(status.message, []).append(node)
+    found: Object = {"considered": len(search.candidates) + len(search.statuses), "helpable": search.potential_nodes}
+    if search.candidates:
+        found["candidates"] = [_candidate(candidate) for candidate in search.candidates]
+    if rejected:
+        found["hopeless"] = [{"nodes": nodes, "reason": reason} for reason, nodes in rejected.items()]
+    if chosen:
+        found |= {"node": chosen, "because": why_chosen(search.candidates, chosen)}
+    return found
+
+
+def _candidate(candidate: Candidate) -> Object:
+    protected = {pod.uid for pod in candidate.protected}
+    victims = [
+        _pod(victim) | ({"budget": "overdrawn"} if victim.uid in protected else {}) for victim in candidate.victims
+    ]
+    found: Object = {"node": candidate.node, "victims": victims}
+    if candidate.spared:
+        found["spared"] = [_pod(pod) | {"because": _why_spared(pod.uid in protected)} for pod in candidate.spared]
+    return found
+
+
+def _pod(pod: PodInfo) -> Object:
+    return {"pod": pod.key, "priority": pod.priority}
+
+
+def _why_spared(is_protected: bool) -> str:
+    if is_protected:
+        return "evicting it would violate a PodDisruptionBudget, and there is room for both"
+    return "there is room for both"
+
+
+def why_chosen(candidates: Sequence[Candidate], chosen: str) -> str:
+    """The criteria that decided between the candidates, in order, until one was left."""
+    if len(candidates) == 1:
+        return "it is the only candidate"
+    decided = []
+    for criterion, left, eliminated in elimination_rounds(candidates):
+        names = join_names(candidate.node for candidate in left)
+        decided.append(f"{criterion}: {names} before {join_names(candidate.node for candidate in eliminated)}")
+    tied = [candidate.node for candidate in _finalists(candidates)]
+    if len(tied) > 1:
+        decided.append(f"{join_names(tied)} are tied, and {chosen} was found first")
+    return "; ".join(decided)
+
+
+def _finalists(candidates: Sequence[Candidate]) -> Sequence[Candidate]:
+    left = candidates
+    for _, remaining, _ in elimination_rounds(candidates):
+        left = remaining
+    return left
+
+
+def format_preemption(found: Object) -> list[str]:
+    """The dry run, a sentence a line."""
+    considered = found["considered"]
+    lines = [f"Preemption: evaluated {pluralize(considered, 'node')} where evicting lower-priority Pods might help."]
+    if not found.get("helpable"):
+        lines = ["Preemption: evicting Pods would not help on any node."]
+    for candidate in found.get("candidates", ()):
+        victims = join_names(
+            f"{one['pod']} (priority {one['priority']}{_budget_note(one)})" for one in candidate["victims"]
+        )
+        lines.append(f"  {candidate['node']}: {victims} would be evicted")
+        lines += [
+            f"    {one['pod']} (priority {one['priority']}) is spared: {one['because']}"
+            for one in candidate.get("spared", ())
+        ]
+    for group in found.get("hopeless", ()):
+        lines.append(f"  {join_names(group['nodes'])}: {group['reason']}")
+    if found.get("node"):
+        lines.append(f"  {found['node']} is chosen: {found['because']}.")
+    return lines
+
+
+def _budget_note(victim: Object) -> str:
+    return ", although its PodDisruptionBudget is violated" if victim.get("budget") else ""

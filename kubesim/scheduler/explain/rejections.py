@@ -1,0 +1,389 @@
+"""Explains why a plugin rejected a node, with the numbers behind the decision.
+
+kube-scheduler reports "Insufficient cpu"; the explanation is "it has 300m cpu left, the Pod requests 500m". There is
+one function per built-in filter plugin, which reads the same Pod, node and cycle state as the plugin. For other
+plugins, `explain_rejection` or the status message is used. Upstream has no equivalent.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+
+import msgspec
+
+from kubesim.api.quantity import BINARY_SI, format_quantity
+from kubesim.api.resources import PERSISTENT_VOLUMES
+from kubesim.api.scheduling import compile_term, holds
+from kubesim.api.stored import Stored
+from kubesim.api.views import NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume
+from kubesim.scheduler.explain.text import join_names, pluralize
+from kubesim.scheduler.framework.cycle_state import CycleState
+from kubesim.scheduler.framework.interface import Plugin
+from kubesim.scheduler.framework.status import Status
+from kubesim.scheduler.node_info import NodeInfo
+from kubesim.scheduler.plugins import inter_pod_affinity as affinity
+from kubesim.scheduler.plugins import pod_topology_spread as spreading
+from kubesim.scheduler.plugins import volume_binding as binding
+from kubesim.scheduler.plugins import volume_restrictions as restrictions
+from kubesim.scheduler.plugins import volume_zone as zones
+from kubesim.scheduler.plugins.node_volume_limits import NodeVolumeLimits
+from kubesim.scheduler.plugins.pod_volumes import disk_of
+from kubesim.scheduler.plugins.spread_constraints import DO_NOT_SCHEDULE, HOSTNAME, Constraint, constraints_of
+from kubesim.scheduler.plugins.taints import is_hard_effect, tolerates_any
+from kubesim.scheduler.pod_group import AffinityTerm, PodGroup
+from kubesim.scheduler.pod_info import ANY_IP, CPU, EPHEMERAL_STORAGE, HUGE_PAGES, MEMORY, HostPort, PodInfo
+from kubesim.scheduler.snapshot import Snapshot
+
+KIB = 1024
+
+
+class Rejection(msgspec.Struct, frozen=True):
+    """One rejection. `node` is as the plugin saw it: with the Pods nominated to it."""
+
+    plugin: Plugin
+    state: CycleState
+    pod: PodInfo
+    node: NodeInfo
+    status: Status
+    snapshot: Snapshot
+
+
+def explain_rejection(rejection: Rejection) -> str:
+    """Why the node is out, to follow "NODE is out: "."""
+    explainer = EXPLAINERS.get(rejection.plugin.name)
+    text = (
+        explainer(rejection)
+        if explainer is not None
+        else rejection.plugin.explain_rejection(rejection.pod, rejection.node)
+    )
+    return text or f"{rejection.plugin.name} reports: {rejection.status.message}"
+
+
+def resources_fit(rejection: Rejection) -> str:
+    """Every resource that is short."""
+    node = rejection.node
+    short = []
+    if len(node.pods) + 1 > node.allowed_pods:
+        short.append(f"it has {pluralize(len(node.pods), 'Pod')} and allows at most {node.allowed_pods}")
+    for resource, request in rejection.pod.shape.requests.items():
+        capacity = node.allocatable.get(resource, 0)
+        left = capacity - node.requested.get(resource, 0)
+        if not request or request <= left:
+            continue
+        if not capacity:
+            short.append(f"it has no {resource}, the Pod requests {format_amount(resource, request)}")
+        elif request > capacity:
+            has, wants = format_amount_pair(resource, capacity, request)
+            short.append(f"it has only {has} allocatable {resource}, the Pod requests {wants}")
+        else:
+            has, wants = format_amount_pair(resource, max(left, 0), request)
+            short.append(f"it has {has} {resource} left, the Pod requests {wants}")
+    return "; ".join(short)
+
+
+def format_amount_pair(resource: str, has: int, wants: int) -> tuple[str, str]:
+    """Both amounts, rounded for reading unless they would then look equal."""
+    rounded = format_amount(resource, has), format_amount(resource, wants)
+    return rounded if rounded[0] != rounded[1] else (_exact(resource, has), _exact(resource, wants))
+
+
+def format_amount(resource: str, amount: int) -> str:
+    """`300m`, `2`, `7.6Gi`."""
+    if not _is_bytes(resource) or amount < KIB:
+        return _exact(resource, amount)
+    for unit, size in (("Ti", KIB**4), ("Gi", KIB**3), ("Mi", KIB**2), ("Ki", KIB)):
+        if amount >= size:
+            return f"{amount / size:.1f}".removesuffix(".0") + unit
+    return str(amount)
+
+
+def _exact(resource: str, amount: int) -> str:
+    if resource == CPU:
+        return format_quantity(amount)
+    return format_quantity(amount * 1000, BINARY_SI) if _is_bytes(resource) else str(amount)
+
+
+def _is_bytes(resource: str) -> bool:
+    return resource in (MEMORY, EPHEMERAL_STORAGE) or resource.startswith(HUGE_PAGES)
+
+
+def node_ports(rejection: Rejection) -> str:
+    """The host ports that are taken, and the Pods that use them."""
+    taken = [port for port in rejection.pod.shape.host_ports if rejection.node.has_port_conflict(port)]
+    holders = [
+        pod.key
+        for pod in rejection.node.pods.values()
+        if any(ports_conflict(a, b) for a in pod.shape.host_ports for b in taken)
+    ]
+    ports = join_names(f"{number}/{protocol}" for _, protocol, number in taken)
+    return f"the Pod needs host port {ports}, which is used by {join_names(holders)}"
+
+
+def ports_conflict(one: HostPort, other: HostPort) -> bool:
+    """Whether two ports of one node cannot both be had."""
+    return one[1:] == other[1:] and (one[0] == other[0] or ANY_IP in (one[0], other[0]))
+
+
+def unschedulable(_: Rejection) -> str:
+    """Explains that the node is cordoned."""
+    return "it is cordoned (spec.unschedulable), and the Pod does not tolerate that"
+
+
+def node_name(rejection: Rejection) -> str:
+    """Another one is asked for."""
+    return f"the Pod requires the node {rejection.pod.pod.spec.node_name} (spec.nodeName)"
+
+
+def taints(rejection: Rejection) -> str:
+    """Every taint that keeps the Pod out."""
+    tolerations = rejection.pod.pod.spec.tolerations
+    untolerated = [
+        f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
+        for taint in rejection.node.known.spec.taints
+        if is_hard_effect(taint.effect) and not tolerates_any(tolerations, taint)
+    ]
+    noun = "the taint" if len(untolerated) == 1 else "the taints"
+    return f"it has {noun} {join_names(untolerated)}, which the Pod does not tolerate"
+
+
+def node_affinity(rejection: Rejection) -> str:
+    """The labels that the Pod asks for, and those that the node has."""
+    node = rejection.node.known
+    spec = rejection.pod.pod.spec
+    problems = []
+    labels = node.metadata.labels
+    for key, value in sorted(spec.node_selector.items()):
+        if labels.get(key) != value:
+            problems.append(f"the Pod's nodeSelector requires {key}={value}, {_has(key, labels.get(key))}")
+    affinity = spec.affinity.node_affinity if spec.affinity else None
+    required = affinity.required_during_scheduling_ignored_during_execution if affinity else None
+    terms = required.node_selector_terms if required else ()
+    if required and not any(compile_term(term)(node) for term in terms):
+        unmet = [_unmet_requirements(term, labels, node.metadata.name) for term in terms]
+        problems.append(f"the Pod's node affinity requires {', or '.join(unmet)}")
+    if not problems and "scheduler-enforced" in rejection.status.message:
+        return "the scheduler's configuration (addedAffinity) requires other nodes"
+    return "; ".join(problems)
+
+
+def _unmet_requirements(term: NodeSelectorTerm, labels: dict[str, str], name: str) -> str:
+    """What one term asks for and the node does not have."""
+    missed = [
+        f"{_requirement(one)} ({_has(one.key, labels.get(one.key))})"
+        for one in term.match_expressions
+        if not holds(one, labels.get(one.key))
+    ]
+    missed += [_requirement(one) for one in term.match_fields if (name in one.values) != (one.operator == "In")]
+    return " and ".join(missed) or "an empty term, which matches no node"
+
+
+def _requirement(one: NodeSelectorRequirement) -> str:
+    values = ", ".join(one.values)
+    if one.operator == "In" and len(one.values) == 1:
+        return f"{one.key}={values}"
+    if one.operator in ("Exists", "DoesNotExist"):
+        return f"{'a' if one.operator == 'Exists' else 'no'} label {one.key}"
+    return f"{one.key} {OPERATOR_PHRASES.get(one.operator, one.operator)} {values}"
+
+
+OPERATOR_PHRASES = {"In": "one of", "NotIn": "none of", "Gt": "above", "Lt": "below"}
+
+
+def _has(key: str, value: str | None) -> str:
+    return f"it has no label {key}" if value is None else f"it has {key}={value}"
+
+
+def volume_binding(rejection: Rejection) -> str:
+    """Volumes that cannot be reached from the node, and claims that cannot be bound there."""
+    data: binding.PreFilterState = rejection.state.read(binding.VolumeBinding.name)
+    volumes = rejection.plugin.handle.informer(PERSISTENT_VOLUMES)
+    problems = []
+    for claim in data.bound:
+        name = claim.object["spec"]["volumeName"]
+        volume = volumes.get(name)
+        if volume is None:
+            problems.append(f"the PVC {claim.name} is bound to the volume {name}, which does not exist")
+        elif not binding.reaches(volume, rejection.node.known):
+            problems.append(
+                f"the PVC {claim.name} is bound to the volume {name}, which is accessible only from nodes with "
+                f"{_volume_node_affinity(volume)}"
+            )
+    if binding.BIND_CONFLICT in rejection.status.reasons:
+        names = join_names(claim.name for claim, _ in data.waiting)
+        noun = "PVC" if len(data.waiting) == 1 else "PVCs"
+        problems.append(f"no volume for the {noun} {names} is available or can be provisioned on this node")
+    return "; ".join(problems)
+
+
+def _volume_node_affinity(volume: Stored) -> str:
+    affinity = volume.view(PersistentVolume).spec.node_affinity
+    required = affinity.required if affinity else None
+    terms = required.node_selector_terms if required else ()
+    phrases = [
+        " and ".join(_expression(one.key, one.operator, one.values) for one in t.match_expressions) for t in terms
+    ]
+    return ", or ".join(text for text in phrases if text) or "a match for its nodeAffinity"
+
+
+def _expression(key: str, operator: str, values: tuple[str, ...]) -> str:
+    if operator == "In" and len(values) == 1:
+        return f"{key}={values[0]}"
+    return f"{key} {operator} {', '.join(values)}".rstrip()
+
+
+def volume_restrictions(rejection: Rejection) -> str:
+    """The Pod that uses the disk or claim that only one Pod may use."""
+    pod = rejection.pod
+    node = rejection.node
+    for volume in pod.pod.spec.volumes:
+        if not disk_of(volume):
+            continue
+        for other in node.pods.values():
+            if any(restrictions.conflict(volume, theirs) for theirs in other.pod.spec.volumes):
+                return (
+                    f"{other.key} on this node uses the disk of the volume {volume.name}, which two Pods cannot share"
+                )
+    data: restrictions.PreFilterState = rejection.state.read(restrictions.VolumeRestrictions.name)
+    users = [
+        other.key
+        for anywhere in rejection.snapshot.nodes
+        for other in anywhere.pods.values()
+        if restrictions.uses(other, pod.namespace, data.claims)
+    ]
+    claims = join_names(sorted(data.claims))
+    return f"the PVC {claims} allows only one Pod (ReadWriteOncePod), and {join_names(users)} uses it"
+
+
+def volume_limits(rejection: Rejection) -> str:
+    """Which driver has too many volumes there."""
+    plugin = rejection.plugin
+    assert isinstance(plugin, NodeVolumeLimits)
+    over = [
+        f"it can attach {pluralize(limit, 'volume')} of {driver} and has {attached}, the Pod needs {more} more"
+        for driver, limit, attached, more in plugin.counts(rejection.pod, rejection.node)
+        if more and attached + more > limit
+    ]
+    return "; ".join(over)
+
+
+def volume_zone(rejection: Rejection) -> str:
+    """Where the volumes are, and where the node is."""
+    places: zones.Topologies = rejection.state.read(zones.VolumeZone.name)
+    labels = {zones.LABELS.get(key, key): value for key, value in rejection.node.known.metadata.labels.items()}
+    for key, values in places:
+        if labels.get(key) not in values:
+            what = key.rpartition("/")[2]
+            here = f"it is in {what} {labels[key]}" if key in labels else f"it has no {what} label"
+            return f"the Pod's volume is in {what} {join_names(sorted(values), word='or')}, {here}"
+    return ""
+
+
+def topology_spread(rejection: Rejection) -> str:
+    """The constraint that would be violated, with its counts."""
+    data: spreading.PreFilterState = rejection.state.read(spreading.PodTopologySpread.name)
+    labels = rejection.node.known.metadata.labels
+    for number, constraint in enumerate(constraints_of(rejection.pod, DO_NOT_SCHEDULE)):
+        domain = labels.get(constraint.topology_key)
+        if domain is None:
+            return f"the Pod has a spread constraint on {constraint.topology_key}, and the node has no such label"
+        count = data.counts[number].get(domain, 0)
+        fewest = data.fewest(number, constraint)
+        itself = constraint.selector.matches(rejection.pod.group.labels)
+        if count + itself - fewest > constraint.max_skew:
+            return _skew(constraint, domain, count, fewest, itself=itself, domains=len(data.counts[number]))
+    return ""
+
+
+def _skew(constraint: Constraint, domain: str, count: int, fewest: int, *, itself: bool, domains: int) -> str:
+    where = _domain_name(constraint.topology_key, domain)
+    text = f"{where} has {pluralize(count, 'Pod')} with {constraint.selector}, and the minimum is {fewest}"
+    if domains < constraint.min_domains:
+        text = (
+            f"{where} has {pluralize(count, 'Pod')} with {constraint.selector}, and with {domains} of at least "
+            f"{constraint.min_domains} domains the minimum counts as 0"
+        )
+    skew = count + itself - fewest
+    subject = "with this Pod the skew" if itself else "the skew"
+    return f"{text}: {subject} is {skew}, and maxSkew is {constraint.max_skew}"
+
+
+def inter_pod_affinity(rejection: Rejection) -> str:
+    """The affinity that is violated: the Pod's own, or that of Pods already placed."""
+    plugin = rejection.plugin
+    assert isinstance(plugin, affinity.InterPodAffinity)
+    data: affinity.PreFilterState = rejection.state.read(plugin.name)
+    labels = rejection.node.known.metadata.labels
+    terms = rejection.pod.group.terms
+    if rejection.status.reasons == affinity.AFFINITY_RULES.reasons:
+        return _unmet_affinity(data, terms.required, labels)
+    if rejection.status.reasons == affinity.ANTI_AFFINITY_RULES.reasons:
+        for term in terms.anti_required:
+            count = data.anti.get((term.topology_key, labels.get(term.topology_key, "")), 0)
+            if count > 0:
+                near = _domain_name(term.topology_key, labels[term.topology_key])
+                return f"the Pod has anti-affinity to Pods with {term.selector}, and {near} has {pluralize(count, 'such Pod')}"
+        return ""
+    return _existing_anti_affinity(rejection, plugin, labels)
+
+
+def _unmet_affinity(
+    data: affinity.PreFilterState, required: tuple[AffinityTerm, ...], labels: Mapping[str, str]
+) -> str:
+    missed = []
+    for term in required:
+        value = labels.get(term.topology_key)
+        if value is None:
+            missed.append(f"the Pod's affinity has the topologyKey {term.topology_key}, and the node has no such label")
+        elif data.affinity.get((term.topology_key, value), 0) <= 0:
+            where = _domain_name(term.topology_key, value)
+            missed.append(f"the Pod has affinity to Pods with {term.selector}, and {where} has none")
+    return "; ".join(missed)
+
+
+def _existing_anti_affinity(rejection: Rejection, plugin: affinity.InterPodAffinity, labels: Mapping[str, str]) -> str:
+    """Names the first placed Pods whose anti-affinity keeps the new Pod away."""
+    found: list[str] = []
+    why: AffinityTerm | None = None
+    for node in rejection.snapshot.affine_nodes():
+        for group in node.affine_groups:
+            term = _blocking_term(plugin, group, rejection.pod.group, node.known.metadata.labels, labels)
+            if term is not None:
+                why = why or term
+                found += [pod.key for pod in node.pods.values() if pod.group == group]
+    if why is None:
+        return ""
+    key = why.topology_key
+    where = "on this node" if key == HOSTNAME else f"in {_domain_name(key, labels[key])}"
+    verb = "has" if len(found) == 1 else "have"
+    return f"{join_names(sorted(found))} {where} {verb} anti-affinity to Pods with {why.selector}"
+
+
+def _blocking_term(
+    plugin: affinity.InterPodAffinity, group: PodGroup, new: PodGroup, there: Mapping[str, str], here: Mapping[str, str]
+) -> AffinityTerm | None:
+    """The term by which Pods of `group` keep the new one away from this node."""
+    for term in group.terms.anti_required:
+        key = term.topology_key
+        if key in here and there.get(key) == here[key] and term.matches(new, plugin.namespace_labels):
+            return term
+    return None
+
+
+def _domain_name(key: str, value: str) -> str:
+    return "it" if key == HOSTNAME else f"{key.rpartition('/')[2]} {value}"
+
+
+EXPLAINERS: dict[str, Callable[[Rejection], str]] = {
+    "NodeUnschedulable": unschedulable,
+    "NodeName": node_name,
+    "TaintToleration": taints,
+    "NodeAffinity": node_affinity,
+    "NodePorts": node_ports,
+    "NodeResourcesFit": resources_fit,
+    "VolumeRestrictions": volume_restrictions,
+    "NodeVolumeLimits": volume_limits,
+    "VolumeBinding": volume_binding,
+    "VolumeZone": volume_zone,
+    "PodTopologySpread": topology_spread,
+    "InterPodAffinity": inter_pod_affinity,
+}

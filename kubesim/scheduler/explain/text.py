@@ -1,0 +1,22 @@
+"""Formats lists and counts for the explanations."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+NAMES_MAX = 3
+
+
+def join_names(names: Iterable[str], *, word: str = "and") -> str:
+    """`a, b and c`; of many the first three and how many more."""
+    all_names: Sequence[str] = list(names)
+    if len(all_names) > NAMES_MAX + 1:
+        return f"{', '.join(all_names[:NAMES_MAX])} {word} {len(all_names) - NAMES_MAX} more"
+    if len(all_names) < 2:
+        return "".join(all_names)
+    return f"{', '.join(all_names[:-1])} {word} {all_names[-1]}"
+
+
+def pluralize(number: int, noun: str) -> str:
+    """`1 Pod`, `3 Pods`."""
+    return f"{number} {noun}{'' if number == 1 else 's'}"

@@ -1,0 +1,179 @@
+"""The nodes as numpy columns: the topology domain of each node, and its number of Pods in each Pod group.
+
+The table is updated incrementally: a placement changes one cell. The fast path of PodTopologySpread and
+InterPodAffinity sums columns. Upstream iterates over all nodes and Pods in parallel instead.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable
+from typing import TypeVar
+
+import numpy as np
+import numpy.typing as npt
+
+from kubesim.api.views import Node
+from kubesim.scheduler.change_log import ChangeLog
+from kubesim.scheduler.pod_group import NO_TERMS, PodGroup, PodTerms
+from kubesim.scheduler.snapshot import Snapshot
+
+CELLS_MAX = 20_000_000  # Groups times nodes: 80 MB. Beyond that the readable form has to do.
+MEMO_MAX = 256
+CHANGES_MAX = 4096
+
+T = TypeVar("T")
+Scalar = TypeVar("Scalar", bound=np.generic)
+Counts = npt.NDArray[np.int32]  # Of Pods, by node.
+Integers = npt.NDArray[np.int64]
+Mask = npt.NDArray[np.bool_]
+Places = npt.NDArray[np.intp]
+
+
+class Domains:
+    """The domains of one topology key: an index for every node, -1 for one without the label."""
+
+    def __init__(self, labels: Iterable[str | None]) -> None:
+        known: dict[str, int] = {}
+        numbers = [-1 if value is None else known.setdefault(value, len(known)) for value in labels]
+        self.of_node: npt.NDArray[np.intp] = np.array(numbers, np.intp)
+        self.count = len(known)
+        self.is_in = self.of_node >= 0
+        self.has_all = -1 not in numbers  # Every node has the label.
+        self._slots = np.where(self.is_in, self.of_node, self.count)  # Nodes without the label share the last slot.
+
+    def sum_by_domain(self, amounts: Counts | Integers, nodes: Mask | None = None) -> Integers:
+        """The sum of each domain, over all nodes or some; then the sum of the nodes that are in none."""
+        slots = self._slots if nodes is None else self._slots[nodes]
+        weights = amounts if nodes is None else amounts[nodes]
+        return np.bincount(slots, weights, self.count + 1).astype(np.int64)
+
+    def have_nodes(self, nodes: Mask | Places) -> Mask:
+        """Which domains some of the nodes are in; then whether some are in none."""
+        return np.bincount(self._slots[nodes], minlength=self.count + 1) > 0
+
+    def spread(self, sums: npt.NDArray[Scalar], nodes: Places | None = None) -> npt.NDArray[Scalar]:
+        """What the domain of each node has, or of some nodes."""
+        return sums[self._slots if nodes is None else self._slots[nodes]]
+
+
+class NodeTable:
+    """The columns of a snapshot. `sync` has to come first in every cycle that reads them."""
+
+    def __init__(self, snapshot: Snapshot) -> None:
+        self.snapshot = snapshot
+        self.groups: dict[PodGroup, Counts] = {}  # Pods of the group, by node.
+        self.terms: dict[PodTerms, int] = {}  # Affinities to other Pods, and how many groups have each.
+        self.version = 0  # Grows when those come or go.
+        self.is_too_big = False
+        self._counted: list[dict[PodGroup, int]] = []  # What `groups` says of each node.
+        self._totals: dict[PodGroup, int] = {}
+        self._layout = -1
+        self._nodes_version = -1
+        self._position = 0
+        self._domains: dict[str, Domains] = {}
+        self._memo: dict[Hashable, tuple[Hashable, object]] = {}
+        self._changes: ChangeLog[tuple[int, PodGroup, int, int]] = ChangeLog(CHANGES_MAX)  # Serial, group, node, Pods.
+        self._sums: dict[Hashable, tuple[int, Counts]] = {}  # Each up to a position of that log.
+
+    def __len__(self) -> int:
+        return len(self._counted)
+
+    def sync(self) -> None:
+        """Takes in what changed since the last time."""
+        snapshot = self.snapshot
+        self._nodes_version = snapshot.nodes_version
+        if self._layout != snapshot.layout:  # It also grows when labels change, but not with a node's images.
+            self._domains = {}
+        changed = snapshot.group_changes.since(self._position)
+        self._position = snapshot.group_changes.position
+        if self._layout != snapshot.layout or changed is None:
+            self._layout = snapshot.layout
+            self.groups = {}
+            self.terms = {}
+            self._totals = {}
+            self._sums = {}
+            self._counted = [{} for _ in snapshot.nodes]
+            self.version += 1
+            changed = range(len(snapshot))
+        for index in changed:
+            self._count(index, snapshot.nodes[index].groups)
+
+    def domains(self, key: str) -> Domains:
+        """The domains of a topology key."""
+        found = self._domains.get(key)
+        if found is None:
+            labels = (node.known.metadata.labels.get(key) for node in self.snapshot.nodes)
+            found = self._domains[key] = Domains(labels)
+        return found
+
+    def sum_where(self, key: Hashable, counts: Callable[[PodGroup], bool]) -> Counts:
+        """Pods of the groups that count, by node. The sum is kept under `key`, and only what changed since is added.
+
+        Every Pod of a StatefulSet has labels of its own and so is a group: to add them all up again would be quadratic.
+        """
+        position, total = self._sums.pop(key, (0, None))
+        is_recent = self._changes.position - position <= len(self.groups)
+        changes = self._changes.since(position) if is_recent else None
+        if total is None or changes is None:
+            total = np.zeros(len(self), np.int32)
+            for group in filter(counts, self.groups):
+                total += self.groups[group]
+        else:
+            for _, group, index, delta in changes:
+                if counts(group):
+                    total[index] += delta
+        self._sums[key] = (self._changes.position, total)  # The latest is last.
+        if len(self._sums) > MEMO_MAX:
+            del self._sums[next(iter(self._sums))]
+        return total
+
+    def where(self, key: Hashable, predicate: Callable[[Node], bool]) -> Mask:
+        """The nodes that meet a predicate, remembered under `key` while no node changes."""
+        nodes = self.snapshot.nodes
+
+        def compute() -> Mask:
+            return np.fromiter((predicate(node.known) for node in nodes), np.bool_, len(nodes))
+
+        return self.memoize(key, (self._layout, self._nodes_version), compute)
+
+    def memoize(self, key: Hashable, token: Hashable, make: Callable[[], T]) -> T:
+        """What `make` gives, as long as `token` stays the same."""
+        known = self._memo.pop(key, None)
+        if known is None or known[0] != token:
+            known = (token, make())
+        self._memo[key] = known  # The latest is last.
+        if len(self._memo) > MEMO_MAX:
+            del self._memo[next(iter(self._memo))]
+        return known[1]  # type: ignore[return-value]  # The key tells the type.
+
+    def _count(self, index: int, groups: dict[PodGroup, int]) -> None:
+        before = self._counted[index]
+        self._counted[index] = dict(groups)
+        for group, count in groups.items():
+            if before.pop(group, 0) != count:
+                self._set(group, index, count)
+        for group in before:
+            self._set(group, index, 0)
+
+    def _set(self, group: PodGroup, index: int, count: int) -> None:
+        column = self.groups.get(group)
+        if column is None:
+            column = self.groups[group] = np.zeros(len(self), np.int32)
+            self._totals[group] = 0
+            self._groups_changed(group.terms, 1)
+        delta = count - int(column[index])
+        self._changes.append((self._changes.position, group, index, delta))
+        self._totals[group] += delta
+        column[index] = count
+        if not self._totals[group]:
+            del self.groups[group], self._totals[group]
+            self._groups_changed(group.terms, -1)
+
+    def _groups_changed(self, terms: PodTerms, delta: int) -> None:
+        if terms is not NO_TERMS:
+            before = self.terms.pop(terms, 0)
+            if before + delta:
+                self.terms[terms] = before + delta
+            if not before or not before + delta:  # The first or the last group with these terms.
+                self.version += 1
+        self.is_too_big = len(self.groups) * len(self) > CELLS_MAX
