@@ -1,4 +1,26 @@
-"""The kubelet: the agent on every node that runs its Pods. It reaches the cluster only through a client."""
+"""The kubelet: the agent on each node that runs its Pods and reports their status.
+
+It registers its Node, sends heartbeats, and watches the Pods that are bound to the node. For each Pod it reconciles the
+containers with the Pod's spec, runs the probes, and writes the Pod's status. It talks to the API server only through a
+client, and manages containers only through the CRI (`kubesim.runtime`).
+
+Reading order:
+
+1. `kubelet.py`: `Kubelet.run` starts all parts.
+2. `node_lease.py` and `node_status.py`: heartbeats and node conditions, where node failure detection begins.
+3. `pod_workers.py`: the state machine of each Pod.
+4. `pod_actions.py` decides which containers to start or kill, and `pod_syncer.py` applies that.
+5. `pod_status.py` computes the Pod's phase and conditions, and `status_manager.py` sends them.
+
+Next, read `probes.py`, `container_starter.py` (CrashLoopBackOff), `images.py` (ImagePullBackOff) and
+`eviction_manager.py`.
+
+Skip at first: what containers see (`container_environment.py`, `volume_files.py`, `node_files.py`,
+`process_status.py`), the kubelet's API (`server.py`, `metrics.py`, `stats_summary.py`), `allocation.py` (in-place
+resize) and `static_pods.py`.
+
+Upstream: pkg/kubelet.
+"""
 
 from kubesim.kubelet.kubelet import Kubelet
 from kubesim.kubelet.node_config import KubeletConfiguration, NodeConfig, PriorityGrace, default_nodes

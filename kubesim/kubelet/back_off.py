@@ -1,6 +1,7 @@
-"""Exponential back-off per key, with client-go's rules.
+"""Exponential backoff per key, with client-go's rules.
 
-A delay grows when something is tried again, and is forgotten when the thing lived for twice the longest delay.
+The delay doubles with each retry. It is reset if the next failure comes more than twice the maximum delay after the
+last one.
 
 Upstream: k8s.io/client-go/util/flowcontrol/backoff.go.
 """
@@ -14,7 +15,7 @@ from kubesim.sim import NANOSECONDS_PER_SECOND
 
 @dataclass(slots=True)
 class Entry:
-    """How long the present delay is, and when it was last made longer."""
+    """The current delay of a key, and the time of its last update."""
 
     delay_seconds: float
     updated_ns: int
@@ -29,24 +30,24 @@ class BackOff:
         self._entries: dict[str, Entry] = {}
 
     def delay_seconds(self, key: str) -> float:
-        """The present delay of `key`; 0 if it never failed."""
+        """The current delay of `key`, or 0 if it has never failed."""
         entry = self._entries.get(key)
         return entry.delay_seconds if entry is not None else 0.0
 
     def remaining_ns(self, key: str, event_ns: int, now_ns: int) -> int:
-        """How long to wait yet, when the delay counts from the event (an exit); 0 if it may be tried now."""
+        """The remaining delay, counted from an event such as a container exit. 0 means that a retry is allowed."""
         entry = self._entries.get(key)
         if entry is None or self._expired(entry, event_ns):
             return 0
         return max(0, event_ns + round(entry.delay_seconds * NANOSECONDS_PER_SECOND) - now_ns)
 
     def remaining_since_update_ns(self, key: str, now_ns: int) -> int:
-        """The same, when the delay counts from the last try."""
+        """The remaining delay, counted from the last attempt."""
         entry = self._entries.get(key)
         return self.remaining_ns(key, entry.updated_ns, now_ns) if entry is not None else 0
 
     def next(self, key: str, event_ns: int, now_ns: int) -> None:
-        """Lengthens the delay of `key` after another try or failure."""
+        """Increases the delay of `key` after another attempt or failure."""
         entry = self._entries.get(key)
         if entry is None or self._expired(entry, event_ns):
             self._entries[key] = Entry(self._initial_seconds, now_ns)
@@ -55,7 +56,7 @@ class BackOff:
             entry.updated_ns = now_ns
 
     def forget(self, prefix: str) -> None:
-        """Drops all keys that begin with `prefix`: a Pod is gone."""
+        """Drops all keys that start with `prefix`, such as those of a deleted Pod."""
         for key in [key for key in self._entries if key.startswith(prefix)]:
             del self._entries[key]
 

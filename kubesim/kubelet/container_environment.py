@@ -1,9 +1,10 @@
-"""What a process in a container finds: environment variables and mounted files, from the Pod and what it names.
+"""Builds a container's environment: its environment variables, mounted files and security settings.
 
-A real kubelet works this out when it creates a container and keeps volumes fresh. Ours works it out when exec or
-logs need it, so other Pods cost nothing; files are shown as they are at that moment. The environment is
-fixed when the container is made.
-Upstream: makeEnvironmentVariables and makeMounts in pkg/kubelet/kubelet_pods.go.
+A real kubelet does this when it creates a container, and then keeps the volumes up to date. kubesim resolves the
+environment variables at creation, but computes the files only when exec, logs or a program need them, so that other
+Pods cost nothing.
+
+Upstream: `makeEnvironmentVariables` and `makeMounts` in pkg/kubelet/kubelet_pods.go.
 """
 
 from __future__ import annotations
@@ -23,16 +24,17 @@ from kubesim.api.views import VolumeMount
 from kubesim.client.client import Client
 from kubesim.kubelet.downward_api import field_of, resource_of
 from kubesim.kubelet.env_files import EnvFileError, value_from_file
+from kubesim.kubelet.mounted_files import Values
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.pod_names import domain_of, host_aliases_of, hostname_of, resolver_of
 from kubesim.kubelet.process_status import id_map, process_status, user_of
 from kubesim.kubelet.service_links import service_links
-from kubesim.kubelet.volume_files import Values, VolumeFiles, entries, is_in_memory, is_written
-from kubesim.kubelet.volumes import TOKEN_VOLUME
+from kubesim.kubelet.volume_files import VolumeFiles, entries, is_in_memory, is_kubelet_managed
+from kubesim.kubelet.volume_sources import TOKEN_VOLUME
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import LINK, ContainerEnvironment, File, Programs
 
-# Settings that every Pod has for itself, with the kernel's defaults.
+# Namespaced sysctls, with their defaults.
 SYSCTLS = {
     "kernel.shm_rmid_forced": "0", "net.core.somaxconn": "4096", "net.ipv4.ip_local_port_range": "32768\t60999",
     "net.ipv4.ip_unprivileged_port_start": "0", "net.ipv4.ping_group_range": "0\t2147483647",
@@ -49,25 +51,28 @@ SERVICE_PORT = "443"
 
 
 class ConfigError(Exception):
-    """A ConfigMap, Secret or key that a container needs is missing; the text is the kubelet's."""
+    """A container's configuration is invalid, such as a missing ConfigMap, Secret or key. The message is upstream's."""
 
 
 class ContainerEnvironments:
     """Reads the ConfigMaps, Secrets and Services that the Pods of one node refer to."""
 
-    def __init__(
-        self, client: Client, node: NodeConfig, volumes: VolumeFiles, runtime: ContainerRuntime
-    ) -> None:  # fmt: skip
+    def __init__(self, client: Client, node: NodeConfig, volumes: VolumeFiles, runtime: ContainerRuntime) -> None:
         self._client = client
         self._node = node
         self._volumes = volumes
-        self._runtime = runtime  # Has the files that containers wrote to the volumes of their Pod.
+        self._runtime = runtime  # Holds the files that containers have written to their Pod's volumes.
 
-    async def of(
-        self, pod: Stored, status: Object, spec: ContainerSpec, variables: Mapping[str, str] | None = None,
-        *, started_at: str = "",
-    ) -> ContainerEnvironment:  # fmt: skip
-        """What a process of container `spec` finds; `variables` are those with which it was made."""
+    async def for_container(
+        self,
+        pod: Stored,
+        status: Object,
+        spec: ContainerSpec,
+        variables: Mapping[str, str] | None = None,
+        *,
+        started_at: str = "",
+    ) -> ContainerEnvironment:
+        """The environment of a process in container `spec`. `variables` are those resolved at its creation."""
         obj = pod.object
         context = {**(obj["spec"].get("securityContext") or {}), **(spec.security_context or {})}
         user, group, groups = user_of(self._runtime.image_config(spec.image), context)
@@ -79,18 +84,12 @@ class ContainerEnvironments:
         if spec.termination_message_path:
             files[spec.termination_message_path] = File(mode=0o666)
         for mount in spec.volume_mounts:
-            alone = spec.name if mount.sub_path else ""
-            volume = volumes.get(mount.name, {})
-            content = await self._volumes.of(pod, status, volume, alone)
-            is_linked = not alone and is_written(volume) and "image" not in volume
-            files |= mounted_at(
-                mount, behind_links(content, obj["metadata"].get("creationTimestamp", "")) if is_linked else content
-            )
+            files |= await self._mounted_files(pod, status, spec, mount, volumes.get(mount.name, {}))
         known = self._runtime.image_config(spec.image)
         services = await self._services(pod)
         links = service_links(services if obj["spec"].get("enableServiceLinks", True) else [], started_at)
         if variables is None:
-            variables = await self.variables(pod, status, spec, strict=False)
+            variables = await self.make_environment_variables(pod, status, spec, strict=False)
         paths = {each.mount_path.rstrip("/"): volumes.get(each.name, {}) for each in spec.volume_mounts}
         read_only = [each.mount_path.rstrip("/") for each in spec.volume_mounts if each.read_only]
         return ContainerEnvironment(
@@ -104,7 +103,9 @@ class ContainerEnvironments:
             mounts=tuple(each.mount_path.rstrip("/") for each in spec.volume_mounts if not each.sub_path),
             file_systems={path: "tmpfs" for path, volume in paths.items() if is_in_memory(volume)},
             read_only=(*read_only, *(["/"] if context.get("readOnlyRootFilesystem") else ())),
-            is_changing=any(is_written(each) for name, each in volumes.items() if not name.startswith(TOKEN_VOLUME)),
+            is_changing=any(
+                is_kubelet_managed(each) for name, each in volumes.items() if not name.startswith(TOKEN_VOLUME)
+            ),
             working_dir=spec.working_dir or (known.working_dir if known is not None else "/"),
             row=known,
             sizes={path: size for path, volume in paths.items() if (size := tmpfs_bytes(volume))},
@@ -121,40 +122,50 @@ class ContainerEnvironments:
             programs=self._programs(paths),
         )
 
+    async def _mounted_files(
+        self, pod: Stored, status: Object, spec: ContainerSpec, mount: VolumeMount, volume: Object
+    ) -> dict[str, File]:
+        """The files of one volume mount, at their paths in the container."""
+        sub_path_user = spec.name if mount.sub_path else ""
+        content = await self._volumes.files_of(pod, status, volume, sub_path_user)
+        if not sub_path_user and is_kubelet_managed(volume) and "image" not in volume:
+            content = atomic_writer_layout(content, pod.object["metadata"].get("creationTimestamp", ""))
+        return files_at_mount(mount, content)
+
     def _programs(self, paths: Mapping[str, Object]) -> Programs:
-        """The programs of the machine, wherever its root is mounted."""
+        """The node's programs, under each path at which the node's root directory is mounted."""
         roots = [path for path, volume in paths.items() if (volume.get("hostPath") or {}).get("path") == "/"]
         return {f"{root}{path}": each for root in roots for path, each in self._runtime.machine_programs().items()}
 
-    async def mounted(self, pod: Stored, status: Object, spec: ContainerSpec) -> dict[str, str]:
-        """Mounts the volumes of a new container; returns where those of its Pod are that outlive it."""
-        alone = {mount.name for mount in spec.volume_mounts if mount.sub_path}
-        if volumes := [each for each in pod.object["spec"].get("volumes") or () if each["name"] in alone]:
-            await self._volumes.keep(pod, status, filter(is_written, volumes), spec.name)
-        return await self._volumes.places(pod)
+    async def mount_volumes(self, pod: Stored, status: Object, spec: ContainerSpec) -> dict[str, str]:
+        """Mounts the volumes of a new container. Returns the locations of the volumes that outlive the Pod."""
+        with_sub_path = {mount.name for mount in spec.volume_mounts if mount.sub_path}
+        if volumes := [each for each in pod.object["spec"].get("volumes") or () if each["name"] in with_sub_path]:
+            await self._volumes.keep(pod, status, filter(is_kubelet_managed, volumes), spec.name)
+        return await self._volumes.host_locations(pod)
 
-    async def decisive_files(self, pod: Stored, status: Object, spec: ContainerSpec) -> dict[str, File]:
-        """The mounted files that decide whether a container starts: its command, and what covers the image's."""
+    async def startup_files(self, pod: Stored, status: Object, spec: ContainerSpec) -> dict[str, File]:
+        """The mounted files that affect whether a container starts: its command, and mounts that hide image files."""
         found: dict[str, File] = {}
-        volumes = {each["name"]: each for each in pod.object["spec"].get("volumes") or () if is_written(each)}
+        volumes = {each["name"]: each for each in pod.object["spec"].get("volumes") or () if is_kubelet_managed(each)}
         for mount in spec.volume_mounts:
             if mount.name in volumes and not mount.name.startswith(TOKEN_VOLUME):
                 is_read = mount.sub_path or "".join(spec.command[:1]).startswith((mount.mount_path, "."))
-                content = await self._volumes.of(pod, status, volumes[mount.name]) if is_read else {"/": File()}
-                found |= mounted_at(mount, content)
+                content = await self._volumes.files_of(pod, status, volumes[mount.name]) if is_read else {"/": File()}
+                found |= files_at_mount(mount, content)
         return found
 
     async def _services(self, pod: Stored) -> list[Object]:
-        """Those of its namespace."""
+        """The Services in the Pod's namespace."""
         try:
             return [each.object for each in (await self._client.list(SERVICES, pod.namespace)).items]
         except (ApiError, TransportError):
             return []
 
-    async def variables(
+    async def make_environment_variables(
         self, pod: Stored, status: Object, spec: ContainerSpec, *, strict: bool = True
     ) -> dict[str, str]:
-        """The environment variables; ConfigError if what they come from is missing, unless it may be."""
+        """Resolves the environment variables. If `strict`, a missing required source raises ConfigError."""
         found = {"PATH": PATH, "HOSTNAME": hostname_of(pod.object, self._node.name)}
         if (known := self._runtime.image_config(spec.image)) is not None:
             found |= (each.replace("{version}", known.version).partition("=")[::2] for each in known.env)
@@ -170,9 +181,12 @@ class ContainerEnvironments:
             if source_of is not None:
                 value = await self._value(pod, status, spec, source_of, strict=strict)
             if value is not None:
-                found[variable.name] = expanded(value, found)
-        host = {"KUBERNETES_SERVICE_HOST": SERVICE_HOST, "KUBERNETES_SERVICE_PORT": SERVICE_PORT,
-                "KUBERNETES_SERVICE_PORT_HTTPS": SERVICE_PORT}  # fmt: skip
+                found[variable.name] = expand_variables(value, found)
+        host = {
+            "KUBERNETES_SERVICE_HOST": SERVICE_HOST,
+            "KUBERNETES_SERVICE_PORT": SERVICE_PORT,
+            "KUBERNETES_SERVICE_PORT_HTTPS": SERVICE_PORT,
+        }
         return (
             found
             | {name: value for name, value in host.items() if name not in found}
@@ -182,7 +196,7 @@ class ContainerEnvironments:
     async def _value(
         self, pod: Stored, status: Object, spec: ContainerSpec, source: Object, *, strict: bool
     ) -> str | None:
-        """`valueFrom` of a variable; None: it is left out, as it may be."""
+        """Resolves a variable's `valueFrom`. Returns None if the variable is to be omitted."""
         for name, resource in (("configMapKeyRef", CONFIG_MAPS), ("secretKeyRef", SECRETS)):
             if reference := source.get(name):
                 values = await self._source(resource, pod.namespace, reference, strict=strict)
@@ -207,7 +221,7 @@ class ContainerEnvironments:
         return resource_of(pod.object, spec.name, reference, self._node.allocatable_resources())
 
     async def _source(self, resource: Resource, namespace: str, reference: Object, *, strict: bool) -> Values:
-        """The entries of a ConfigMap or Secret that a variable comes from."""
+        """The data of the ConfigMap or Secret that a variable refers to."""
         try:
             return await self._read(resource, namespace, reference.get("name", ""))
         except (ApiError, TransportError) as error:
@@ -222,7 +236,7 @@ class ContainerEnvironments:
 
 
 def sysctls(spec: Object) -> dict[str, File]:
-    """The settings of the kernel that belong to a Pod, as it has set them."""
+    """The files in /proc/sys: the default sysctls, overridden by the Pod's."""
     found = dict(SYSCTLS)
     for each in (spec.get("securityContext") or {}).get("sysctls") or ():
         found[each["name"].replace("/", ".")] = each["value"]
@@ -230,22 +244,22 @@ def sysctls(spec: Object) -> dict[str, File]:
 
 
 def is_net_admin(context: Object) -> bool:
-    """Whether a security context lets a container change its network."""
+    """Whether a security context allows the container to configure its network."""
     added = (context.get("capabilities") or {}).get("add") or ()
     return bool(context.get("privileged")) or any(each in added for each in ("NET_ADMIN", "ALL"))
 
 
-def expanded(value: str, known: Mapping[str, str]) -> str:
-    """`$(NAME)` replaced by what is known; `$$` is one dollar, so `$$(NAME)` stays as `$(NAME)`."""
+def expand_variables(value: str, known: Mapping[str, str]) -> str:
+    """Replaces `$(NAME)` with known variables. `$$` escapes a dollar sign, so `$$(NAME)` becomes `$(NAME)`."""
 
-    def put(match: re.Match[str]) -> str:
+    def substitute(match: re.Match[str]) -> str:
         return "$" if match[0] == "$$" else known.get(match[1], match[0])
 
-    return re.sub(r"\$\$|\$\(([A-Za-z_][\w.-]*)\)", put, value)
+    return re.sub(r"\$\$|\$\(([A-Za-z_][\w.-]*)\)", substitute, value)
 
 
 def target_ports(pod: Object, services: Collection[Object]) -> tuple[int, ...]:
-    """The numbers to which Services send what is meant for a Pod."""
+    """The numeric target ports of the Services that select the Pod."""
     labels = (pod["metadata"].get("labels") or {}).items()
     specs = (each["spec"] for each in services if each["spec"].get("selector"))
     ports = (port for spec in specs if spec["selector"].items() <= labels for port in spec.get("ports") or ())
@@ -253,12 +267,12 @@ def target_ports(pod: Object, services: Collection[Object]) -> tuple[int, ...]:
 
 
 def tmpfs_bytes(volume: Object) -> int:
-    """The size of an emptyDir in memory; 0: it has none, or is none."""
+    """The `sizeLimit` of a memory-backed emptyDir, or 0 for any other volume."""
     return amount((volume.get("emptyDir") or {}).get("sizeLimit") or 0) if is_in_memory(volume) else 0
 
 
-def behind_links(content: Mapping[str, File], date: str) -> dict[str, File]:
-    """Files as a kubelet writes them: in a folder behind the link `..data`, so that one rename replaces them all."""
+def atomic_writer_layout(content: Mapping[str, File], date: str) -> dict[str, File]:
+    """Lays out files as the kubelet does: in a directory behind the symlink `..data`, to replace them atomically."""
     folder = f"..{re.sub(r'[-T:]', '_', date.rstrip('Z'))}.{crc32(b''.join(each.data for each in content.values()))}"
     found = {"/": content["/"], f"{folder}/": content["/"]._replace(mode=0o755), "..data": File(folder.encode(), LINK)}
     for path, file in content.items():
@@ -268,13 +282,13 @@ def behind_links(content: Mapping[str, File], date: str) -> dict[str, File]:
 
 
 def plugins_of(volumes: Iterable[Object]) -> dict[str, str]:
-    """By name, the plugin of each volume that the kubelet makes as a folder of the Pod; without the token's."""
+    """The volume plugin of each volume in the Pod's directory, by name. The service account token is omitted."""
     own = (each for each in volumes if not each["name"].startswith(TOKEN_VOLUME))
     return {each["name"]: PLUGINS[kind] for each in own for kind in each if kind in PLUGINS}
 
 
-def mounted_at(mount: VolumeMount, content: Mapping[str, File]) -> dict[str, File]:
-    """The files of a volume where a container has them; with `subPath` only that file or directory."""
+def files_at_mount(mount: VolumeMount, content: Mapping[str, File]) -> dict[str, File]:
+    """A volume's files at their paths in the container. With `subPath`, only that file or directory."""
     mount_path = mount.mount_path.rstrip("/")
     sub_path = mount.sub_path.strip("/")
     if sub_path in content:
@@ -286,16 +300,18 @@ def mounted_at(mount: VolumeMount, content: Mapping[str, File]) -> dict[str, Fil
     return found
 
 
-def resolved(container: ContainerSpec, variables: Mapping[str, str], written: Collection[str]) -> ContainerSpec:
-    """The container's specification as the runtime gets it; ConfigError if it cannot be made.
+def resolve_container_spec(
+    container: ContainerSpec, variables: Mapping[str, str], written: Collection[str]
+) -> ContainerSpec:
+    """The container's spec as it is passed to the runtime. Raises ConfigError if a `subPath` is invalid.
 
-    `$(NAME)` is replaced in its command, its arguments and its `subPathExpr`, and volumes that the kubelet has written
-    are mounted read-only.
+    `$(NAME)` is expanded in the command, the arguments and `subPathExpr`. Volumes that the kubelet manages are mounted
+    read-only.
     """
     return structs.replace(
         container,
-        command=tuple(expanded(word, variables) for word in container.command),
-        args=tuple(expanded(word, variables) for word in container.args),
+        command=tuple(expand_variables(word, variables) for word in container.command),
+        args=tuple(expand_variables(word, variables) for word in container.args),
         volume_mounts=tuple(
             structs.replace(each, sub_path=_sub_path(each, variables), read_only=each.read_only or each.name in written)
             for each in container.volume_mounts
@@ -304,13 +320,13 @@ def resolved(container: ContainerSpec, variables: Mapping[str, str], written: Co
 
 
 def _sub_path(mount: VolumeMount, variables: Mapping[str, str]) -> str:
-    """The directory or file of a volume that is mounted."""
+    """Resolves and validates the `subPath` or `subPathExpr` of a mount."""
     path = mount.sub_path
     if mount.sub_path_expr:
         names = re.findall(r"(?<!\$)\$\(([A-Za-z_][\w.-]*)\)", mount.sub_path_expr)
         if missing := sorted({name for name in names if not variables.get(name)}):
             raise ConfigError(f"missing value for {', '.join(missing)}")
-        path = expanded(mount.sub_path_expr, variables)
+        path = expand_variables(mount.sub_path_expr, variables)
     if path.startswith("/"):
         raise ConfigError(f"error SubPath `{path}` must not be an absolute path")
     if ".." in path.split("/"):

@@ -1,6 +1,6 @@
-"""The downward API: fields of a Pod and resources of its containers, as variables and as files.
+"""The downward API: exposes Pod fields and container resources as environment variables and files.
 
-Upstream: pkg/fieldpath, pkg/api/v1/resource/helpers.go.
+Upstream: pkg/fieldpath and pkg/api/v1/resource/helpers.go.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from kubesim.api.quantity import milli
 from kubesim.api.quantity import value as whole
 from kubesim.api.stored import Object
 
-FROM_NODE = ("cpu", "memory", "ephemeral-storage")  # A container without a limit has what its node can give.
+FROM_NODE = ("cpu", "memory", "ephemeral-storage")  # A missing limit defaults to the node's allocatable amount.
 
 
 def field_of(obj: Object, status: Object, path: str) -> str:
-    """A field of the Pod, as the downward API names it."""
+    """The value of a `fieldRef` path."""
     metadata = obj["metadata"]
     spec = obj["spec"]
     match = re.fullmatch(r"metadata\.(labels|annotations)\['(.+)'\]", path)
@@ -37,7 +37,7 @@ def field_of(obj: Object, status: Object, path: str) -> str:
 
 
 def resource_of(obj: Object, container: str, reference: Object, allocatable: Mapping[str, str]) -> str:
-    """`limits.cpu` of a container of the Pod in units of its `divisor`, rounded up."""
+    """The value of a `resourceFieldRef` such as `limits.cpu`, in units of its `divisor`, rounded up."""
     wanted = reference.get("containerName") or container
     spec = obj["spec"]
     containers = (*spec["containers"], *(spec.get("initContainers") or ()))

@@ -1,6 +1,8 @@
-"""Variables from a file that another container has written: `valueFrom.fileKeyRef`.
+"""Environment variables from a file that another container has written (`valueFrom.fileKeyRef`).
 
-The file has lines `KEY='value'`; a value may go over several lines. Upstream: KEP-3721, pkg/kubelet/util/env.
+The file has lines of the form `KEY='value'`, and a value may span several lines.
+
+Upstream: KEP-3721 and pkg/kubelet/util/env.
 """
 
 from __future__ import annotations
@@ -11,17 +13,17 @@ from collections.abc import Mapping
 from kubesim.api.stored import Object
 from kubesim.runtime.cri import File
 
-# A comment, or a variable. As in a shell, a space behind `=` leaves it empty.
+# Matches a comment or an assignment. As in a shell, a space after `=` makes the value empty.
 LINE = re.compile(r"[ \t]*(?:([^=#\s][^=\n]*)(?<![ \t])=(?:'([^']*)'[ \t]*|[ \t].*))?(?:#.*)?(?:\n|\Z)")
 UNREADABLE = "couldn't parse env file"
 
 
 class EnvFileError(Exception):
-    """The variable cannot be had; the message says why."""
+    """The variable cannot be read from the file."""
 
 
 def value_from_file(reference: Object, folder: Mapping[str, File | None], pod_uid: str) -> str | None:
-    """The value behind a key; None if it is absent or empty, and may be. `folder` is what the volume has."""
+    """The value of a key, or None if it is optional and missing or empty. `folder` has the volume's files."""
     path = str(reference.get("path", ""))
     key = str(reference.get("key", ""))
     file = folder.get(path)
@@ -35,7 +37,7 @@ def value_from_file(reference: Object, folder: Mapping[str, File | None], pod_ui
 
 
 def value_in(text: str, key: str) -> str:
-    """The first value of a key, or "". What follows it is not read, so it may be anything."""
+    """The first value of a key, or "". The rest of the file is not parsed."""
     place = 0
     while place < len(text):
         match = LINE.match(text, place)

@@ -1,11 +1,8 @@
-"""The kubelet: the agent on every node that makes Pods real.
+"""The kubelet process: creates its managers, registers the node, and passes Pod events to the Pod workers.
 
-It registers its node, renews its Lease every 10 s, watches the Pods that are bound to it, and brings each
-from "bound" to "gone" (`pod_workers.py`). All it knows of the cluster is a client; all it knows of containers
-is the runtime's CRI. The runtime belongs to the machine and outlives the kubelet: a kubelet that crashes and
-comes back finds its containers running.
+The container runtime belongs to the machine and outlives the kubelet, so a restarted kubelet finds its containers still
+running. A crash is simulated by cancelling `run` while the network drops the kubelet's remaining requests.
 
-A crashed kubelet is this `run` cancelled while the network swallows whatever it still says.
 Upstream: pkg/kubelet/kubelet.go.
 """
 
@@ -20,39 +17,46 @@ from kubesim.api.views import Node
 from kubesim.client.client import Client
 from kubesim.client.events import WARNING, EventRecorder
 from kubesim.client.informer import Informers
-from kubesim.kubelet.allocation import Admission, Resizer, without_app_armor
+from kubesim.kubelet.admission import Admission, check_app_armor
+from kubesim.kubelet.allocation import Resizer
 from kubesim.kubelet.container_environment import ContainerEnvironments
 from kubesim.kubelet.container_killer import ContainerKiller
 from kubesim.kubelet.container_starter import ContainerStarter
 from kubesim.kubelet.eviction_manager import EvictionManager
 from kubesim.kubelet.hooks import HookRunner
-from kubesim.kubelet.images import ImageGarbageCollector, ImageManager, PullSecrets
+from kubesim.kubelet.image_gc import ImageGarbageCollector
+from kubesim.kubelet.images import ImageManager
+from kubesim.kubelet.mounted_files import MountedFiles
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.node_files import static_manifests
+from kubesim.kubelet.node_lease import NodeLease
 from kubesim.kubelet.node_shutdown import NodeShutdown
-from kubesim.kubelet.node_status import NodeLease, NodeReporter
-from kubesim.kubelet.pod_state import PodEvents, PodState
+from kubesim.kubelet.node_status import NodeReporter
+from kubesim.kubelet.pod_events import PodEvents
+from kubesim.kubelet.pod_state import PodState
 from kubesim.kubelet.pod_syncer import PodSyncer
 from kubesim.kubelet.pod_workers import PodWorkers
 from kubesim.kubelet.probes import ProbeManager
+from kubesim.kubelet.pull_secrets import PullSecrets
 from kubesim.kubelet.runtime_state import RuntimeState
 from kubesim.kubelet.server import KubeletServer
 from kubesim.kubelet.static_pods import StaticPods
 from kubesim.kubelet.status_manager import StatusManager
-from kubesim.kubelet.volume_files import MountedFiles, VolumeFiles
-from kubesim.kubelet.volumes import VolumeManager, VolumeSources
+from kubesim.kubelet.volume_files import VolumeFiles
+from kubesim.kubelet.volume_sources import VolumeSources
+from kubesim.kubelet.volumes import VolumeManager
 from kubesim.runtime import ContainerRuntime, Profile, make_runtime
 from kubesim.sim import Simulation, Tasks
 
 SHUTDOWN_SECONDS = 2.0
-# Until the sync loop finds the runtime and its PLEG healthy: it looks again after 0.1, 0.2 and 0.4 s.
+# The time until the sync loop finds the runtime and PLEG healthy. It retries after 0.1, 0.2 and 0.4 s.
 SYNC_LOOP_SECONDS = 0.7
 
 
 class Kubelet:
-    """The agent of one node. Make a new one for every start; hand it the machine's `runtime`.
+    """The kubelet of one node. Create a new one for each start, and pass it the machine's `runtime`.
 
-    `behavior` ("plausible", "hollow" or a `Profile`) is only used to make a runtime when none is given.
+    `behavior` ("plausible", "hollow" or a `Profile`) is used only to create a runtime if none is given.
     """
 
     def __init__(
@@ -76,6 +80,13 @@ class Kubelet:
         files = MountedFiles(sim.clock)
         environments = ContainerEnvironments(client, node, VolumeFiles(client, node, files, self.runtime), self.runtime)
         self._volumes = VolumeManager(sim, VolumeSources(client, self.runtime.socket, files), events)
+        self._create_pod_managers(client, events, environments)
+        self._create_node_managers(client, events, environments)
+
+    def _create_pod_managers(self, client: Client, events: PodEvents, environments: ContainerEnvironments) -> None:
+        """Creates the parts that admit Pods and run their containers."""
+        sim = self._sim
+        node = self.node
         images = ImageManager(sim, self.runtime, events, PullSecrets(client, events), node)
         hooks = HookRunner(sim.network, node, self.runtime, environments)
         killer = ContainerKiller(sim, self.runtime, events, hooks)
@@ -84,35 +95,77 @@ class Kubelet:
             sim, self.runtime, on_usable=lambda: self._workers.resume(), on_collection_failed=self._collection_failed
         )
         self._probes = ProbeManager(
-            sim, self.runtime, events, self._random,
-            on_readiness=lambda pod: self._syncer.publish(pod), on_attention=lambda pod: self._workers.wake(pod),
-        )  # fmt: skip
+            sim,
+            self.runtime,
+            events,
+            self._random,
+            on_readiness=lambda pod: self._syncer.publish(pod),
+            on_sync_needed=lambda pod: self._workers.wake(pod),
+        )
         self._syncer = PodSyncer(
-            sim, self.runtime, self._statuses, events, node.internal_ip(), starter, killer, self._volumes,
-            self._probes, self._state,
-        )  # fmt: skip
+            sim,
+            self.runtime,
+            self._statuses,
+            events,
+            node.internal_ip(),
+            starter,
+            killer,
+            self._volumes,
+            self._probes,
+            self._state,
+        )
         self._admission = Admission(node)
         resizer = Resizer(self.runtime, self._admission, events)
         self._workers = PodWorkers(
-            sim, self._tasks, self._syncer, self._admission, resizer, self._state, refuse=self._refuse
+            sim,
+            self._tasks,
+            self._syncer,
+            self._admission,
+            resizer,
+            self._state,
+            admit_handlers=self._run_admit_handlers,
         )
+
+    def _create_node_managers(self, client: Client, events: PodEvents, environments: ContainerEnvironments) -> None:
+        """Creates the parts that monitor the node, report its status and serve its API."""
+        sim = self._sim
+        node = self.node
         self._images = ImageGarbageCollector(sim, self.runtime, node, self._warn)
         self._eviction = EvictionManager(
-            sim, self.runtime, node, events, self._workers.pods.values, self._workers.kill, self._warn,
-            lambda: self._reporter.hurry(), self._images.free,
-        )  # fmt: skip
+            sim,
+            self.runtime,
+            node,
+            events,
+            self._workers.pods.values,
+            self._workers.kill,
+            self._warn,
+            lambda: self._reporter.report_now(),
+            self._images.free_space,
+        )
         self._reporter = NodeReporter(
-            sim, client, self._recorder, node, self.runtime, self._random, self._state,
-            lambda: self._eviction.conditions, self._volumes.in_use,
-        )  # fmt: skip
+            sim,
+            client,
+            self._recorder,
+            node,
+            self.runtime,
+            self._random,
+            self._state,
+            lambda: self._eviction.conditions,
+            self._volumes.in_use,
+        )
         self._server = KubeletServer(
             sim, self.runtime, environments, lambda: self._workers.pods.values(), self._tasks, node
         )
         self._shutdown = NodeShutdown(sim, node, self._workers, self._reporter)
         self._static = StaticPods(
-            sim, client, self._tasks, node, self._workers, self._statuses,
+            sim,
+            client,
+            self._tasks,
+            node,
+            self._workers,
+            self._statuses,
             lambda: self._lease.node.uid if self._lease.node is not None else "",
-        )  # fmt: skip
+        )
         self._lease = NodeLease(sim, client, node.name, self._random)
 
     @property
@@ -121,33 +174,33 @@ class Kubelet:
         return self._workers.pods
 
     async def run(self) -> None:
-        """Works until cancelled."""
+        """Runs the kubelet until cancelled."""
         name = self.node.name
         unsubscribe = self.runtime.subscribe(self._workers.container_changed)
         forget_programs = self.runtime.run_live_programs(self._server.environment_of)
         self.runtime.journal.switch(is_active=True)
         self._state.start()
-        if not self.runtime.is_hollow:  # A hollow node has nothing that could run out.
+        if not self.runtime.is_hollow:  # A hollow node never runs out of resources.
             self._images.start()
             self._eviction.start()
         try:
             self._tasks.spawn(self._recorder.run(), "events")
             self._reporter.event("Starting", "Starting kubelet.")
-            self._static.read(static_manifests(self.node, self.runtime))  # They need no apiserver.
-            self._lease.node = await self._reporter.register()
+            self._static.read(static_manifests(self.node, self.runtime))  # Static Pods start without an API server.
+            self._lease.node = await self._reporter.register_with_api_server()
             self._reporter.event("NodeAllocatableEnforced", "Updated Node Allocatable limit across pods")
             self._tasks.spawn(self._lease.run(), "lease")
             self._tasks.spawn(self._reporter.run(), "node-status")
-            if not self._reporter.is_new:  # A new node has no Pods that could wait for it.
+            if not self._reporter.is_new:  # A new node has no Pods that this could delay.
                 await asyncio.sleep(SYNC_LOOP_SECONDS)
             pods = self.informers.of(PODS, field_selector=f"spec.nodeName={name}")
             pods.add_handler(on_add=self._add_pod, on_update=self._update_pod, on_delete=self._remove_pod)
             node = self.informers.of(NODES, field_selector=f"metadata.name={name}")
-            node.add_handler(on_add=self._see_node, on_update=lambda _, new: self._see_node(new))
+            node.add_handler(on_add=self._handle_node_update, on_update=lambda _, new: self._handle_node_update(new))
             self._tasks.spawn(self.informers.run(), "informers")
             await pods.wait_synced()
             self._sim.network.attach(f"kubelet/{name}", name, self._server.handle)
-            self._static.make_mirrors()
+            self._static.create_mirror_pods()
             self._workers.remove_orphans(self.runtime)
             await self._sim.loop.create_future()
         finally:
@@ -163,34 +216,34 @@ class Kubelet:
             await self._tasks.stop()
 
     def read_manifests(self) -> None:
-        """The manifests of static Pods have changed."""
+        """Reloads the static Pod manifests after a change."""
         self._static.read(static_manifests(self.node, self.runtime))
-        self._static.make_mirrors()
+        self._static.create_mirror_pods()
 
     def _add_pod(self, stored: Stored) -> None:
-        if self._static.takes(stored):
-            self._static.see(stored)
+        if self._static.is_mirror_pod(stored):
+            self._static.handle_mirror_update(stored)
         else:
             self._workers.add(stored)
 
     def _update_pod(self, old: Stored, new: Stored) -> None:
-        if self._static.takes(new):
-            self._static.see(new)
+        if self._static.is_mirror_pod(new):
+            self._static.handle_mirror_update(new)
         else:
             self._workers.update(old, new)
 
     def _remove_pod(self, stored: Stored) -> None:
-        if self._static.takes(stored):
-            self._static.gone(stored)
+        if self._static.is_mirror_pod(stored):
+            self._static.handle_mirror_deletion(stored)
         else:
             self._workers.remove(stored)
 
-    def _see_node(self, node: Stored) -> None:
-        self._reporter.see(node)
-        for uid in self._volumes.see_attached(node.object):
+    def _handle_node_update(self, node: Stored) -> None:
+        self._reporter.observe_node(node)
+        for uid in self._volumes.update_attached(node.object):
             if uid in self._workers.pods:
                 self._workers.wake(self._workers.pods[uid])
-        self._admission.see(node.view(Node))
+        self._admission.set_node(node.view(Node))
         if pod_cidr := node.object["spec"].get("podCIDR"):
             self.runtime.update_pod_cidr(pod_cidr)
 
@@ -200,11 +253,11 @@ class Kubelet:
     def _collection_failed(self, message: str) -> None:
         self._warn("ContainerGCFailed", message)
 
-    def _refuse(self, pod: PodState) -> tuple[str, str] | None:
-        return self._shutdown.admit(pod) or self._eviction.admit(pod) or without_app_armor(pod, self.runtime)
+    def _run_admit_handlers(self, pod: PodState) -> tuple[str, str] | None:
+        return self._shutdown.admit(pod) or self._eviction.admit(pod) or check_app_armor(pod, self.runtime)
 
     async def shut_down_node(self) -> None:
-        """Called when the machine shuts down: ends the Pods first, if graceful node shutdown is on."""
+        """Handles a shutdown of the machine. Terminates the Pods first if graceful node shutdown is enabled."""
         await self._shutdown.run()
         with suppress(TimeoutError):
             async with asyncio.timeout(SHUTDOWN_SECONDS):
@@ -212,7 +265,7 @@ class Kubelet:
                 await self._recorder.flush()
 
     async def shutdown(self) -> None:
-        """SIGTERM: it writes the events that it still has and ends; its containers go on running."""
+        """Handles SIGTERM: flushes pending events. The containers keep running."""
         with suppress(TimeoutError):
             async with asyncio.timeout(SHUTDOWN_SECONDS):
                 await self._recorder.flush()

@@ -1,9 +1,9 @@
-"""What a machine is, and how its kubelet is configured.
+"""The configuration of a node and its kubelet.
 
-Of KubeletConfiguration there are the fields that change what a cluster shows. Names and defaults are upstream's; as
-upstream, a map of thresholds that is given replaces the whole default.
-Upstream: k8s.io/kubelet/config/v1beta1/types.go, pkg/kubelet/apis/config/v1beta1/defaults.go. Left out: everything that
-only an operator's logs would show.
+`KubeletConfiguration` has the upstream fields that have a visible effect on the cluster, with upstream's names and
+defaults. As upstream, a map of eviction thresholds replaces the whole default map.
+
+Upstream: k8s.io/kubelet/config/v1beta1/types.go and pkg/kubelet/apis/config/v1beta1/defaults.go.
 """
 
 from __future__ import annotations
@@ -36,14 +36,14 @@ RESERVED_BY_EVICTION = {"memory.available": "memory", "nodefs.available": "ephem
 
 
 class PriorityGrace(msgspec.Struct, frozen=True):
-    """How long Pods of a priority, and of those up to the next entry, may take when the node shuts down."""
+    """The shutdown grace period for Pods from this priority up to that of the next entry."""
 
     priority: int
     seconds: float
 
 
 class KubeletConfiguration(msgspec.Struct, frozen=True):
-    """One kubelet's settings. Durations in seconds."""
+    """The settings of one kubelet. Durations are in seconds."""
 
     eviction_hard: Mapping[str, str] = DEFAULT_EVICTION_HARD
     eviction_soft: Mapping[str, str] = NOTHING
@@ -56,9 +56,9 @@ class KubeletConfiguration(msgspec.Struct, frozen=True):
     shutdown_grace_period: float = 0.0
     shutdown_grace_period_critical_pods: float = 0.0
     shutdown_grace_period_by_pod_priority: tuple[PriorityGrace, ...] = ()
-    static_pods: Sequence[Mapping[str, Any]] = ()  # The manifests in its staticPodPath. A list may change later.
-    pid_max: int = 32768  # How many processes there can be at once: the kernel's, not the kubelet's.
-    allowed_unsafe_sysctls: tuple[str, ...] = ()  # Names, or their beginnings with a star.
+    static_pods: Sequence[Mapping[str, Any]] = ()  # The manifests in its staticPodPath. A list may be modified later.
+    pid_max: int = 32768  # The maximum number of processes. This is a kernel setting.
+    allowed_unsafe_sysctls: tuple[str, ...] = ()  # Names, or prefixes that end with "*".
 
     @property
     def shuts_down_gracefully(self) -> bool:
@@ -67,45 +67,47 @@ class KubeletConfiguration(msgspec.Struct, frozen=True):
 
 
 def allocatable(capacity: Mapping[str, str], configuration: KubeletConfiguration) -> dict[str, str]:
-    """What is left for Pods: the capacity without what is reserved and without the hard eviction thresholds.
+    """The node's allocatable resources: its capacity minus reserved resources and hard eviction thresholds.
 
-    So does a kubelet with default settings, as kubeadm leaves them. minikube's nodes show all of their capacity: its
-    `evictionHard` names only the disk, with 0%, which also switches off eviction for lack of memory.
+    This matches a kubelet with kubeadm's defaults. On minikube, allocatable equals capacity, because its `evictionHard`
+    has only disk thresholds of 0%. That also disables eviction for memory pressure.
     """
     left = dict(capacity)
     for resource, total in capacity.items():
         count = milli if resource == "cpu" else value
         reserved = (configuration.kube_reserved, configuration.system_reserved)
         taken = sum(count(each[resource]) for each in reserved if resource in each)
-        for signal, kept in configuration.eviction_hard.items():
+        for signal, threshold in configuration.eviction_hard.items():
             if RESERVED_BY_EVICTION.get(signal) == resource:
-                taken += int(value(total) * share(kept)) if kept.endswith("%") else value(kept)
+                taken += (
+                    int(value(total) * parse_percentage(threshold)) if threshold.endswith("%") else value(threshold)
+                )
         if taken:
             left[resource] = quantity(resource, max(0, count(total) - taken))
     return left
 
 
-def share(percentage: str) -> float:
-    """`10%` as a kubelet counts it: in single precision, which shows in the last bytes of a disk."""
+def parse_percentage(percentage: str) -> float:
+    """Parses a percentage such as `10%` in single precision, as upstream. The rounding is visible in disk sizes."""
     single: float = struct.unpack("f", struct.pack("f", float(percentage[:-1]) / 100))[0]
     return single
 
 
 def quantity(resource: str, amount: int) -> str:
-    """An amount as a node's status has it."""
+    """Formats an amount for the node's status."""
     if resource == "cpu":
         return format_quantity(amount)
     return f"{amount // 1024}Ki" if amount % 1024 == 0 else str(amount)
 
 
 class NodeConfig(msgspec.Struct, frozen=True):
-    """One node. `capacity` and `allocatable` are quantities by resource; "" fields get a default from the name."""
+    """One node. `capacity` and `allocatable` are quantities by resource. Empty addresses are derived from the name."""
 
     name: str
     capacity: Mapping[str, str] = MappingProxyType(
         {"cpu": "2", "ephemeral-storage": "61255492Ki", "memory": "4Gi", "pods": "110"}
     )
-    allocatable: Mapping[str, str] | None = None  # None: the capacity without what is reserved.
+    allocatable: Mapping[str, str] | None = None  # None: computed from the capacity.
     labels: Mapping[str, str] = EMPTY
     annotations: Mapping[str, str] = EMPTY
     taints: tuple[Mapping[str, str], ...] = ()
@@ -118,12 +120,12 @@ class NodeConfig(msgspec.Struct, frozen=True):
     os_image: str = "Debian GNU/Linux 12 (bookworm)"
     kernel_version: str = "6.8.0-kubesim"
     architecture: str = "amd64"
-    images: tuple[str, ...] = ()  # On the node from the beginning.
+    images: tuple[str, ...] = ()  # Images that are already on the node.
     runtime: str = "containerd"  # Or "docker", "cri-o".
-    serialize_image_pulls: bool = True  # One pull after another.
-    max_parallel_image_pulls: int | None = None  # Only without serialize_image_pulls; None: any number.
-    image_gc_high_percent: int = 85  # Of the disk: from here on images that nothing runs from are removed …
-    image_gc_low_percent: int = 80  # … until no more than this is used.
+    serialize_image_pulls: bool = True  # Pull one image at a time.
+    max_parallel_image_pulls: int | None = None  # Applies without serialize_image_pulls. None: unlimited.
+    image_gc_high_percent: int = 85  # The disk usage at which image garbage collection starts.
+    image_gc_low_percent: int = 80  # The disk usage at which it stops.
     kubelet_port: int = 10250
     configuration: KubeletConfiguration = KubeletConfiguration()
 
@@ -134,15 +136,15 @@ class NodeConfig(msgspec.Struct, frozen=True):
         return int(match[1]) if match else 0
 
     def internal_ip(self) -> str:
-        """The node's address: as given, or minikube's: 192.168.49.2 for the first node."""
-        return self.address or dotted(NODE_ADDRESS_BASE + self.number + 1)
+        """The node's IP address. The default follows minikube: 192.168.49.2 for the first node."""
+        return self.address or format_ipv4(NODE_ADDRESS_BASE + self.number + 1)
 
     def pod_network(self) -> str:
-        """The CIDR of its Pods: as given, or 10.244.N.0/24 for node number N."""
-        return self.pod_cidr or f"{dotted(POD_ADDRESS_BASE + (self.number << 8))}/24"
+        """The node's Pod CIDR. The default is 10.244.N.0/24 for node number N."""
+        return self.pod_cidr or f"{format_ipv4(POD_ADDRESS_BASE + (self.number << 8))}/24"
 
     def allocatable_resources(self) -> dict[str, str]:
-        """What Pods may use."""
+        """The resources that are available to Pods."""
         if self.allocatable is not None:
             return dict(self.allocatable)
         return allocatable(self.capacity, self.configuration)
@@ -163,11 +165,11 @@ class NodeConfig(msgspec.Struct, frozen=True):
         return labels | dict(self.labels)
 
 
-def dotted(address: int) -> str:
-    """An IPv4 address from its number."""
+def format_ipv4(address: int) -> str:
+    """Formats an integer as an IPv4 address."""
     return f"{address >> 24 & 255}.{address >> 16 & 255}.{address >> 8 & 255}.{address & 255}"
 
 
 def default_nodes(count: int) -> tuple[NodeConfig, ...]:
-    """node-1 … node-N, as minikube's would be."""
+    """The nodes node-1 … node-N, with default settings."""
     return tuple(NodeConfig(name=f"node-{number}") for number in range(1, count + 1))

@@ -1,7 +1,7 @@
-"""The files of the machine itself, as `kubesim ssh` and `hostPath` volumes show them.
+"""The node's own filesystem, as seen through `kubesim ssh` and `hostPath` volumes.
 
-They say who the machine is and what runs on it: the kubelet with its configuration, the manifests of its static Pods,
-and the logs of its containers. Of what is changed there, the kubelet reads the manifests.
+It has the machine's identity, the kubelet's binary and configuration, static Pod manifests, and container logs. Of the
+files that users change there, the kubelet reads only the manifests.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ from kubesim.runtime.cri import DIRECTORY, ContainerEnvironment, File, Resolver,
 MANIFESTS = "/etc/kubernetes/manifests"
 PROGRAM = File(mode=0o755)
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-IMAGE = "kicbase"  # Has the other files and programs of the machine.
+IMAGE = "kicbase"  # The image that provides the node's other files and programs.
 
 
 def node_files(node: NodeConfig, runtime: ContainerRuntime) -> dict[str, File]:
-    """Files by path."""
+    """The node's files by path."""
     machine = md5(node.name.encode(), usedforsecurity=False).hexdigest()
     texts = {
         "/etc/hostname": f"{node.name}\n",
@@ -55,7 +55,7 @@ def node_files(node: NodeConfig, runtime: ContainerRuntime) -> dict[str, File]:
 
 
 def written_manifests(runtime: ContainerRuntime) -> dict[str, bytes | None]:
-    """What was written to the folder of static Pods, by file name; None for a file that was removed."""
+    """The files written to the static Pod directory, by name. None marks a removed file."""
     return {
         name: None if file is None else file.data
         for path, file in runtime.written_files.items()
@@ -65,21 +65,21 @@ def written_manifests(runtime: ContainerRuntime) -> dict[str, bytes | None]:
 
 
 def static_manifests(node: NodeConfig, runtime: ContainerRuntime) -> list[Mapping[str, Any]]:
-    """The Pods in that folder as it is now. A file that holds none is left out, and the journal says why."""
+    """The current static Pod manifests. An invalid file is skipped, with an error in the kubelet's journal."""
     found = {f"{each['metadata']['name']}.yaml": each for each in node.configuration.static_pods}
     for name, content in written_manifests(runtime).items():
         found.pop(name, None)
         try:
             if content is not None:
-                found[name] = pod_in(content)
+                found[name] = parse_manifest(content)
         except (yaml.YAMLError, ValueError, TypeError, ApiError) as error:
             why = " ".join(str(error).split())
             runtime.journal.complain(f'"Could not process manifest file" err="{why}" path="{MANIFESTS}/{name}"')
     return list(found.values())
 
 
-def pod_in(content: bytes) -> Object:
-    """The Pod of a manifest, checked as far as a kubelet relies on it."""
+def parse_manifest(content: bytes) -> Object:
+    """Parses a Pod manifest, and validates the fields that the kubelet relies on."""
     pod = go_yaml.load(content, go_yaml.StrictLoader)
     if not isinstance(pod, dict) or (pod.get("apiVersion"), pod.get("kind")) != ("v1", "Pod"):
         raise ValueError("couldn't parse as pod, please check config file")
@@ -93,7 +93,7 @@ def pod_in(content: bytes) -> Object:
 
 
 def os_release(image: str) -> str:
-    """/etc/os-release of an operating system: "Debian GNU/Linux 12 (bookworm)"."""
+    """The content of /etc/os-release for an OS image such as "Debian GNU/Linux 12 (bookworm)"."""
     name, version = re.split(r" (?=\d)|$", image, maxsplit=1)
     return (
         f'PRETTY_NAME="{image}"\nNAME="{name}"\nVERSION_ID="{version.partition(" ")[0]}"\nVERSION="{version}"\n'
@@ -102,7 +102,7 @@ def os_release(image: str) -> str:
 
 
 def machine_environment(node: NodeConfig, runtime: ContainerRuntime) -> ContainerEnvironment:
-    """What a process finds that runs on the machine itself, as root."""
+    """The environment of a root process on the node itself."""
     return ContainerEnvironment(
         hostname=node.name,
         pod_ip=node.internal_ip(),
@@ -120,7 +120,7 @@ def machine_environment(node: NodeConfig, runtime: ContainerRuntime) -> Containe
 
 
 def configuration(node: NodeConfig, runtime: ContainerRuntime) -> Object:
-    """The kubelet's configuration file, as far as this one has its fields."""
+    """The content of the kubelet's configuration file."""
     return {
         "apiVersion": "kubelet.config.k8s.io/v1beta1",
         "kind": "KubeletConfiguration",

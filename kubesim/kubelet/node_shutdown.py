@@ -1,10 +1,13 @@
-"""Graceful node shutdown: the kubelet holds up the end of its machine until its Pods have ended.
+"""Graceful node shutdown: the kubelet delays the machine's shutdown until its Pods have terminated.
 
-systemd notifies it of a shutdown; it reports at once that the node is not ready ("node is shutting down"), refuses new
-Pods, and ends those that are there in order of priority: the less important first, the critical ones last, each group
-for as long as its share of the grace period, or less if all have ended. The Pods stay in the API as Failed, reason
-Terminated. Off by default, as upstream: then the Pods end with the machine and their status stays as it was.
-Upstream: pkg/kubelet/nodeshutdown. Left out: a shutdown that is cancelled.
+When systemd announces a shutdown, the kubelet reports the node as not ready ("node is shutting down") and rejects new
+Pods. It then terminates its Pods in groups, lowest priority first, and waits for each group for at most its share of
+the grace period. The Pods remain in the API as Failed, with the reason Terminated.
+
+The feature is disabled by default, as upstream. The containers then stop with the machine, and the Pods' statuses are
+not updated.
+
+Upstream: pkg/kubelet/nodeshutdown. Left out: cancelling a shutdown.
 """
 
 from __future__ import annotations
@@ -22,9 +25,9 @@ from kubesim.sim import Simulation, because
 
 TERMINATED = "Terminated"
 MESSAGE = "Pod was terminated in response to imminent node shutdown."
-REFUSED = ("NodeShutdown", "Pod was rejected: Pod was rejected as the node is shutting down.")
+REJECTION = ("NodeShutdown", "Pod was rejected: Pod was rejected as the node is shutting down.")
 POLL_SECONDS = 0.1
-MARGIN_SECONDS = 0.3  # systemd stops the kubelet a moment later: the status of Pods ended by SIGKILL is still sent.
+MARGIN_SECONDS = 0.3  # systemd stops the kubelet slightly later, so it can still report Pods that got SIGKILL.
 
 
 class NodeShutdown:
@@ -37,24 +40,24 @@ class NodeShutdown:
         self._reporter = reporter
 
     def admit(self, _: PodState) -> tuple[str, str] | None:
-        """Reason and message why a Pod is not let in now."""
-        return REFUSED if self._reporter.shutting_down else None
+        """Rejects every Pod while the node is shutting down."""
+        return REJECTION if self._reporter.shutting_down else None
 
     async def run(self) -> None:
-        """Returns when the machine may shut down."""
+        """Terminates all Pods, and returns when the machine may shut down."""
         configuration = self._node.configuration
         if not configuration.shuts_down_gracefully:
             return
         with because(f"shutdown of {self._node.name}"):
             self._reporter.event("Shutdown", "Shutdown manager detected shutdown event")
             self._reporter.shutting_down = True
-            self._reporter.hurry()
+            self._reporter.report_now()
             active = [pod for pod in self._workers.pods.values() if pod.stage in (Stage.SYNC, Stage.TERMINATING)]
-            for grace_seconds, pods in groups(configuration, active):
-                await self._end(pods, grace_seconds)
+            for grace_seconds, pods in group_by_priority(configuration, active):
+                await self._kill_group(pods, grace_seconds)
 
-    async def _end(self, pods: Sequence[PodState], grace_seconds: float) -> None:
-        """Ends one group; waits as long as it may."""
+    async def _kill_group(self, pods: Sequence[PodState], grace_seconds: float) -> None:
+        """Terminates one group of Pods, and waits for them for at most the grace period."""
         deadline = self._clock.now() + grace_seconds + MARGIN_SECONDS
         for pod in pods:
             own = pod.spec.termination_grace_period_seconds
@@ -66,19 +69,21 @@ class NodeShutdown:
             await asyncio.sleep(POLL_SECONDS)
 
 
-def groups(configuration: KubeletConfiguration, pods: Sequence[PodState]) -> list[tuple[float, list[PodState]]]:
-    """The Pods in the order in which they end, with the time that each group has."""
-    shares = sorted(configuration.shutdown_grace_period_by_pod_priority, key=lambda each: each.priority)
-    if not shares:
+def group_by_priority(
+    configuration: KubeletConfiguration, pods: Sequence[PodState]
+) -> list[tuple[float, list[PodState]]]:
+    """Groups the Pods in termination order, each group with its grace period."""
+    periods = sorted(configuration.shutdown_grace_period_by_pod_priority, key=lambda each: each.priority)
+    if not periods:
         critical = configuration.shutdown_grace_period_critical_pods
         rest = configuration.shutdown_grace_period - critical
-        shares = [PriorityGrace(0, rest), PriorityGrace(SYSTEM_CRITICAL, critical)]
-    found: list[tuple[float, list[PodState]]] = [(share.seconds, []) for share in shares]
-    priorities = [share.priority for share in shares]
+        periods = [PriorityGrace(0, rest), PriorityGrace(SYSTEM_CRITICAL, critical)]
+    found: list[tuple[float, list[PodState]]] = [(period.seconds, []) for period in periods]
+    priorities = [period.priority for period in periods]
     for pod in pods:
         priority = pod.spec.priority or 0
         index = bisect_left(priorities, priority)
         if index == len(priorities) or (index > 0 and priorities[index] > priority):
-            index -= 1  # Between two entries the lower one counts, above the last one that.
+            index -= 1  # Use the next lower entry.
         found[index][1].append(pod)
     return found

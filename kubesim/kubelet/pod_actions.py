@@ -1,11 +1,12 @@
-"""What to do next for one Pod: a pure decision from its spec and what the runtime has.
+"""Decides which containers of a Pod to start or kill: a pure function of its spec and the runtime's state.
 
-The order is upstream's: a sandbox first, then init containers one after another (sidecars, which are init
-containers that keep running, as soon as the one before has started), then all containers together. A dead
-container is started again as its restart policy says; back-off is the caller's business. Ephemeral containers are
-started once, whatever the others do. A container that ends with an exit code for which a rule of its own says
-RestartAllContainers has the whole Pod begin anew, init containers included, in the same sandbox.
-Upstream: computePodActions in pkg/kubelet/kuberuntime/kuberuntime_manager.go.
+The order is upstream's: first the sandbox, then the init containers one at a time, then all regular containers. A
+sidecar (an init container that keeps running) only has to start before the next one does. An exited container is
+restarted according to its restart policy; the caller applies the backoff. Ephemeral containers are started once. If an
+exit code matches a RestartAllContainers rule, all containers restart in the same sandbox, including the init
+containers.
+
+Upstream: `computePodActions` in pkg/kubelet/kuberuntime/kuberuntime_manager.go.
 """
 
 from __future__ import annotations
@@ -21,33 +22,33 @@ RESTART_ALL = "RestartAllContainers"
 
 
 class Kill(NamedTuple):
-    """A running container that must end now, the words for its event, and the probe that is to blame."""
+    """A running container to kill, the message for its event, and the probe that failed, if any."""
 
     container: Container
     message: str
     probe: str = ""
-    restarts: bool = True  # Whether it is started again in the same round.
+    restarts: bool = True  # Whether it is restarted in the same sync.
 
 
 class PodActions(NamedTuple):
-    """What to do, in this order."""
+    """The actions of one sync."""
 
     kill: tuple[Kill, ...] = ()
     create_sandbox: bool = False
-    attempt: int = 0  # Of the sandbox.
+    attempt: int = 0  # The sandbox's attempt number.
     start_init: tuple[ContainerSpec, ...] = ()
     start: tuple[ContainerSpec, ...] = ()
-    kill_pod: bool = False  # Nothing is to run any more: what still does is stopped, and the sandbox.
-    reset: tuple[Container, ...] = ()  # Killed if they run, and removed in this order: all begins anew.
+    kill_pod: bool = False  # Stop all remaining containers and the sandbox.
+    reset: tuple[Container, ...] = ()  # For RestartAllContainers: kill and remove these, in order.
 
 
 def compute_pod_actions(
     spec: PodSpec, runtime: RuntimePod, started: Mapping[str, bool], failed_probes: Mapping[str, str]
 ) -> PodActions:
-    """The next actions.
+    """Computes the next actions for a Pod.
 
-    `started` says which containers' startup probes succeeded (absent: no such probe), `failed_probes` which
-    container ids' liveness or startup probes failed, with the kind of probe.
+    `started` has the result of each container's startup probe, if it has one. `failed_probes` maps container IDs to the
+    kind of probe (liveness or startup) that failed.
     """
     sandbox = runtime.sandbox()
     if sandbox is None or not sandbox.ready:
@@ -64,7 +65,7 @@ def compute_pod_actions(
     start = tuple(
         container
         for container in spec.containers
-        if container.name in restarted or should_start(container, spec, runtime.latest(container.name))
+        if container.name in restarted or should_container_be_started(container, spec, runtime.latest(container.name))
     )
     sidecars = tuple(
         container
@@ -78,14 +79,16 @@ def compute_pod_actions(
 
 
 def _with_new_sandbox(spec: PodSpec, runtime: RuntimePod) -> PodActions:
-    """There is no sandbox, or a dead one: make one, unless everything has ended for good."""
+    """The actions without a ready sandbox: create one, unless no container will run again."""
     attempt = runtime.sandboxes[-1].attempt + 1 if runtime.sandboxes else 0
     if attempt and spec.restart_policy == "Never" and runtime.containers:
         return PodActions(kill_pod=True)
-    start = tuple(each for each in spec.containers if should_start(each, spec, runtime.latest(each.name)))
+    start = tuple(
+        each for each in spec.containers if should_container_be_started(each, spec, runtime.latest(each.name))
+    )
     if not start:
         return PodActions(kill_pod=True)
-    if spec.init_containers:  # A new sandbox runs them all again.
+    if spec.init_containers:  # A new sandbox runs the init containers again.
         return PodActions(create_sandbox=True, attempt=attempt, start_init=spec.init_containers[:1])
     return PodActions(create_sandbox=True, attempt=attempt, start=start)
 
@@ -93,11 +96,11 @@ def _with_new_sandbox(spec: PodSpec, runtime: RuntimePod) -> PodActions:
 def _next_init(
     spec: PodSpec, runtime: RuntimePod, started: Mapping[str, bool], killed: set[str]
 ) -> tuple[ContainerSpec, ...] | None:
-    """The init container to start now; () while one is at work; None when all are through."""
+    """The init container to start now, () to wait for the current one, or None if initialization is complete."""
     sandbox = runtime.sandbox()
     assert sandbox is not None, "init containers need a sandbox"
     if any(_in_sandbox(runtime.latest(each.name), sandbox.id) for each in spec.containers):
-        return None  # The containers were started already, so initialisation is over.
+        return None  # Regular containers have started, so initialization is complete.
     for container in spec.init_containers:
         latest = runtime.latest(container.name)
         if latest is None or latest.sandbox_id != sandbox.id or container.name in killed:
@@ -131,10 +134,10 @@ def _kills(spec: PodSpec, runtime: RuntimePod, failed_probes: Mapping[str, str])
         if latest.spec.image != container.image:
             why = "definition changed"
             restarts = True
-        elif probe:  # No exit code yet: the policy decides alone, without the rules.
+        elif probe:  # There is no exit code yet, so restart rules do not apply.
             why = f"failed {probe} probe"
             restarts = (container.restart_policy or spec.restart_policy) != "Never"
-        elif resized(latest.spec, container):
+        elif resize_requires_restart(latest.spec, container):
             kills.append(Kill(latest, f"Container {container.name} resize requires restart"))
             continue
         else:
@@ -148,36 +151,36 @@ def _kills(spec: PodSpec, runtime: RuntimePod, failed_probes: Mapping[str, str])
 
 
 def restarts_all(spec: PodSpec, runtime: RuntimePod) -> bool:
-    """Whether a container has ended in a way that has all of them begin anew."""
+    """Whether a container has exited with a code that matches a RestartAllContainers rule."""
     ruled = [each for each in (*spec.init_containers, *spec.containers) if each.restart_policy_rules]
     sandbox = runtime.sandbox() if ruled else None
     return sandbox is not None and any(
-        _in_sandbox(runtime.latest(each.name), sandbox.id) and _wants_all(each, runtime.latest(each.name))
+        _in_sandbox(runtime.latest(each.name), sandbox.id) and _triggers_restart_all(each, runtime.latest(each.name))
         for each in ruled
     )
 
 
 def may_restart_all(spec: PodSpec) -> bool:
-    """Whether a rule of some container has all of them begin anew."""
+    """Whether any container has a RestartAllContainers rule."""
     containers = (*spec.init_containers, *spec.containers)
     return any(rule["action"] == RESTART_ALL for each in containers for rule in each.restart_policy_rules)
 
 
-def _wants_all(container: ContainerSpec, latest: Container | None) -> bool:
+def _triggers_restart_all(container: ContainerSpec, latest: Container | None) -> bool:
     if latest is None or latest.state is not ContainerState.EXITED:
         return False
     return matching_action(container, latest.exit_code) == RESTART_ALL
 
 
 def _reset_order(spec: PodSpec, runtime: RuntimePod) -> tuple[Container, ...]:
-    """All containers, those that asked for it last: a kubelet that crashes meanwhile still sees why."""
+    """All containers, with those that triggered the restart last, so that it resumes after a kubelet crash."""
     named = {each.name: each for each in (*spec.containers, *spec.init_containers)}
     found = [each for name in named for each in runtime.containers if each.name == name]
-    return tuple(sorted(found, key=lambda each: _wants_all(named[each.name], each)))
+    return tuple(sorted(found, key=lambda each: _triggers_restart_all(named[each.name], each)))
 
 
-def resized(before: ContainerSpec, after: ContainerSpec) -> bool:
-    """Whether cpu or memory changed in a way that needs a restart."""
+def resize_requires_restart(before: ContainerSpec, after: ContainerSpec) -> bool:
+    """Whether a resource whose `resizePolicy` is RestartContainer has changed."""
     if not after.resize_policy or before.resources == after.resources:
         return False
     for each in after.resize_policy:
@@ -192,8 +195,8 @@ def resized(before: ContainerSpec, after: ContainerSpec) -> bool:
     return False
 
 
-def should_start(container: ContainerSpec, spec: PodSpec, latest: Container | None) -> bool:
-    """Whether a container that is not running shall be started (again)."""
+def should_container_be_started(container: ContainerSpec, spec: PodSpec, latest: Container | None) -> bool:
+    """Whether a container must be started or restarted."""
     if latest is None or latest.state is ContainerState.CREATED:
         return True
     if latest.state is ContainerState.RUNNING:
@@ -202,7 +205,7 @@ def should_start(container: ContainerSpec, spec: PodSpec, latest: Container | No
 
 
 def restarts_after(container: ContainerSpec, spec: PodSpec, code: int) -> bool:
-    """Whether a container that ended with `code` runs again: its rules come first, then its policy, then the Pod's."""
+    """Whether a container restarts after exit code `code`: by its rules, else its own policy, else the Pod's."""
     if matching_action(container, code):
         return True
     policy = container.restart_policy or spec.restart_policy
@@ -210,7 +213,7 @@ def restarts_after(container: ContainerSpec, spec: PodSpec, code: int) -> bool:
 
 
 def matching_action(container: ContainerSpec, code: int) -> str:
-    """What the first of a container's rules that fits an exit code says: Restart, RestartAllContainers; "": none."""
+    """The action of the first restart rule that matches the exit code (Restart or RestartAllContainers), or ""."""
     for rule in container.restart_policy_rules:
         wanted = rule.get("exitCodes") or {}
         if (code in (wanted.get("values") or ())) == (wanted.get("operator") == "In"):
@@ -219,10 +222,10 @@ def matching_action(container: ContainerSpec, code: int) -> str:
 
 
 def is_sidecar(container: ContainerSpec) -> bool:
-    """Whether an init container keeps running beside the others."""
+    """Whether an init container is a sidecar, which keeps running alongside the regular containers."""
     return container.restart_policy == "Always"
 
 
 def is_running(container: Container | None) -> bool:
-    """Whether it runs now."""
+    """Whether the container exists and is running."""
     return container is not None and container.state is ContainerState.RUNNING

@@ -1,6 +1,6 @@
-"""How a Pod is called, and where it looks up names: what its containers find in /etc/hosts and /etc/resolv.conf.
+"""A Pod's hostname and DNS configuration: the content of /etc/hosts and /etc/resolv.conf in its containers.
 
-Upstream: GeneratePodHostNameAndDomain in pkg/kubelet/kubelet_pods.go, GetPodDNS in pkg/kubelet/network/dns.
+Upstream: `GeneratePodHostNameAndDomain` in pkg/kubelet/kubelet_pods.go, and `GetPodDNS` in pkg/kubelet/network/dns.
 """
 
 from __future__ import annotations
@@ -10,29 +10,29 @@ from kubesim.runtime.cri import Resolver
 
 DOMAIN = "cluster.local"
 HOSTNAME_LENGTH_MAX = 63
-NODE_SERVERS = ("192.168.49.1",)  # The DNS server of a machine.
+NODE_SERVERS = ("192.168.49.1",)  # The node's own DNS server.
 
 
 def hostname_of(pod: Object, node: str) -> str:
-    """The Pod's hostname: 63 characters at most; with `hostNetwork` the node's."""
+    """The Pod's hostname, truncated to 63 characters. With `hostNetwork` it is the node's name."""
     spec = pod["spec"]
     name = spec.get("hostnameOverride") or (node if spec.get("hostNetwork") else spec.get("hostname"))
     return str(name or pod["metadata"]["name"])[:HOSTNAME_LENGTH_MAX].rstrip("-.")
 
 
 def domain_of(pod: Object) -> str:
-    """The domain of its full name, which only a Pod with a `subdomain` has."""
+    """The domain of the Pod's fully qualified name, or "" if it has no `subdomain`."""
     subdomain = pod["spec"].get("subdomain")
     return f"{subdomain}.{pod['metadata']['namespace']}.svc.{DOMAIN}" if subdomain else ""
 
 
 def host_aliases_of(pod: Object) -> tuple[tuple[str, ...], ...]:
-    """The addresses that its `hostAliases` name, each with its names."""
+    """The Pod's `hostAliases`, each as an IP address followed by its hostnames."""
     return tuple((each["ip"], *(each.get("hostnames") or ())) for each in pod["spec"].get("hostAliases") or ())
 
 
 def resolver_of(pod: Object) -> Resolver:
-    """What `dnsPolicy` and `dnsConfig` make of it."""
+    """The resolver configuration that results from `dnsPolicy` and `dnsConfig`."""
     spec = pod["spec"]
     policy = spec.get("dnsPolicy") or "ClusterFirst"
     if policy == "None":

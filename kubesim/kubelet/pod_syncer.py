@@ -1,8 +1,10 @@
-"""Syncs a Pod: makes and removes its sandbox and containers, and publishes its status.
+"""Syncs one Pod: creates and stops its sandbox and containers, and publishes its status.
 
-`compute_pod_actions` and `generate_status` decide; this only carries out.
-Upstream: SyncPod, SyncTerminatingPod and SyncTerminatedPod in pkg/kubelet/kubelet.go, and
-pkg/kubelet/kuberuntime/kuberuntime_manager.go, kuberuntime_container.go.
+The decisions are made by the pure functions `compute_pod_actions` and `generate_api_pod_status`. This module applies
+them.
+
+Upstream: `SyncPod`, `SyncTerminatingPod` and `SyncTerminatedPod` in pkg/kubelet/kubelet.go, and
+pkg/kubelet/kuberuntime/kuberuntime_manager.go.
 """
 
 from __future__ import annotations
@@ -11,20 +13,16 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
-from kubesim.kubelet.allocation import REJECTED
+from kubesim.kubelet.admission import REJECTED
 from kubesim.kubelet.container_killer import MINIMUM_GRACE_SECONDS, ContainerKiller
 from kubesim.kubelet.container_starter import ContainerStarter
+from kubesim.kubelet.container_status import ContainerFacts
 from kubesim.kubelet.images import StartError
 from kubesim.kubelet.pod_actions import PodActions, compute_pod_actions, is_sidecar
-from kubesim.kubelet.pod_state import PodEvents, PodState, Stage, cgroup_memory_bytes, pod_level_limits
-from kubesim.kubelet.pod_status import (
-    TERMINAL,
-    ContainerFacts,
-    PodFacts,
-    generate_status,
-    is_restarting,
-    rejected_status,
-)
+from kubesim.kubelet.pod_events import PodEvents
+from kubesim.kubelet.pod_resources import cgroup_memory_bytes, pod_level_limits
+from kubesim.kubelet.pod_state import PodState, Stage
+from kubesim.kubelet.pod_status import TERMINAL, PodFacts, generate_api_pod_status, is_restarting, rejected_status
 from kubesim.kubelet.probes import ProbeManager
 from kubesim.kubelet.runtime_state import RuntimeState
 from kubesim.kubelet.status_manager import StatusManager
@@ -33,20 +31,28 @@ from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container, ContainerState, CriError, SandboxConfig
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 
-REFRESH_NS = NANOSECONDS_PER_SECOND  # After a failed start: when the status shows why.
-ERROR_RETRY_NS = 10 * NANOSECONDS_PER_SECOND  # A failure that has no back-off of its own.
+REFRESH_NS = NANOSECONDS_PER_SECOND  # The delay until the status shows why a start failed.
+ERROR_RETRY_NS = 10 * NANOSECONDS_PER_SECOND  # The retry delay for failures without their own backoff.
 DEADLINE_EXCEEDED = ("DeadlineExceeded", "Pod was active on the node longer than the specified deadline")
 REJECTION_SECONDS = 0.02  # Keeps a controller that replaces rejected Pods from looping while no time passes.
 
 
 class PodSyncer:
-    """Carries out what Pods need on one node."""
+    """Reconciles the containers of one node's Pods with their specs."""
 
     def __init__(
-        self, sim: Simulation, runtime: ContainerRuntime, statuses: StatusManager, events: PodEvents, host_ip: str,
-        starter: ContainerStarter, killer: ContainerKiller, volumes: VolumeManager, probes: ProbeManager,
+        self,
+        sim: Simulation,
+        runtime: ContainerRuntime,
+        statuses: StatusManager,
+        events: PodEvents,
+        host_ip: str,
+        starter: ContainerStarter,
+        killer: ContainerKiller,
+        volumes: VolumeManager,
+        probes: ProbeManager,
         state: RuntimeState,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self.statuses = statuses
         self._clock = sim.clock
         self._loop = sim.loop
@@ -63,12 +69,12 @@ class PodSyncer:
 
     def publish(self, pod: PodState, *, ended: bool = False) -> None:
         """Generates the Pod's status and sends it if it changed."""
-        if not self._is_silent(pod):
-            self._publish(pod, generate_status(self._facts(pod, ended=ended)))
+        if not self._suppresses_status(pod):
+            self._publish(pod, generate_api_pod_status(self._facts(pod, ended=ended)))
 
     def _publish(self, pod: PodState, status: dict[str, Any]) -> None:
         if status != pod.status:
-            self.statuses.publish(pod, status)
+            self.statuses.set_pod_status(pod, status)
 
     def _facts(self, pod: PodState, *, ended: bool) -> PodFacts:
         old = pod.status
@@ -78,16 +84,35 @@ class PodSyncer:
             for status in old.get(field) or ()
         }
         containers = ContainerFacts(
-            pod.spec, self._runtime.pod_status(pod.uid), self._runtime.name, known, pod.reasons, pod.ready,
-            pod.started, pod.deleting, ended, self._runtime.always_ready, is_restarting(old),
-        )  # fmt: skip
+            pod.spec,
+            self._runtime.pod_status(pod.uid),
+            self._runtime.name,
+            known,
+            pod.reasons,
+            pod.ready,
+            pod.started,
+            pod.deleting,
+            ended,
+            self._runtime.always_ready,
+            is_restarting(old),
+        )
         return PodFacts(
-            containers, pod.generation, old, self._host_ip, pod.start_time, self._clock.timestamp(), pod.failure,
-            pod.foreign, pod.disruption, pod.resize, pod.progress, pod.allocated(),
-        )  # fmt: skip
+            containers,
+            pod.generation,
+            old,
+            self._host_ip,
+            pod.start_time,
+            self._clock.timestamp(),
+            pod.failure,
+            pod.other_conditions,
+            pod.disruption,
+            pod.resize_pending,
+            pod.resize_in_progress,
+            pod.allocated(),
+        )
 
-    def _is_silent(self, pod: PodState) -> bool:
-        """True while the only news is ContainerCreating and this runtime does not report it."""
+    def _suppresses_status(self, pod: PodState) -> bool:
+        """Whether the status would only report ContainerCreating, on a runtime that skips that state."""
         return (
             not self._runtime.reports_creating
             and pod.status.get("phase") == "Pending"
@@ -98,32 +123,32 @@ class PodSyncer:
         )
 
     def container_changed(self, pod: PodState, container: Container) -> None:
-        """A container started or ended: its probes begin or stop."""
+        """Starts or stops a container's probes after it has started or exited."""
         if container.state is ContainerState.RUNNING:
             self._probes.container_started(pod, container)
         else:
             self._probes.container_ended(pod, container)
 
     def running(self, pod: PodState) -> Sequence[Container]:
-        """The containers of the Pod that run now."""
+        """The Pod's running containers."""
         return self._runtime.pod_status(pod.uid).running()
 
-    # -- a Pod that shall run -------------------------------------------------------------------------
+    # -- running Pods ----------------------------------------------------------------------------------
 
-    async def sync(self, pod: PodState) -> int:
-        """One round. Returns in how many nanoseconds another is due; 0: not before something happens."""
+    async def sync_pod(self, pod: PodState) -> int:
+        """Syncs the Pod once. Returns the nanoseconds until the next sync, or 0 to wait for an event."""
         if pod.rejection is not None:
             reason, message = pod.rejection
             self._events.warning(pod, "", reason, message.removeprefix(REJECTED))
             if not self._runtime.is_hollow:
                 await asyncio.sleep(REJECTION_SECONDS)
-            self.statuses.publish(pod, rejected_status(pod.status, pod.generation, *pod.rejection))
+            self.statuses.set_pod_status(pod, rejected_status(pod.status, pod.generation, *pod.rejection))
             pod.stage = Stage.FINISHED
             return 0
-        if not self._is_silent(pod):
-            status = generate_status(self._facts(pod, ended=False))
+        if not self._suppresses_status(pod):
+            status = generate_api_pod_status(self._facts(pod, ended=False))
             if pod.failure is not None or status["phase"] in TERMINAL:
-                pod.stage = Stage.TERMINATING  # The status is published once nothing runs any more.
+                pod.stage = Stage.TERMINATING  # The final status is published after all containers have stopped.
                 return 0
             self._publish(pod, status)
         deadline_ns = self._until_deadline_ns(pod)
@@ -132,32 +157,34 @@ class PodSyncer:
             self._events.normal(pod, "", *DEADLINE_EXCEEDED)
             pod.stage = Stage.TERMINATING
             return 0
-        retry_ns = await self._act(pod)
-        return min(retry_ns, deadline_ns) if retry_ns and deadline_ns else retry_ns or deadline_ns or 0
+        retry_ns = await self._apply_actions(pod)
+        if retry_ns and deadline_ns:
+            return min(retry_ns, deadline_ns)
+        return retry_ns or deadline_ns or 0
 
-    async def _act(self, pod: PodState) -> int:
-        """Carries out the next actions; returns after how many nanoseconds to sync again, 0: only after an event."""
-        if self._mounts(pod) and (wait_ns := await self._volumes.mount(pod)):
+    async def _apply_actions(self, pod: PodState) -> int:
+        """Mounts volumes, then kills and starts containers. Returns the nanoseconds until a retry, or 0."""
+        if self._needs_volume_setup(pod) and (wait_ns := await self._volumes.mount(pod)):
             if not self._runtime.reports_creating:
-                self._publish(pod, generate_status(self._facts(pod, ended=False)))
-            return wait_ns  # The sandbox is made only after all volumes are mounted.
-        actions = self._actions(pod)
-        shown = dict(pod.reasons)
+                self._publish(pod, generate_api_pod_status(self._facts(pod, ended=False)))
+            return wait_ns  # The sandbox is created only after all volumes are mounted.
+        actions = self._compute_actions(pod)
+        previous_reasons = dict(pod.reasons)
         killed: Sequence[Container] = ()
         try:
             if actions.kill_pod:
                 killed = self.running(pod)
-                await self._stop_everything(pod, pod.grace_seconds)
+                await self._kill_pod(pod, pod.grace_seconds)
             for kill in actions.kill:
                 killed = (kill.container,)
                 grace_seconds = self._probe_grace_seconds(pod, kill.container, kill.probe)
-                await self._killer.kill(pod, kill.container, kill.message, grace_seconds)
+                await self._killer.kill_container(pod, kill.container, kill.message, grace_seconds)
             if actions.reset:
                 killed = self.running(pod)
-                await self._reset(pod, actions.reset)
-                actions = self._actions(pod)
+                await self._remove_for_restart(pod, actions.reset)
+                actions = self._compute_actions(pod)
         except CriError as error:
-            self._failed_to_kill(pod, killed, error, sandbox=actions.kill_pod)
+            self._record_failed_kill(pod, killed, error, sandbox=actions.kill_pod)
             return ERROR_RETRY_NS
         try:
             retries = await self._start(pod, actions)
@@ -166,36 +193,36 @@ class PodSyncer:
             return ERROR_RETRY_NS
         if not retries:
             return 0
-        return REFRESH_NS if pod.reasons != shown else min(retries)
+        return REFRESH_NS if pod.reasons != previous_reasons else min(retries)
 
-    def _actions(self, pod: PodState) -> PodActions:
+    def _compute_actions(self, pod: PodState) -> PodActions:
         return compute_pod_actions(pod.spec, self._runtime.pod_status(pod.uid), pod.started, pod.failed_probes)
 
-    async def _reset(self, pod: PodState, containers: Sequence[Container]) -> None:
-        """Removes containers, so that all begin anew: without preStop hooks, and without any back-off."""
+    async def _remove_for_restart(self, pod: PodState, containers: Sequence[Container]) -> None:
+        """Removes containers for RestartAllContainers. preStop hooks and backoff do not apply."""
         for container in containers:
             if container.state is ContainerState.RUNNING:
-                await self._killer.kill(pod, container, "killing", 0)
+                await self._killer.kill_container(pod, container, "killing", 0)
             self._runtime.remove_container(container)
         pod.reasons.clear()
         await asyncio.sleep(self._runtime.cleanup_seconds)
         self.publish(pod)
 
-    def _mounts(self, pod: PodState) -> bool:
-        """Whether its volumes are set up. A hollow node looks only at what may be missing."""
+    def _needs_volume_setup(self, pod: PodState) -> bool:
+        """Whether to set up volumes. A hollow node does so only for Pods with ConfigMap or Secret volumes."""
         return not self._runtime.is_hollow or any(
             volume.config_map is not None or volume.secret is not None for volume in pod.spec.volumes
         )
 
     def _until_deadline_ns(self, pod: PodState) -> int | None:
-        """How long the Pod may be active yet; None: for ever."""
+        """The time until `activeDeadlineSeconds` expires, or None if the Pod has no deadline."""
         seconds = pod.spec.active_deadline_seconds
         if seconds is None:
             return None
         return max(0, round((seconds - self._clock.since(pod.start_time)) * NANOSECONDS_PER_SECOND))
 
     async def _start(self, pod: PodState, actions: PodActions) -> list[int]:
-        """Starts what shall be started; returns when to try again whatever could not be."""
+        """Creates the sandbox if needed and starts containers. Returns a retry delay for each failure."""
         if not (actions.create_sandbox or actions.start_init or actions.start):
             return []
         runtime_pod = self._runtime.pod_status(pod.uid)
@@ -223,7 +250,7 @@ class PodSyncer:
         killed = {kill.container.name for kill in actions.kill}
         for container in (*actions.start_init, *actions.start):
             try:
-                await self._starter.start(pod, container, killed=container.name in killed)
+                await self._starter.start_container(pod, container, killed=container.name in killed)
                 pod.reasons.pop(container.name, None)
             except StartError as error:
                 pod.reasons[container.name] = (error.reason, error.message)
@@ -232,11 +259,11 @@ class PodSyncer:
                     break
         return retries
 
-    # -- the end --------------------------------------------------------------------------------------
+    # -- terminating Pods ------------------------------------------------------------------------------
 
-    async def terminate(self, pod: PodState) -> None:
+    async def sync_terminating_pod(self, pod: PodState) -> None:
         """Stops all containers, sidecars last, within the Pod's grace period; then the sandbox."""
-        self._probes.pod_ends(pod)
+        self._probes.stop_liveness_and_startup(pod)
         pod.reasons.clear()
         began_ns = self._clock.now_ns()
         if pod.deleting:
@@ -244,23 +271,24 @@ class PodSyncer:
         while True:
             try:
                 left_seconds = pod.grace_seconds - (self._clock.now_ns() - began_ns) / NANOSECONDS_PER_SECOND
-                await self._stop_everything(pod, left_seconds)
+                await self._kill_pod(pod, left_seconds)
                 break
-            except CriError as error:  # The runtime does not answer; nothing is over before it does.
-                self._failed_to_kill(pod, self._runtime.pod_status(pod.uid).running(), error, sandbox=True)
+            except CriError as error:  # Termination cannot complete until the runtime responds.
+                self._record_failed_kill(pod, self._runtime.pod_status(pod.uid).running(), error, sandbox=True)
                 await asyncio.sleep(ERROR_RETRY_NS / NANOSECONDS_PER_SECOND)
                 await self._state.wait_usable()
         self._probes.remove(pod)
         if pod.failure is not None and pod.failure[0] == "Evicted" and not pod.disruption:
-            # For its disk: the containers are removed to free that, before the status has told how they ended.
+            # The Pod exceeded a local storage limit. Its containers are removed to free the space, before the status
+            # has recorded their exit codes.
             for container in list(self._runtime.pod_status(pod.uid).containers):
                 self._runtime.remove_container(container)
             self.publish(pod)
             await asyncio.sleep(self._runtime.cleanup_seconds)
         self.publish(pod, ended=True)
 
-    async def _stop_everything(self, pod: PodState, grace_seconds: float) -> None:
-        """All at the same time, but a sidecar gets SIGTERM only after all containers behind it have ended."""
+    async def _kill_pod(self, pod: PodState, grace_seconds: float) -> None:
+        """Stops all containers concurrently, then the sandbox. Sidecars stop last, in reverse order."""
         running = self._runtime.pod_status(pod.uid).running()
         sidecars = [each.name for each in pod.spec.init_containers if is_sidecar(each)]
         order = {name: number for number, name in enumerate(sidecars)}
@@ -270,13 +298,15 @@ class PodSyncer:
             place = order.get(container.name)
             before = [] if place is None else [e for e in running if order.get(e.name, len(order)) > place]
 
-            async def turn() -> None:
+            async def wait_for_turn() -> None:
                 for other in before:
                     await asyncio.shield(ended[other.id])
 
             try:
                 message = f"Stopping container {container.name}"
-                await self._killer.kill(pod, container, message, grace_seconds, turn if before else None)
+                await self._killer.kill_container(
+                    pod, container, message, grace_seconds, wait_for_turn if before else None
+                )
             finally:
                 if not ended[container.id].done():
                     ended[container.id].set_result(None)
@@ -292,36 +322,36 @@ class PodSyncer:
         for sandbox in self._runtime.pod_status(pod.uid).sandboxes:
             await self._runtime.stop_pod_sandbox(sandbox)
 
-    def _failed_to_kill(
+    def _record_failed_kill(
         self, pod: PodState, containers: Sequence[Container], error: CriError, *, sandbox: bool
     ) -> None:
-        """The runtime failed: an event FailedKillPod lists the errors."""
-        words = str(error).replace('"', '\\"')
+        """Records a FailedKillPod event with the runtime's errors."""
+        escaped = str(error).replace('"', '\\"')
         tried = [
-            f'failed to "KillContainer" for "{each.name}" with KillContainerError: "{words}"' for each in containers
+            f'failed to "KillContainer" for "{each.name}" with KillContainerError: "{escaped}"' for each in containers
         ]
         if sandbox:
-            tried.append(f'failed to "KillPodSandbox" for "{pod.uid}" with KillPodSandboxError: "{words}"')
+            tried.append(f'failed to "KillPodSandbox" for "{pod.uid}" with KillPodSandboxError: "{escaped}"')
         text = tried[0] if len(tried) == 1 else f"[{', '.join(tried)}]"
         self._events.warning(pod, "", "FailedKillPod", f"error killing pod: {text}")
 
     def _probe_grace_seconds(self, pod: PodState, container: Container, probe: str) -> float:
-        """The grace of a container that is restarted: its probe may have its own."""
+        """The grace period for killing a container. A failed probe may override the Pod's."""
         for each in (*pod.spec.init_containers, *pod.spec.containers):
             if each.name == container.name:
-                asked = {"liveness": each.liveness_probe, "startup": each.startup_probe}.get(probe)
-                if asked is not None and asked.termination_grace_period_seconds is not None:
-                    return float(asked.termination_grace_period_seconds)
+                probe_spec = {"liveness": each.liveness_probe, "startup": each.startup_probe}.get(probe)
+                if probe_spec is not None and probe_spec.termination_grace_period_seconds is not None:
+                    return float(probe_spec.termination_grace_period_seconds)
         seconds = pod.spec.termination_grace_period_seconds
         return float(seconds) if seconds is not None else pod.grace_seconds
 
-    async def clean_up(self, pod: PodState) -> None:
-        """What is left: volumes are unmounted, cgroups removed."""
+    async def sync_terminated_pod(self, pod: PodState) -> None:
+        """Cleans up after termination: removes the Pod's cgroup and unmounts its volumes."""
         await asyncio.sleep(self._runtime.cleanup_seconds)
         self._volumes.unmount(pod)
 
     async def remove_orphan(self, pod_uid: str) -> None:
-        """Stops and removes what is left of a Pod whose object is gone."""
+        """Stops and removes the containers of a Pod that no longer exists in the API."""
         await self._state.wait_usable()
         for container in self._runtime.pod_status(pod_uid).running():
             await self._runtime.stop_container(container, MINIMUM_GRACE_SECONDS)

@@ -1,9 +1,11 @@
-"""What Pods use of what a node can run out of, and which of them goes first when it does. Pure.
+"""Measures the resource usage of Pods, and ranks them for node-pressure eviction.
 
-For memory and disk: those that use more than they asked for, then by priority, then by how much more. A Guaranteed Pod
-or one within its requests goes last, whatever its QoS class is called. For processes only priority and use count. A Pod
-of which there are no figures yet goes before all others.
-Upstream: pkg/kubelet/stats; podMemoryUsage, podDiskUsage and the rank functions in pkg/kubelet/eviction/helpers.go.
+For memory and disk, Pods whose usage exceeds their requests are evicted first, then those of lower priority, then those
+that exceed their requests the most. The QoS class is not used directly. For PIDs, only priority and usage count. Pods
+without statistics come before all others.
+
+Upstream: pkg/kubelet/stats, and `podMemoryUsage`, `podDiskUsage` and the rank functions in
+pkg/kubelet/eviction/helpers.go.
 """
 
 from __future__ import annotations
@@ -19,15 +21,16 @@ from kubesim.api.services import MIRROR_POD
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import PodSpec
 from kubesim.kubelet.pod_actions import is_sidecar
-from kubesim.kubelet.pod_state import PodState, qos_class
+from kubesim.kubelet.pod_resources import qos_class
+from kubesim.kubelet.pod_state import PodState
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container
 
 PAGE_BYTES = 4096
-BYTES_PER_INODE = 16384  # As mkfs.ext4 makes them.
+BYTES_PER_INODE = 16384  # The default of mkfs.ext4.
 BYTES_PER_FILE = 65536
-SYSTEM_MEMORY_BYTES = 420 << 20  # The kubelet, the container runtime and the system itself …
-SYSTEM_MEMORY_SHARE = 8  # … on a small machine no more than this part of it.
+SYSTEM_MEMORY_BYTES = 420 << 20  # Used by the kubelet, the container runtime and the operating system.
+SYSTEM_MEMORY_SHARE = 8  # On a small machine they use at most 1/8 of the memory.
 SYSTEM_PROCESSES = 120
 SYSTEM_CRITICAL = 2_000_000_000
 STATIC_SOURCE = "kubernetes.io/config.source"
@@ -36,7 +39,7 @@ BEST_EFFORT_SCORE = 1000
 
 
 class ContainerUsage(NamedTuple):
-    """What one container uses: bytes of memory and of disk, processes. `volume`: where it writes; "" is its layer."""
+    """A container's memory and disk usage in bytes, and its processes. `volume` is where it writes, or ""."""
 
     name: str
     memory: int
@@ -46,7 +49,7 @@ class ContainerUsage(NamedTuple):
 
 
 class PodUsage(NamedTuple):
-    """What a Pod uses; `known`: whether there is any figure of it."""
+    """A Pod's resource usage. `known` is False if there are no statistics for it yet."""
 
     containers: tuple[ContainerUsage, ...] = ()
     known: bool = False
@@ -63,23 +66,23 @@ class PodUsage(NamedTuple):
 
     @property
     def processes(self) -> int:
-        """How many there are."""
+        """The number of processes."""
         return sum(each.processes for each in self.containers)
 
 
 def system_memory(capacity: int) -> int:
-    """What the machine uses without any Pod."""
+    """The memory that the machine uses without any Pods."""
     return min(SYSTEM_MEMORY_BYTES, capacity // SYSTEM_MEMORY_SHARE)
 
 
 def container_usage(runtime: ContainerRuntime, container: Container) -> ContainerUsage:
-    """What a running container uses now."""
+    """The current usage of a running container."""
     _, memory, disk, volume, processes = runtime.container_stats(container)
     return ContainerUsage(container.name, memory - memory % PAGE_BYTES, disk - disk % PAGE_BYTES, volume, processes)
 
 
 def pod_usage(runtime: ContainerRuntime, pod: PodState) -> PodUsage:
-    """What a Pod uses now."""
+    """The current usage of a Pod."""
     found = runtime.pod_status(pod.uid)
     sandbox = found.sandbox()
     if sandbox is None or not sandbox.ready:
@@ -91,25 +94,25 @@ def pod_usage(runtime: ContainerRuntime, pod: PodState) -> PodUsage:
 
 
 def main_containers(spec: PodSpec) -> tuple[ContainerSpec, ...]:
-    """Containers and sidecars."""
+    """The Pod's regular containers and sidecars."""
     return (*spec.containers, *(each for each in spec.init_containers if is_sidecar(each)))
 
 
 def container_amount(container: ContainerSpec, kind: str, resource: str) -> int | None:
-    """A request or limit; None: there is none."""
+    """A container's request or limit for a resource, or None if it is not set."""
     found: Mapping[str, str | float] = getattr(container.resources, kind) if container.resources else {}
     return value(found[resource]) if resource in found else None
 
 
 def has_local_limit(spec: PodSpec) -> bool:
-    """Whether an emptyDir or a container has a limit."""
+    """Whether the Pod has an emptyDir `sizeLimit` or an ephemeral-storage limit."""
     if any((volume.empty_dir or {}).get("sizeLimit") for volume in spec.volumes):
         return True
     return any(container_amount(each, "limits", "ephemeral-storage") is not None for each in main_containers(spec))
 
 
-def ranked(pods: Sequence[PodState], usage: Mapping[PodState, PodUsage], resource: str) -> list[PodState]:
-    """The Pods, the one that goes first before all others."""
+def rank_for_eviction(pods: Sequence[PodState], usage: Mapping[PodState, PodUsage], resource: str) -> list[PodState]:
+    """Sorts the Pods in eviction order."""
 
     def order(pod: PodState) -> tuple[bool, bool, int, int]:
         used = usage[pod]
@@ -124,24 +127,24 @@ def ranked(pods: Sequence[PodState], usage: Mapping[PodState, PodUsage], resourc
 
 
 def is_critical(pod: PodState) -> bool:
-    """Whether the Pod is never evicted: a static Pod, or one of a system-critical priority."""
+    """Whether the Pod is exempt from eviction: a static Pod, or one with a system-critical priority."""
     annotations = pod.stored.object["metadata"].get("annotations") or {}
     is_static = MIRROR_POD in annotations or annotations.get(STATIC_SOURCE, "api") != "api"
     return is_static or (pod.spec.priority or 0) >= SYSTEM_CRITICAL
 
 
 def oom_score_adjustment(pod: PodState, container: str, capacity: int) -> int:
-    """What the kernel adds to a container's share of the memory, in thousandths, when it looks for a victim."""
+    """The container's `oom_score_adj`, from -997 to 1000. The OOM killer prefers processes with higher values."""
     if (pod.spec.priority or 0) >= SYSTEM_CRITICAL:
         return GUARANTEED_SCORE
     qos = qos_class(pod.spec)
     if qos != "Burstable":
         return GUARANTEED_SCORE if qos == "Guaranteed" else BEST_EFFORT_SCORE
     spec = next((each for each in main_containers(pod.spec) if each.name == container), None)
-    asked = 0 if spec is None else container_amount(spec, "requests", "memory") or 0
-    whole = pod_level_requests(pod.spec).get("memory", 0)
-    if whole:  # What no container has asked for is shared out evenly.
+    request = 0 if spec is None else container_amount(spec, "requests", "memory") or 0
+    pod_request = pod_level_requests(pod.spec).get("memory", 0)
+    if pod_request:  # The part of the Pod-level request that no container requests is divided evenly.
         everything = (*pod.spec.containers, *pod.spec.init_containers)
-        rest = whole - pod_requests(structs.replace(pod.spec, resources=None, overhead={})).get("memory", 0)
-        asked += rest // len(everything)
-    return min(999, max(1000 + GUARANTEED_SCORE, 1000 - 1000 * asked // capacity))
+        rest = pod_request - pod_requests(structs.replace(pod.spec, resources=None, overhead={})).get("memory", 0)
+        request += rest // len(everything)
+    return min(999, max(1000 + GUARANTEED_SCORE, 1000 - 1000 * request // capacity))

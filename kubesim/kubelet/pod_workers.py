@@ -1,9 +1,12 @@
-"""The workers that bring each Pod of a node from "bound" to "gone": one state machine a Pod.
+"""Pod workers: one state machine per Pod, from admission to cleanup.
 
-A real kubelet has one goroutine a Pod. Here a Pod has a task only while something is being done for it; a
-quiet one is a record (`PodState`) that is woken by the informer, by the runtime (a container ended), by a
-probe, or by a timer (a back-off is over). Stages go forward only: sync → terminating → terminated → finished.
-Upstream: pkg/kubelet/pod_workers.go, SyncPod and friends in pkg/kubelet/kubelet.go.
+The stages only move forward: sync → terminating → terminated → finished.
+
+A real kubelet runs one goroutine per Pod. Here a Pod has a task only while there is work to do. An idle Pod is only a
+`PodState`, and is woken by the informer, the runtime (a container has exited), a probe, or a timer (a backoff has
+expired).
+
+Upstream: pkg/kubelet/pod_workers.go.
 """
 
 from __future__ import annotations
@@ -12,7 +15,8 @@ import asyncio
 from collections.abc import Callable
 
 from kubesim.api.stored import Stored
-from kubesim.kubelet.allocation import Admission, Resizer
+from kubesim.kubelet.admission import Admission
+from kubesim.kubelet.allocation import Resizer
 from kubesim.kubelet.pod_state import DEFAULT_GRACE_SECONDS, PodState, Stage, new_pod_state
 from kubesim.kubelet.pod_status import TERMINAL
 from kubesim.kubelet.pod_syncer import PodSyncer
@@ -24,12 +28,18 @@ from kubesim.sim import CAUSES, Simulation, Tasks, because, merge_causes
 
 
 class PodWorkers:
-    """All Pods of one kubelet. `refuse(pod)` says why one is kept out that `admission` would let in."""
+    """The Pods of one kubelet. `admit_handlers(pod)` may reject a Pod before `admission` checks its resources."""
 
     def __init__(
-        self, sim: Simulation, tasks: Tasks, syncer: PodSyncer, admission: Admission, resizer: Resizer,
-        state: RuntimeState, refuse: Callable[[PodState], tuple[str, str] | None],
-    ) -> None:  # fmt: skip
+        self,
+        sim: Simulation,
+        tasks: Tasks,
+        syncer: PodSyncer,
+        admission: Admission,
+        resizer: Resizer,
+        state: RuntimeState,
+        admit_handlers: Callable[[PodState], tuple[str, str] | None],
+    ) -> None:
         self._sim = sim
         self._tasks = tasks
         self._syncer = syncer
@@ -37,55 +47,55 @@ class PodWorkers:
         self.pods: dict[str, PodState] = {}  # By UID, in order of arrival.
         self._resizer = resizer
         self._state = state
-        self._refuse = refuse
+        self._admit_handlers = admit_handlers
 
-    # -- what wakes a Pod -----------------------------------------------------------------------------
+    # -- events that trigger a sync --------------------------------------------------------------------
 
     def add(self, stored: Stored) -> None:
-        """A Pod was bound to this node, or is found there by a kubelet that has just started."""
+        """Adds a Pod that was just bound to this node, or that a restarted kubelet finds there."""
         clock = self._sim.clock
         pod = self.pods[stored.uid] = new_pod_state(stored, clock.now_ns(), clock.timestamp())
-        self._syncer.statuses.know(pod)
+        self._syncer.statuses.track(pod)
         if pod.status.get("phase") in TERMINAL:
-            pod.stage = Stage.TERMINATING  # It has ended, but its remains may be here yet.
+            pod.stage = Stage.TERMINATING  # The Pod is terminal, but may still need cleanup.
         elif pod.deleting or pod.status.get("phase") == "Running":
             self._admission.reserve(pod)
         else:
-            pod.rejection = self._refuse(pod) or self._admission.admit(pod)
+            pod.rejection = self._admit_handlers(pod) or self._admission.admit(pod)
         for container in self._syncer.running(pod):
-            self._syncer.container_changed(pod, container)  # From before this kubelet began.
-        self._update(pod)
+            self._syncer.container_changed(pod, container)  # It was started before this kubelet.
+        self._handle_deletion(pod)
         self.wake(pod)
 
     def add_static(self, stored: Stored) -> PodState:
-        """A Pod from a manifest on the node begins."""
+        """Adds a static Pod."""
         self.add(stored)
         pod = self.pods[stored.uid]
         pod.is_static = True
         return pod
 
     def update(self, old: Stored, stored: Stored) -> None:
-        """A Pod's object changed; most often it is our own status coming back."""
+        """Handles a Pod update. Most updates are the kubelet's own status changes, which need no sync."""
         pod = self.pods.get(stored.uid)
         if pod is None:
             return
         generation = pod.generation
-        foreign = pod.foreign
+        foreign = pod.other_conditions
         before = pod.spec
-        pod.take(stored)
+        pod.update_from(stored)
         if pod.spec is not before and pod.stage is Stage.SYNC and not pod.rejection:
-            self._resizer.consider(pod, before)
-            self._room()
-        asked_to_go = pod.deleting and "deletionTimestamp" not in old.object["metadata"]
+            self._resizer.handle_pod_update(pod, before)
+            self._retry_deferred_resizes()
+        newly_deleted = pod.deleting and "deletionTimestamp" not in old.object["metadata"]
         shorter = pod.deleting and self._grace_seconds(pod) < pod.grace_seconds
-        if pod.generation != generation or pod.foreign != foreign or asked_to_go or shorter:
-            self._update(pod)
+        if pod.generation != generation or pod.other_conditions != foreign or newly_deleted or shorter:
+            self._handle_deletion(pod)
             self.wake(pod)
         elif pod.stage is Stage.SYNC and readiness(stored.object.get("status") or {}) != readiness(pod.status):
-            self._syncer.statuses.contradict(pod)
+            self._syncer.statuses.mark_for_reconcile(pod)
 
     def remove(self, stored: Stored) -> None:
-        """A Pod's object is gone: whatever still runs is stopped, and nothing is reported any more."""
+        """Handles the removal of the Pod object: stops its containers, and sends no more status updates."""
         pod = self.pods.get(stored.uid)
         if pod is None:
             return
@@ -95,11 +105,11 @@ class PodWorkers:
         if pod.stage is Stage.FINISHED:
             self._forget(pod)
             return
-        self._update(pod)
+        self._handle_deletion(pod)
         self.wake(pod)
 
     def kill(self, pod: PodState, failure: tuple[str, str], grace_seconds: float, disruption: str = "") -> None:
-        """The kubelet itself ends a Pod for good, with this reason and message."""
+        """Terminates a Pod permanently with a reason and message, as for an eviction."""
         if pod.stage is not Stage.SYNC:
             return
         pod.failure = failure
@@ -117,16 +127,16 @@ class PodWorkers:
             self.wake(pod)
 
     def wake(self, pod: PodState) -> None:
-        """Looks at the Pod now, or as soon as the present round is over."""
+        """Syncs the Pod now, or again after the current sync."""
         pod.causes = merge_causes((*pod.causes, *CAUSES.get()))
         pod.dirty = True
         if not self._state.is_usable:
-            return  # Later: the runtime does not answer.
+            return  # The runtime is down. `resume` will sync the Pod.
         if pod.task is None and (pod.stage is not Stage.FINISHED or pod.deleting):
-            pod.task = self._tasks.spawn(self._work(pod), pod.stored.key)
+            pod.task = self._tasks.spawn(self._pod_worker_loop(pod), pod.stored.key)
 
     def resume(self) -> None:
-        """The runtime answers again: whatever waits is looked at."""
+        """Syncs the waiting Pods after the runtime has recovered."""
         for pod in list(self.pods.values()):
             if pod.dirty or pod.reasons or pod.stage is Stage.SYNC:
                 self.wake(pod)
@@ -138,14 +148,14 @@ class PodWorkers:
                 self._tasks.spawn(self._syncer.remove_orphan(uid), f"orphan {uid}")
 
     def stop(self) -> None:
-        """Cancels all timers; the kubelet ends."""
+        """Cancels all timers."""
         for pod in self.pods.values():
             if pod.timer is not None:
                 pod.timer.cancel()
 
     # -- the state machine ----------------------------------------------------------------------------
 
-    def _update(self, pod: PodState) -> None:
+    def _handle_deletion(self, pod: PodState) -> None:
         """Begins to terminate a Pod that is being deleted, or shortens the grace period of one that is terminating."""
         if not pod.deleting or pod.stage not in (Stage.SYNC, Stage.TERMINATING):
             return
@@ -158,18 +168,18 @@ class PodWorkers:
         pod.stage = Stage.TERMINATING
         pod.grace_seconds = grace_seconds
         if pod.task is not None:
-            pod.task.cancel()  # Interrupts what the Pod waits for: a pull, or a longer grace period.
+            pod.task.cancel()  # Interrupts an image pull or a longer grace period.
             pod.task = None
 
     def _grace_seconds(self, pod: PodState) -> float:
-        """The grace period in force, by the latest request."""
+        """The current grace period: the deletion's, or else the spec's."""
         seconds = pod.stored.object["metadata"].get("deletionGracePeriodSeconds")
         if seconds is None:
             seconds = pod.spec.termination_grace_period_seconds
         return float(seconds if seconds is not None else DEFAULT_GRACE_SECONDS)
 
-    async def _work(self, pod: PodState) -> None:
-        """Rounds until nothing is left to do; then the Pod is quiet."""
+    async def _pod_worker_loop(self, pod: PodState) -> None:
+        """Syncs the Pod until no further sync is requested."""
         task = asyncio.current_task()
         try:
             while pod.dirty:
@@ -179,27 +189,28 @@ class PodWorkers:
                 if pod.timer is not None:
                     pod.timer.cancel()
                     pod.timer = None
-                await self._round(pod)
+                await self._sync_once(pod)
         finally:
             if pod.task is task:
                 pod.task = None
 
-    async def _round(self, pod: PodState) -> None:
+    async def _sync_once(self, pod: PodState) -> None:
         if pod.stage is Stage.SYNC:
-            retry_ns = await self._syncer.sync(pod)
-            if pod.progress is not None and pod.stage is Stage.SYNC:
-                before = pod.progress
+            retry_ns = await self._syncer.sync_pod(pod)
+            if pod.resize_in_progress is not None and pod.stage is Stage.SYNC:
+                before = pod.resize_in_progress
                 retry_ns = await self._resizer.actuate(pod) or retry_ns
-                pod.dirty |= pod.progress != before  # The status shows it.
+                pod.dirty |= pod.resize_in_progress != before  # Sync again to publish the condition.
             if retry_ns:
-                pod.timer = self._sim.loop.call_at_ns(self._sim.clock.now_ns() + retry_ns, self._time_came, pod)
+                pod.timer = self._sim.loop.call_at_ns(self._sim.clock.now_ns() + retry_ns, self._on_timer, pod)
         if pod.stage is Stage.TERMINATING:
-            await self._syncer.terminate(pod)
+            await self._syncer.sync_terminating_pod(pod)
             self._admission.release(pod)
-            self._room()  # Before the status is sent: the scheduler reuses the room at once.
+            # Do this now, before the scheduler can give the freed resources to another Pod.
+            self._retry_deferred_resizes()
             pod.stage = Stage.TERMINATED
         if pod.stage is Stage.TERMINATED:
-            await self._syncer.clean_up(pod)
+            await self._syncer.sync_terminated_pod(pod)
             pod.stage = Stage.FINISHED
         if pod.stage is Stage.FINISHED:
             if pod.gone:
@@ -207,12 +218,12 @@ class PodWorkers:
             elif pod.deleting:
                 self._syncer.statuses.push(pod)
 
-    def _room(self) -> None:
+    def _retry_deferred_resizes(self) -> None:
         """Retries deferred resizes after a Pod ended or shrank."""
         for pod in self._resizer.retry(self.pods.values()):
             self.wake(pod)
 
-    def _time_came(self, pod: PodState) -> None:
+    def _on_timer(self, pod: PodState) -> None:
         pod.timer = None
         with because(f"timer kubelet/pod {pod.stored.key}"):
             self.wake(pod)

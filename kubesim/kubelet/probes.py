@@ -1,9 +1,12 @@
-"""Startup, readiness and liveness probes: probes each container periodically and reports when the result changes.
+"""Startup, readiness and liveness probes: runs them periodically, and acts when a threshold is reached.
 
-Upstream has a goroutine per probe, ticking from the moment the Pod was admitted (after a restart of the kubelet: from a
-random part of a period). A readiness probe is also asked at once when its container has started, and ticks from there.
-An answer that changes nothing costs one timer and no request.
-Upstream: pkg/kubelet/prober, k8s.io/kubernetes/pkg/probe (the texts).
+A failed readiness probe makes the container unready. A failed liveness or startup probe makes the kubelet kill it.
+
+Upstream runs one goroutine per probe, whose period starts when the Pod is admitted (or at a random offset after a
+kubelet restart). A readiness probe also runs as soon as its container starts, and its period starts then. Here each
+probe is a timer, and an unchanged result causes no API request.
+
+Upstream: pkg/kubelet/prober, and pkg/probe for the messages.
 """
 
 from __future__ import annotations
@@ -15,7 +18,8 @@ from functools import partial
 from random import Random
 
 from kubesim.api.views import ContainerPort, HTTPGetAction, Probe
-from kubesim.kubelet.pod_state import PodEvents, PodState, Stage
+from kubesim.kubelet.pod_events import PodEvents
+from kubesim.kubelet.pod_state import PodState, Stage
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import NO_TLS_STATUS, Container, ContainerState, Sandbox
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation, because
@@ -28,7 +32,7 @@ STATUS_CODES = {"startup": 503, "readiness": 503, "liveness": 500}
 
 
 @dataclass(slots=True, eq=False)
-class Prober:
+class ProbeWorker:
     """One probe of one running container."""
 
     pod: PodState
@@ -36,12 +40,12 @@ class Prober:
     kind: str
     probe: Probe
     timer: asyncio.TimerHandle | None = None
-    successes: int = 0  # In a row.
+    successes: int = 0  # Consecutive results.
     failures: int = 0
-    output: str = ""  # Of the program that it ran last.
-    error: str = ""  # Why it cannot be run.
-    is_waiting: bool = False  # Whether it could not be run yet.
-    is_postponed: bool = False  # Whether it waits for the runtime to catch up with the container.
+    output: str = ""  # The output of the last run.
+    error: str = ""  # Why the probe could not be run.
+    is_waiting: bool = False  # Whether the last run has no result yet.
+    is_postponed: bool = False  # Whether the probe is waiting for the container's simulated process to catch up.
     is_up: bool = False  # Whether the container listened at the last probe.
 
     @property
@@ -52,32 +56,38 @@ class Prober:
     def count(self, *, succeeded: bool) -> bool | None:
         """Counts a result; returns it once the success or failure threshold is reached, else None."""
         if succeeded:
-            self.successes = self.successes + 1
+            self.successes += 1
             self.failures = 0
             return True if self.successes >= (self.probe.success_threshold or 1) else None
         self.successes = 0
-        self.failures = self.failures + 1
+        self.failures += 1
         return False if self.failures >= (self.probe.failure_threshold or 3) else None
 
 
 class ProbeManager:
-    """The probes of all containers of one kubelet.
+    """Runs the probes of all containers of one kubelet.
 
-    `on_readiness` is called when a container became ready or unready, `on_attention` when the Pod must be
-    looked at (a container is to be restarted, or has started up).
+    `on_readiness` is called when a container's readiness changes. `on_sync_needed` is called when a container must be
+    restarted, or has passed its startup probe.
     """
 
     def __init__(
-        self, sim: Simulation, runtime: ContainerRuntime, events: PodEvents, random: Random, *,
-        on_readiness: OnChange, on_attention: OnChange,
-    ) -> None:  # fmt: skip
+        self,
+        sim: Simulation,
+        runtime: ContainerRuntime,
+        events: PodEvents,
+        random: Random,
+        *,
+        on_readiness: OnChange,
+        on_sync_needed: OnChange,
+    ) -> None:
         self._sim = sim
         self._runtime = runtime
         self._events = events
         self._random = random
         self._on_readiness = on_readiness
-        self._on_attention = on_attention
-        self._probers: dict[str, list[Prober]] = {}  # By Pod UID.
+        self._on_sync_needed = on_sync_needed
+        self._workers: dict[str, list[ProbeWorker]] = {}  # By Pod UID.
         self._began_ns = sim.clock.now_ns()
 
     def container_started(self, pod: PodState, container: Container) -> None:
@@ -89,194 +99,195 @@ class ProbeManager:
             if probe is None:
                 continue
             if kind != LIVENESS:
-                known = container.started_ns < self._began_ns and self._known(pod, spec.name, kind)
-                (pod.started if kind == STARTUP else pod.ready)[spec.name] = known
-            prober = Prober(pod, container, kind, probe)
-            self._probers.setdefault(pod.uid, []).append(prober)
-            if kind == READINESS and not any(self._ask(prober)) and not prober.error:
-                self._tick(prober)  # Ready in the same status that says it runs.
+                known = container.started_ns < self._began_ns and self._previous_result(pod, spec.name, kind)
+                results = pod.started if kind == STARTUP else pod.ready
+                results[spec.name] = known
+            worker = ProbeWorker(pod, container, kind, probe)
+            self._workers.setdefault(pod.uid, []).append(worker)
+            if kind == READINESS and not any(self._run_probe(worker)) and not worker.error:
+                self._do_probe(worker)  # The container is ready in the same status update that shows it running.
             else:
-                self._set_timer(prober, self._first_ns(prober))
+                self._set_timer(worker, self._first_probe_ns(worker))
 
     def container_ended(self, pod: PodState, container: Container) -> None:
-        """Stops the container's probes; in a Pod that terminates, readiness is asked until all is over."""
+        """Stops the container's probes. In a terminating Pod, readiness probes other than exec keep running."""
         if pod.stage is Stage.TERMINATING and not self._runtime.is_hollow:
-            self._take(pod, lambda prober: prober.container is container and prober.probe.exec is not None)
+            self._remove_workers(pod, lambda worker: worker.container is container and worker.probe.exec is not None)
             return
-        for prober in self._take(pod, lambda prober: prober.container is container):
-            if prober.kind == READINESS:
+        for worker in self._remove_workers(pod, lambda worker: worker.container is container):
+            if worker.kind == READINESS:
                 pod.ready[container.name] = False
-            elif prober.kind == STARTUP:
+            elif worker.kind == STARTUP:
                 pod.started[container.name] = False
         pod.failed_probes.pop(container.id, None)
 
-    def pod_ends(self, pod: PodState) -> None:
-        """The Pod is terminating: nothing of it is restarted any more, but readiness still counts."""
-        self._take(pod, lambda prober: prober.kind != READINESS)
+    def stop_liveness_and_startup(self, pod: PodState) -> None:
+        """Stops the liveness and startup probes of a terminating Pod. Its readiness probes continue."""
+        self._remove_workers(pod, lambda worker: worker.kind != READINESS)
 
     def remove(self, pod: PodState) -> None:
-        """The Pod has ended."""
-        self._take(pod, lambda _: True)
+        """Stops all probes of a terminated Pod."""
+        self._remove_workers(pod, lambda _: True)
 
     def stop(self) -> None:
-        """The kubelet ends."""
-        for probers in self._probers.values():
-            for prober in probers:
-                if prober.timer is not None:
-                    prober.timer.cancel()
-        self._probers.clear()
+        """Stops all probes."""
+        for workers in self._workers.values():
+            for worker in workers:
+                if worker.timer is not None:
+                    worker.timer.cancel()
+        self._workers.clear()
 
-    def _known(self, pod: PodState, name: str, kind: str) -> bool:
-        """The API's status of a container that ran before this kubelet started."""
+    def _previous_result(self, pod: PodState, name: str, kind: str) -> bool:
+        """The probe result in the Pod's status, for a container that started before this kubelet."""
         statuses = (*pod.status.get("initContainerStatuses", ()), *pod.status.get("containerStatuses", ()))
         field = "started" if kind == STARTUP else "ready"
         return any(status["name"] == name and status.get(field, False) for status in statuses)
 
-    # -- asking ---------------------------------------------------------------------------------------
+    # -- running probes --------------------------------------------------------------------------------
 
-    def _first_ns(self, prober: Prober) -> int:
+    def _first_probe_ns(self, worker: ProbeWorker) -> int:
         """The time of the first probe: readiness at once, others at the next tick since the Pod was admitted."""
         now_ns = self._sim.clock.now_ns()
-        period_ns = prober.period_ns
-        if prober.kind == READINESS:
+        period_ns = worker.period_ns
+        if worker.kind == READINESS:
             return now_ns
-        origin_ns = prober.pod.admitted_ns
-        if origin_ns - self._began_ns < period_ns and prober.container.started_ns < self._began_ns:
+        origin_ns = worker.pod.admitted_ns
+        if origin_ns - self._began_ns < period_ns and worker.container.started_ns < self._began_ns:
             return now_ns + int(self._random.random() * period_ns)
         return now_ns + (origin_ns - now_ns) % period_ns
 
-    def _tick(self, prober: Prober) -> None:
-        self._set_timer(prober, self._sim.clock.now_ns() + prober.period_ns)
-        if not prober.is_postponed:
-            self._probe(prober)
+    def _do_probe(self, worker: ProbeWorker) -> None:
+        self._set_timer(worker, self._sim.clock.now_ns() + worker.period_ns)
+        if not worker.is_postponed:
+            self._probe(worker)
 
-    def _retry(self, prober: Prober) -> None:
-        prober.is_postponed = False
-        if prober in self._probers.get(prober.pod.uid, ()):
-            self._probe(prober)
+    def _retry(self, worker: ProbeWorker) -> None:
+        worker.is_postponed = False
+        if worker in self._workers.get(worker.pod.uid, ()):
+            self._probe(worker)
 
-    def _probe(self, prober: Prober) -> None:
-        age_ns = self._sim.clock.now_ns() - prober.container.started_ns
-        if age_ns < prober.probe.initial_delay_seconds * NANOSECONDS_PER_SECOND:
+    def _probe(self, worker: ProbeWorker) -> None:
+        age_ns = self._sim.clock.now_ns() - worker.container.started_ns
+        if age_ns < worker.probe.initial_delay_seconds * NANOSECONDS_PER_SECOND:
             return
-        started = prober.pod.started.get(prober.container.name, True)
-        if started == (prober.kind == STARTUP):
-            return  # Before it has started up only the startup probe asks, afterwards only the others.
-        if prober.probe.exec is not None and not self._runtime.is_up:
-            self._say_errored(prober)
+        started = worker.pod.started.get(worker.container.name, True)
+        if started == (worker.kind == STARTUP):
+            return  # Until the startup probe succeeds, only it runs. After that, only the others do.
+        if worker.probe.exec is not None and not self._runtime.is_up:
+            self._record_errored(worker)
             return
-        failed, timed_out = self._ask(prober)
-        if prober.container.state is ContainerState.RUNNING:
-            prober.is_postponed = self._runtime.postpone_probe(prober.container, partial(self._retry, prober))
-        if prober.is_waiting or prober.is_postponed:
+        failed, timed_out = self._run_probe(worker)
+        if worker.container.state is ContainerState.RUNNING:
+            worker.is_postponed = self._runtime.postpone_probe(worker.container, partial(self._retry, worker))
+        if worker.is_waiting or worker.is_postponed:
             return
-        if prober.error:
-            self._say_errored(prober)
+        if worker.error:
+            self._record_errored(worker)
             return
-        with because(f"timer kubelet/{prober.kind}-probe {prober.pod.stored.key}"):
+        with because(f"timer kubelet/{worker.kind}-probe {worker.pod.stored.key}"):
             if failed or timed_out:
-                self._say_unhealthy(prober, timed_out=timed_out)
-            opinion = prober.count(succeeded=not (failed or timed_out))
-            if opinion is not None:
-                self._believe(prober, opinion)
+                self._record_unhealthy(worker, timed_out=timed_out)
+            result = worker.count(succeeded=not (failed or timed_out))
+            if result is not None:
+                self._apply_result(worker, result)
 
-    def _ask(self, prober: Prober) -> tuple[bool, bool]:
+    def _run_probe(self, worker: ProbeWorker) -> tuple[bool, bool]:
         """Runs the probe once: whether it failed, and whether it timed out."""
-        failed, seconds, prober.is_up = self._runtime.probe(prober.container, prober.kind)
-        prober.output = ""
-        prober.error = ""
-        prober.is_waiting = False
-        action = prober.probe.http_get or prober.probe.tcp_socket
-        spec = prober.container.spec
-        port = number_of(action.port, spec.ports) if action is not None and spec is not None else None
+        failed, seconds, worker.is_up = self._runtime.probe(worker.container, worker.kind)
+        worker.output = ""
+        worker.error = ""
+        worker.is_waiting = False
+        action = worker.probe.http_get or worker.probe.tcp_socket
+        spec = worker.container.spec
+        port = resolve_container_port(action.port, spec.ports) if action is not None and spec is not None else None
         if isinstance(port, str) and not port.isdigit() and not self._runtime.is_hollow:
-            prober.error = f'strconv.Atoi: parsing "{port}": invalid syntax'
-        elif prober.container.state is not ContainerState.RUNNING:
+            worker.error = f'strconv.Atoi: parsing "{port}": invalid syntax'
+        elif worker.container.state is not ContainerState.RUNNING:
             failed = True
-            prober.is_up = False
-        elif prober.probe.exec is not None and not failed and not self._runtime.is_hollow:
-            ran = self._runtime.probe_exec(prober.container, prober.probe.exec.command)
-            if ran is not None:
-                failed = ran.code != 0
-                seconds = seconds + ran.seconds
-                prober.output = ran.output
-                prober.error = ran.error and f"rpc error: code = Unknown desc = {ran.error}"
-                prober.is_waiting = ran.is_waiting
+            worker.is_up = False
+        elif worker.probe.exec is not None and not failed and not self._runtime.is_hollow:
+            outcome = self._runtime.probe_exec(worker.container, worker.probe.exec.command)
+            if outcome is not None:
+                failed = outcome.code != 0
+                seconds = seconds + outcome.seconds
+                worker.output = outcome.output
+                worker.error = outcome.error and f"rpc error: code = Unknown desc = {outcome.error}"
+                worker.is_waiting = outcome.is_waiting
         elif not failed and not self._runtime.is_hollow:
-            sandbox = self._runtime.pod_status(prober.pod.uid).sandbox()
+            sandbox = self._runtime.pod_status(worker.pod.uid).sandbox()
             address = sandbox.ip if sandbox is not None else ""
-            if prober.probe.http_get is not None:
-                prober.output = http_failure(self._runtime, prober.container, prober.probe.http_get, address)
+            if worker.probe.http_get is not None:
+                worker.output = http_failure(self._runtime, worker.container, worker.probe.http_get, address)
             else:
-                prober.output = port_failure(self._runtime, prober.container, prober.probe, address)
-            failed = bool(prober.output)
-        return failed, seconds > (prober.probe.timeout_seconds or 1)
+                worker.output = port_failure(self._runtime, worker.container, worker.probe, address)
+            failed = bool(worker.output)
+        return failed, seconds > (worker.probe.timeout_seconds or 1)
 
-    def _believe(self, prober: Prober, opinion: bool) -> None:
+    def _apply_result(self, worker: ProbeWorker, result: bool) -> None:
         """Acts on a probe's result after its threshold was reached."""
-        pod = prober.pod
-        name = prober.container.name
-        if prober.kind == READINESS:
-            if pod.ready.get(name) != opinion:
-                pod.ready[name] = opinion
+        pod = worker.pod
+        name = worker.container.name
+        if worker.kind == READINESS:
+            if pod.ready.get(name) != result:
+                pod.ready[name] = result
                 self._on_readiness(pod)
-        elif not opinion:
-            prober.failures = 0
-            pod.failed_probes[prober.container.id] = prober.kind
-            self._take(pod, lambda other: other.container is prober.container and other.kind != READINESS)
-            self._on_attention(pod)
-        elif prober.kind == STARTUP:
+        elif not result:
+            worker.failures = 0
+            pod.failed_probes[worker.container.id] = worker.kind
+            self._remove_workers(pod, lambda other: other.container is worker.container and other.kind != READINESS)
+            self._on_sync_needed(pod)
+        elif worker.kind == STARTUP:
             pod.started[name] = True
-            for other in self._probers.get(pod.uid, ()):
-                if other.container is prober.container and other.kind == READINESS:
+            for other in self._workers.get(pod.uid, ()):
+                if other.container is worker.container and other.kind == READINESS:
                     self._set_timer(other, self._sim.clock.now_ns())
-            self._take(pod, lambda other: other is prober)
+            self._remove_workers(pod, lambda other: other is worker)
             self._on_readiness(pod)
-            self._on_attention(pod)
+            self._on_sync_needed(pod)
 
-    def _say_unhealthy(self, prober: Prober, *, timed_out: bool) -> None:
-        sandbox = self._runtime.pod_status(prober.pod.uid).sandbox()
-        spec = prober.pod.spec
-        name = prober.container.name
+    def _record_unhealthy(self, worker: ProbeWorker, *, timed_out: bool) -> None:
+        sandbox = self._runtime.pod_status(worker.pod.uid).sandbox()
+        spec = worker.pod.spec
+        name = worker.container.name
         ports = next((each.ports for each in (*spec.containers, *spec.init_containers) if each.name == name), ())
-        words = prober.output
-        if timed_out or not words:
-            words = failure_words(prober.probe, prober.kind, ports, sandbox, is_up=prober.is_up, timed_out=timed_out)
-        message = f"{prober.kind.capitalize()} probe failed: {words}"
-        self._events.warning(prober.pod, prober.container.name, "Unhealthy", message)
+        detail = worker.output
+        if timed_out or not detail:
+            detail = failure_message(worker.probe, worker.kind, ports, sandbox, is_up=worker.is_up, timed_out=timed_out)
+        message = f"{worker.kind.capitalize()} probe failed: {detail}"
+        self._events.warning(worker.pod, worker.container.name, "Unhealthy", message)
 
-    def _say_errored(self, prober: Prober) -> None:
-        """A program cannot be run in the container: that is no answer, and changes nothing."""
-        words = (
+    def _record_errored(self, worker: ProbeWorker) -> None:
+        """Records that the probe could not be run. This counts as neither a success nor a failure."""
+        detail = (
             'rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing: dial unix '
             f'{self._runtime.socket}: connect: connection refused"'
         )
-        message = f"{prober.kind.capitalize()} probe errored and resulted in unknown state: {prober.error or words}"
-        self._events.warning(prober.pod, prober.container.name, "Unhealthy", message)
+        message = f"{worker.kind.capitalize()} probe errored and resulted in unknown state: {worker.error or detail}"
+        self._events.warning(worker.pod, worker.container.name, "Unhealthy", message)
 
-    def _set_timer(self, prober: Prober, when_ns: int) -> None:
-        if prober.timer is not None:
-            prober.timer.cancel()
-        prober.timer = self._sim.loop.call_at_ns(when_ns, self._tick, prober)
+    def _set_timer(self, worker: ProbeWorker, when_ns: int) -> None:
+        if worker.timer is not None:
+            worker.timer.cancel()
+        worker.timer = self._sim.loop.call_at_ns(when_ns, self._do_probe, worker)
 
-    def _take(self, pod: PodState, matches: Callable[[Prober], bool]) -> list[Prober]:
-        """Removes the Pod's probers that match, and returns them."""
-        probers = self._probers.get(pod.uid)
-        if not probers:
+    def _remove_workers(self, pod: PodState, matches: Callable[[ProbeWorker], bool]) -> list[ProbeWorker]:
+        """Removes and returns the Pod's matching probe workers."""
+        workers = self._workers.get(pod.uid)
+        if not workers:
             return []
-        taken = [prober for prober in probers if matches(prober)]
-        for prober in taken:
-            if prober.timer is not None:
-                prober.timer.cancel()
-        kept = [prober for prober in probers if prober not in taken]
+        taken = [worker for worker in workers if matches(worker)]
+        for worker in taken:
+            if worker.timer is not None:
+                worker.timer.cancel()
+        kept = [worker for worker in workers if worker not in taken]
         if kept:
-            self._probers[pod.uid] = kept
+            self._workers[pod.uid] = kept
         else:
-            del self._probers[pod.uid]
+            del self._workers[pod.uid]
         return taken
 
 
-def failure_words(
+def failure_message(
     probe: Probe,
     kind: str,
     ports: Sequence[ContainerPort],
@@ -285,10 +296,10 @@ def failure_words(
     is_up: bool,
     timed_out: bool,
 ) -> str:
-    """Why a container failed `probe`: it is not up yet, the check fails, or it times out."""
+    """The message for a failed probe: a refused connection, a failed check or a timeout."""
     address = sandbox.ip if sandbox is not None else ""
     if probe.http_get is not None:
-        where = f"{probe.http_get.host or address}:{number_of(probe.http_get.port, ports)}"
+        where = f"{probe.http_get.host or address}:{resolve_container_port(probe.http_get.port, ports)}"
         url = f"{(probe.http_get.scheme or 'HTTP').lower()}://{where}{probe.http_get.path or '/'}"
         if timed_out:
             return f'Get "{url}": context deadline exceeded (Client.Timeout exceeded while awaiting headers)'
@@ -296,7 +307,7 @@ def failure_words(
             return f'Get "{url}": dial tcp {where}: connect: connection refused'
         return f"HTTP probe failed with statuscode: {STATUS_CODES[kind]}"
     if probe.tcp_socket is not None:
-        where = f"{probe.tcp_socket.host or address}:{number_of(probe.tcp_socket.port, ports)}"
+        where = f"{probe.tcp_socket.host or address}:{resolve_container_port(probe.tcp_socket.port, ports)}"
         return f"dial tcp {where}: {'i/o timeout' if timed_out else 'connect: connection refused'}"
     if probe.grpc is not None:
         seconds = probe.timeout_seconds or 1
@@ -317,9 +328,10 @@ def failure_words(
 
 
 def port_failure(runtime: ContainerRuntime, container: Container, probe: Probe, address: str) -> str:
-    """Why a TCP or gRPC probe fails when no process listens on the port; "" if one does."""
+    """The error of a TCP or gRPC probe if no process listens on the port, or else ""."""
     action = probe.tcp_socket or probe.grpc
-    port = str(number_of(action.port, container.spec.ports if container.spec is not None else ())) if action else ""
+    ports = container.spec.ports if container.spec is not None else ()
+    port = str(resolve_container_port(action.port, ports)) if action else ""
     if not port.isdigit() or (probe.tcp_socket is not None and probe.tcp_socket.host):
         return ""
     if runtime.listens(container, int(port)):
@@ -331,8 +343,8 @@ def port_failure(runtime: ContainerRuntime, container: Container, probe: Probe, 
 
 
 def http_failure(runtime: ContainerRuntime, container: Container, action: HTTPGetAction, address: str) -> str:
-    """Why an HTTP probe fails; "" if it does not. From 200 to 399 is a success. Left out: redirects."""
-    number = str(number_of(action.port, container.spec.ports if container.spec is not None else ()))
+    """The error of an HTTP probe, or "" for a status from 200 to 399. Redirects are not followed."""
+    number = str(resolve_container_port(action.port, container.spec.ports if container.spec is not None else ()))
     if not number.isdigit() or action.host:
         return ""
     path = "/" + action.path.lstrip("/")
@@ -343,11 +355,11 @@ def http_failure(runtime: ContainerRuntime, container: Container, action: HTTPGe
     if code <= 0:
         where = f"{address}:{number}"
         no_tls = "http: server gave HTTP response to HTTPS client"
-        words = no_tls if code == NO_TLS_STATUS else f"dial tcp {where}: connect: connection refused"
-        return f'Get "{scheme}://{where}{path}": {words}'
+        detail = no_tls if code == NO_TLS_STATUS else f"dial tcp {where}: connect: connection refused"
+        return f'Get "{scheme}://{where}{path}": {detail}'
     return "" if 200 <= code < 400 else f"HTTP probe failed with statuscode: {code}"
 
 
-def number_of(port: int | str | None, ports: Sequence[ContainerPort]) -> int | str | None:
-    """The number behind a port's name."""
+def resolve_container_port(port: int | str | None, ports: Sequence[ContainerPort]) -> int | str | None:
+    """Resolves a named port to its number. Any other value is returned unchanged."""
     return next((known.container_port for known in ports if known.name == port), port)

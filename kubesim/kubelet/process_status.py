@@ -1,6 +1,6 @@
-"""What the kernel says of process 1 of a container in /proc/1: its user, and what it may do.
+"""The files in /proc/1 of a container that show its user, groups and capabilities.
 
-Upstream: the defaults are containerd's (pkg/oci/spec.go), the numbers those of linux/capability.h.
+The default capabilities are containerd's (pkg/oci/spec.go), and their numbers are from linux/capability.h.
 """
 
 from __future__ import annotations
@@ -18,15 +18,15 @@ ALL = """CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SET
 DEFAULT = """CHOWN DAC_OVERRIDE FOWNER FSETID KILL SETGID SETUID SETPCAP NET_BIND_SERVICE NET_RAW SYS_CHROOT MKNOD
     AUDIT_WRITE SETFCAP"""
 CAPABILITIES = ALL.split()  # In the order of their numbers.
-# Whether seccomp filters its calls of the kernel.
+# Values of the Seccomp field.
 FILTERED = 2
 OPEN = 0
-SOME_USER = 1000  # Of an image that is not known and must not run as root.
-POD_USERS = 65536  # Of a Pod with a user namespace of its own.
+SOME_USER = 1000  # The UID assumed for an unknown image with runAsNonRoot.
+POD_USERS = 65536  # The number of UIDs in a Pod's user namespace.
 
 
 def user_of(known: KnownImage | None, context: Object) -> tuple[int, int, tuple[int, ...]]:
-    """The user, the group and the other groups of a container's processes."""
+    """The UID, the GID and the supplementary groups of a container's processes."""
     of_image = known.user_id if known is not None else 0
     if not context:
         return of_image, 0, ()
@@ -36,30 +36,35 @@ def user_of(known: KnownImage | None, context: Object) -> tuple[int, int, tuple[
 
 
 def capabilities_of(context: Object) -> set[str]:
-    """What a container may be given, by its security context."""
+    """The capability bounding set that results from a security context."""
     if context.get("privileged"):
         return set(CAPABILITIES)
-    asked = context.get("capabilities") or {}
-    added, dropped = ({each.removeprefix("CAP_") for each in asked.get(verb) or ()} for verb in ("add", "drop"))
-    kept = set() if "ALL" in dropped else set(CAPABILITIES) if "ALL" in added else set(DEFAULT.split()) - dropped
+    requested = context.get("capabilities") or {}
+    added, dropped = ({each.removeprefix("CAP_") for each in requested.get(verb) or ()} for verb in ("add", "drop"))
+    if "ALL" in dropped:
+        kept: set[str] = set()
+    elif "ALL" in added:
+        kept = set(CAPABILITIES)
+    else:
+        kept = set(DEFAULT.split()) - dropped
     return kept | (added & set(CAPABILITIES))
 
 
 def mask(capabilities: Collection[str]) -> str:
-    """A set of capabilities as the kernel shows it: one bit for each."""
+    """Formats capabilities as the kernel's hexadecimal bit mask."""
     return f"{sum(1 << number for number, name in enumerate(CAPABILITIES) if name in capabilities):016x}"
 
 
 def id_map(pod: Object) -> File:
-    """Which of its machine's users the users of a Pod are: the same, or with `hostUsers: false` 65,536 of its own."""
+    """The Pod's uid_map: the identity, or with `hostUsers: false` a separate range of 65,536 host UIDs."""
     if pod["spec"].get("hostUsers") is not False:
         return File(b"         0          0 4294967295\n", 0o444)
-    drawn = int.from_bytes(hashlib.md5(pod["metadata"]["uid"].encode(), usedforsecurity=False).digest()[:2])
-    return File(f"{0:10} {max(drawn, 1) * POD_USERS:10} {POD_USERS:10}\n".encode(), 0o444)
+    slot = int.from_bytes(hashlib.md5(pod["metadata"]["uid"].encode(), usedforsecurity=False).digest()[:2])
+    return File(f"{0:10} {max(slot, 1) * POD_USERS:10} {POD_USERS:10}\n".encode(), 0o444)
 
 
 def process_status(context: Object, name: str, user: int, group: int, groups: Collection[int]) -> File:
-    """The file of process 1, whose program is called `name`."""
+    """The content of /proc/1/status for a process called `name`."""
     bound = mask(capabilities_of(context))
     none = mask(())
     own = none if user else bound

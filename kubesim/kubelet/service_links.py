@@ -1,8 +1,9 @@
-"""Environment variables for Services: `DB_SERVICE_HOST`, `DB_PORT_5432_TCP` and their kin, as docker links had them.
+"""Service environment variables in the style of Docker links, such as `DB_SERVICE_HOST` and `DB_PORT_5432_TCP`.
 
-A container sees the Services that its namespace had when it was started; a Service that came later is not there, which
-is why the order of starting matters to programs that use them. enableServiceLinks: false leaves out all but the
-cluster's own. Ours are worked out when exec or logs need them.
+A container gets variables only for the Services that existed in its namespace when it started, so the creation order
+matters to programs that use them. With `enableServiceLinks: false`, only the `kubernetes` Service is included. kubesim
+computes the variables on demand.
+
 Upstream: pkg/kubelet/envvars/envvars.go.
 """
 
@@ -12,16 +13,16 @@ from collections.abc import Iterable
 
 from kubesim.api.stored import Object
 
-OWN: Object = {
+KUBERNETES_SERVICE: Object = {
     "metadata": {"name": "kubernetes"},
     "spec": {"clusterIP": "10.96.0.1", "ports": [{"name": "https", "port": 443, "protocol": "TCP"}]},
 }
 
 
 def service_links(services: Iterable[Object], started_at: str) -> dict[str, str]:
-    """The variables for Services that were there at `started_at` (RFC 3339; "" is now), and for the cluster's own."""
+    """The variables for the `kubernetes` Service and those that existed at `started_at` (RFC 3339, or "" for now)."""
     found: dict[str, str] = {}
-    for service in (OWN, *services):
+    for service in (KUBERNETES_SERVICE, *services):
         if not started_at or service["metadata"].get("creationTimestamp", "") <= started_at:
             found |= variables(service)
     return found

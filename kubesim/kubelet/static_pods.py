@@ -1,10 +1,11 @@
-"""Static Pods: manifests in a folder of the node, which its kubelet runs whether there is an apiserver or not.
+"""Static Pods: Pods that the kubelet runs from manifests on its node, with or without an API server.
 
-To show them in the API, the kubelet makes a mirror Pod there, named NAME-NODE, and keeps it: a mirror that is
-deleted is created again at once, while the containers run on. The Pod's own uid is a hash of its manifest; the mirror
-has another one, and shows the Pod's status. The Pod ends when its manifest is taken away.
-Upstream: pkg/kubelet/config/{file,common}.go, pkg/kubelet/pod/mirror_client.go, tryReconcileMirrorPods. Left out:
-manifests by HTTP.
+To make a static Pod visible, the kubelet creates a mirror Pod named NAME-NODE in the API. A deleted mirror Pod is
+recreated immediately, and the containers are not affected. The static Pod's UID is a hash of its manifest; the mirror
+Pod has a different UID and shows the same status. The Pod terminates when its manifest is removed.
+
+Upstream: pkg/kubelet/config/file.go and common.go, pkg/kubelet/pod/mirror_client.go, and `tryReconcileMirrorPods`. Left
+out: manifests from a URL.
 """
 
 from __future__ import annotations
@@ -24,7 +25,8 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod, PodSpec, Volume
 from kubesim.client.client import Client
 from kubesim.kubelet.node_config import NodeConfig
-from kubesim.kubelet.pod_state import PodState, qos_class
+from kubesim.kubelet.pod_resources import qos_class
+from kubesim.kubelet.pod_state import PodState
 from kubesim.kubelet.pod_usage import STATIC_SOURCE
 from kubesim.kubelet.pod_workers import PodWorkers
 from kubesim.kubelet.status_manager import StatusManager
@@ -41,9 +43,15 @@ class StaticPods:
     """The static Pods of one node, and their mirrors."""
 
     def __init__(
-        self, sim: Simulation, client: Client, tasks: Tasks, node: NodeConfig, workers: PodWorkers,
-        statuses: StatusManager, node_uid: Callable[[], str],
-    ) -> None:  # fmt: skip
+        self,
+        sim: Simulation,
+        client: Client,
+        tasks: Tasks,
+        node: NodeConfig,
+        workers: PodWorkers,
+        statuses: StatusManager,
+        node_uid: Callable[[], str],
+    ) -> None:
         self._sim = sim
         self._client = client
         self._tasks = tasks
@@ -53,20 +61,20 @@ class StaticPods:
         self._node_uid = node_uid
         self._pods: dict[str, PodState] = {}  # By namespace and name.
         self._manifests: Sequence[Mapping[str, Any]] = ()
-        self._is_waiting = False  # For a Pod to end whose manifest has changed.
+        self._is_waiting = False  # Whether a reload waits for the old version of a Pod to terminate.
 
     def read(self, manifests: Sequence[Mapping[str, Any]]) -> None:
-        """Runs what lies in the folder, and ends what lies there no longer. A changed manifest is another Pod."""
+        """Starts Pods for new manifests and stops those of removed ones. A changed manifest replaces its Pod."""
         now = self._sim.clock.timestamp()
         self._manifests = manifests
         found = {pod.key: pod for pod in (static_pod(each, self._node.name, now) for each in manifests)}
         for key in [key for key, pod in self._pods.items() if key not in found or found[key].uid != pod.uid]:
-            self._end(key)
+            self._remove_static_pod(key)
         for key, stored in found.items():
             if key in self._pods:
                 continue
             if any(pod.gone and pod.stored.key == key for pod in self._workers.pods.values()):
-                self._tasks.spawn(self._read_again(), f"static {key}")  # Never two Pods of one name at a time.
+                self._tasks.spawn(self._read_again(), f"static {key}")  # The old Pod of this name must terminate first.
                 continue
             if needed := api_reference(stored.view(Pod).spec):
                 self._sim.trace.emit("static_pod_refused", pod=key, error=f"static pods may not reference {needed}")
@@ -80,49 +88,49 @@ class StaticPods:
         await asyncio.sleep(PREDECESSOR_SECONDS)
         self._is_waiting = False
         self.read(self._manifests)
-        self.make_mirrors()
+        self.create_mirror_pods()
 
-    def _end(self, key: str) -> None:
+    def _remove_static_pod(self, key: str) -> None:
         pod = self._pods.pop(key)
         self._workers.remove(pod.stored)
         if pod.mirror is not None:
-            self._tasks.spawn(self._delete(pod.mirror), f"mirror {key}")
+            self._tasks.spawn(self._delete_mirror_pod(pod.mirror), f"mirror {key}")
 
-    def make_mirrors(self) -> None:
-        """Creates the missing mirrors once the Pods of the apiserver are listed."""
+    def create_mirror_pods(self) -> None:
+        """Creates the missing mirror Pods. Call this after the Pod informer has synced."""
         for pod in self._pods.values():
             if pod.mirror is None:
-                self._tasks.spawn(self._make(pod), f"mirror {pod.stored.key}")
+                self._tasks.spawn(self._create_mirror_pod(pod), f"mirror {pod.stored.key}")
 
-    def takes(self, stored: Stored) -> bool:
-        """Whether a Pod of the API is a mirror, and so not to be run."""
+    def is_mirror_pod(self, stored: Stored) -> bool:
+        """Whether a Pod from the API is a mirror Pod, which the kubelet must not run."""
         return MIRROR_POD in (stored.object["metadata"].get("annotations") or {})
 
-    def see(self, mirror: Stored) -> None:
-        """A mirror as it is now; one that shall go, or that is not of our Pod, goes at once."""
+    def handle_mirror_update(self, mirror: Stored) -> None:
+        """Handles a new or updated mirror Pod, and deletes it if it is terminating or outdated."""
         pod = self._pods.get(mirror.key)
         annotations = mirror.object["metadata"]["annotations"]
         if pod is None or annotations[MIRROR_POD] != pod.uid or "deletionTimestamp" in mirror.object["metadata"]:
-            self._tasks.spawn(self._delete(mirror), f"mirror {mirror.key}")
+            self._tasks.spawn(self._delete_mirror_pod(mirror), f"mirror {mirror.key}")
             return
         is_new = pod.mirror is None or pod.mirror.uid != mirror.uid
         pod.mirror = mirror
         if is_new:
-            self._statuses.know_mirror(pod)
+            self._statuses.track_mirror(pod)
 
-    def gone(self, mirror: Stored) -> None:
-        """A mirror was deleted: there is another one at once."""
+    def handle_mirror_deletion(self, mirror: Stored) -> None:
+        """Recreates a deleted mirror Pod."""
         pod = self._pods.get(mirror.key)
         if pod is not None:
             pod.mirror = None
-            self._tasks.spawn(self._make(pod), f"mirror {mirror.key}")
+            self._tasks.spawn(self._create_mirror_pod(pod), f"mirror {mirror.key}")
 
-    async def _delete(self, mirror: Stored) -> None:
-        with suppress(ApiError, TransportError):  # It is gone, or the next look at it tries again.
+    async def _delete_mirror_pod(self, mirror: Stored) -> None:
+        with suppress(ApiError, TransportError):  # It is already deleted, or its next update causes a retry.
             await self._client.delete(PODS, mirror.name, mirror.namespace, grace_period_seconds=0, uid=mirror.uid)
 
-    async def _make(self, pod: PodState) -> None:
-        """Tries until it is there."""
+    async def _create_mirror_pod(self, pod: PodState) -> None:
+        """Creates the mirror Pod, and retries until it exists."""
         while pod.mirror is None and not pod.gone:
             try:
                 await self._client.create(PODS, mirror_of(pod.stored.object, self._node.name, self._node_uid()))
@@ -135,7 +143,7 @@ class StaticPods:
 
 
 def static_pod(manifest: Mapping[str, Any], node: str, now: str) -> Stored:
-    """The Pod that a manifest stands for on a node."""
+    """Builds the Pod for a manifest on a node."""
     metadata = manifest["metadata"]
     spec = manifest["spec"]
     uid = hashlib.md5(orjson.dumps([node, manifest], option=orjson.OPT_SORT_KEYS), usedforsecurity=False).hexdigest()
@@ -171,7 +179,7 @@ def mirror_of(pod: Object, node: str, node_uid: str) -> Object:
 
 
 def api_reference(spec: PodSpec) -> str:
-    """The API object that a Pod refers to, which a static Pod may not; "" if there is none."""
+    """The kind of API object that the Pod refers to, or "". Static Pods must not refer to any."""
     containers = (*spec.containers, *spec.init_containers)
     values = {kind for container in containers for each in container.env for kind in each.value_from or ()}
     env_from = [each for container in containers for each in container.env_from]

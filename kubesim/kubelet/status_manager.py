@@ -1,9 +1,11 @@
-"""Writes Pod statuses to the apiserver, one after another, and deletes Pods that have ended.
+"""The status manager: writes Pod statuses to the API server one at a time, and deletes terminated Pods.
 
-A status is sent as a strategic merge patch that names only what changed, and not at all if nothing did. When a Pod is
-being deleted and nothing of it is left on the node, only the kubelet deletes the object: with grace 0 and its UID as a
-precondition. What fails is tried again every 10 s; and what another component wrote over (the node controller calls the
-Pods of a silent node not ready) is put right as often.
+Each status is sent as a strategic merge patch with only the changed fields. When a Pod that is being deleted has been
+cleaned up, the kubelet deletes its object, with a grace period of 0 and its UID as a precondition.
+
+Failed requests are retried every 10 s. The same timer restores a status that another component has overwritten: the
+node lifecycle controller marks Pods as not ready when their node stops sending heartbeats.
+
 Upstream: pkg/kubelet/status/status_manager.go.
 """
 
@@ -32,40 +34,40 @@ class StatusManager:
         self._client = client
         self._tasks = tasks
         self._waiting: dict[PodState, tuple[Cause, ...]] = {}
-        self._failed: dict[PodState, tuple[Cause, ...]] = {}  # To be tried again when the timer rings.
-        self._sent: dict[PodState, dict[str, Any]] = {}  # What the API has, as far as we know.
+        self._failed: dict[PodState, tuple[Cause, ...]] = {}  # To be retried by the timer.
+        self._sent: dict[PodState, dict[str, Any]] = {}  # The last status known to be in the API.
         self._task: asyncio.Task[None] | None = None
         self._retry: asyncio.TimerHandle | None = None
 
-    def know(self, pod: PodState) -> None:
+    def track(self, pod: PodState) -> None:
         """Records the status in the API of a Pod that is new on this node."""
         self._sent[pod] = pod.status
 
-    def know_mirror(self, pod: PodState) -> None:
-        """There is a mirror of a static Pod, with a status that is not the Pod's yet."""
-        assert pod.mirror is not None, "it was just seen"
+    def track_mirror(self, pod: PodState) -> None:
+        """Sends a static Pod's status to its new mirror Pod."""
+        assert pod.mirror is not None, "the caller has set the mirror Pod"
         self._sent[pod] = pod.mirror.object.get("status") or {}
         self.push(pod)
 
-    def publish(self, pod: PodState, status: dict[str, Any]) -> None:
-        """The status of `pod` is this now."""
+    def set_pod_status(self, pod: PodState, status: dict[str, Any]) -> None:
+        """Sets the Pod's status and queues it for sending."""
         pod.status = status
         self.push(pod)
 
     def push(self, pod: PodState) -> None:
-        """Sends the unsent status of `pod`, and deletes the object if the Pod has ended."""
+        """Queues the Pod: its status is sent if necessary, and its object deleted once it has terminated."""
         self._failed.pop(pod, None)
         self._waiting[pod] = CAUSES.get()
         self._start()
 
-    def contradict(self, pod: PodState) -> None:
-        """Another component overwrote the Pod's readiness: it is put right when the timer fires."""
+    def mark_for_reconcile(self, pod: PodState) -> None:
+        """Schedules the status to be sent again, because another component overwrote the Ready condition."""
         if pod not in self._waiting:
             self._failed.setdefault(pod, (pod.stored.revision,))
             self._retry_later()
 
     async def flush(self) -> None:
-        """Returns when everything was sent, or could not be."""
+        """Waits until all queued statuses were sent or have failed."""
         while self._task is not None:
             task = self._task
             await asyncio.shield(task)
@@ -81,13 +83,13 @@ class StatusManager:
         if self._retry is not None:
             self._retry.cancel()
 
-    async def _send_all(self) -> None:
+    async def _sync_batch(self) -> None:
         try:
             while self._waiting:
                 pod = next(iter(self._waiting))
                 causes = self._waiting.pop(pod)
                 CAUSES.set(causes)
-                if not await self._send(pod):
+                if not await self._sync_pod(pod):
                     self._failed.setdefault(pod, causes)
         finally:
             self._task = None
@@ -99,7 +101,7 @@ class StatusManager:
 
     def _start(self) -> None:
         if self._task is None and self._waiting:
-            self._task = self._tasks.spawn(self._send_all(), "status")
+            self._task = self._tasks.spawn(self._sync_batch(), "status")
 
     def _try_again(self) -> None:
         self._retry = None
@@ -111,8 +113,8 @@ class StatusManager:
         self._failed = {}
         self._start()
 
-    async def _send(self, pod: PodState) -> bool:
-        """False if it has to be sent again."""
+    async def _sync_pod(self, pod: PodState) -> bool:
+        """Sends one Pod's status, and deletes the Pod if it has terminated. Returns False if a retry is needed."""
         sent = self._sent.get(pod)
         if sent is None or pod.gone or (pod.is_static and pod.mirror is None):
             return True
@@ -127,7 +129,7 @@ class StatusManager:
                     PODS, pod.stored.name, pod.stored.namespace, grace_period_seconds=0, uid=pod.uid
                 )
         except (NotFoundError, ConflictError):
-            return True  # The Pod is gone, or another of its name is there.
+            return True  # The Pod was deleted, or replaced by another with the same name.
         except (ApiError, TransportError) as error:
             self._sim.trace.emit("pod_status_failed", pod=pod.stored.key, error=str(error))
             return False
@@ -136,13 +138,13 @@ class StatusManager:
     async def _patch(self, pod: PodState, old: dict[str, Any], new: dict[str, Any]) -> None:
         changes = status_patch(old, new)
         if changes:
-            shown = pod.mirror or pod.stored
-            patch = {"metadata": {"uid": shown.uid}, "status": changes}
+            api_pod = pod.mirror or pod.stored
+            patch = {"metadata": {"uid": api_pod.uid}, "status": changes}
             await self._client.patch(PODS, pod.stored.name, patch, pod.stored.namespace, subresource="status")
 
 
 def readiness(status: dict[str, Any]) -> str:
-    """The status of the condition Ready."""
+    """The status of the Ready condition, or ""."""
     for condition in status.get("conditions") or ():
         if condition["type"] == "Ready":
             return str(condition["status"])
@@ -151,12 +153,12 @@ def readiness(status: dict[str, Any]) -> str:
 
 @cache
 def merge_keys() -> dict[str, str]:
-    """The lists of a Pod's status that are merged, and by what; others are replaced."""
+    """The merge key of each list in a Pod's status that is merged. Other lists are replaced."""
     return {field.json: field.options["merge"] for field in struct("core.v1.PodStatus") if "merge" in field.options}
 
 
 def status_patch(old: dict[str, Any], new: dict[str, Any]) -> dict[str, Any]:
-    """The strategic merge patch from one status to the other; {} if they are equal."""
+    """The strategic merge patch from one status to another, or {} if they are equal."""
     changes: dict[str, Any] = {name: None for name in old if name not in new}
     for name, value in new.items():
         before = old.get(name)
@@ -168,23 +170,23 @@ def status_patch(old: dict[str, Any], new: dict[str, Any]) -> dict[str, Any]:
             continue
         known = {item[key]: item for item in before or ()}
         items = _merge_items(value, known, key)
-        if name == "conditions":  # Those of others are theirs to write.
-            items = [item for item in items if is_own(item)]
+        if name == "conditions":  # Never write conditions that other components own.
+            items = [item for item in items if is_kubelet_owned(item)]
         if items:
             changes[name] = items
-            if len(value) > 1:  # One item is in order.
+            if len(value) > 1:  # A single item needs no order.
                 changes[f"$setElementOrder/{name}"] = [{key: item[key]} for item in value]
     return changes
 
 
-def is_own(condition: dict[str, Any]) -> bool:
-    """Whether a condition is this kubelet's to write; DisruptionTarget it shares with those who evict and preempt."""
+def is_kubelet_owned(condition: dict[str, Any]) -> bool:
+    """Whether the kubelet owns a condition. It owns DisruptionTarget only with the reason TerminationByKubelet."""
     kind = condition["type"]
     return kind in OWNED_CONDITIONS or (kind == DISRUPTION_TARGET and condition.get("reason") == TERMINATION_BY_KUBELET)
 
 
 def _merge_items(value: list[dict[str, Any]], known: dict[str, dict[str, Any]], key: str) -> list[dict[str, Any]]:
-    """The items that are new or changed (fields that went are null), and deletions of those that went."""
+    """The new and changed items, with null for removed fields, and delete directives for removed items."""
     items: list[dict[str, Any]] = []
     for item in value:
         old = known.pop(item[key], None)

@@ -1,10 +1,11 @@
-"""Eviction thresholds: when a node is under pressure, and when that is over. Pure.
+"""Eviction thresholds: decides when a node is under pressure, and when the pressure has ended.
 
-A threshold is a signal and an amount that must stay available; a soft one must be missed for its grace period before
-Pods are evicted, a hard one not. The node condition comes at once in both cases, and stays for the transition period
-after the signal was last seen below its threshold, so that a node does not flap. A threshold with a minimum to reclaim
-counts as missed until so much more is available.
-Upstream: pkg/kubelet/eviction/helpers.go, api/types.go, synchronize in eviction_manager.go.
+A threshold is *met* when less than its amount of a signal is available. A hard threshold causes evictions immediately,
+and a soft one after it has been met for its grace period. In both cases the node condition is set immediately. It stays
+set for the transition period after the threshold was last met, so that it does not flap. With a minimum reclaim, a
+threshold stays met until that additional amount is available.
+
+Upstream: pkg/kubelet/eviction/helpers.go, api/types.go, and `synchronize` in eviction_manager.go.
 """
 
 from __future__ import annotations
@@ -34,14 +35,14 @@ CONDITIONS = {
 
 
 class Observation(NamedTuple):
-    """What a signal is now."""
+    """The current value of an eviction signal."""
 
     available: int
     capacity: int
 
 
 class Threshold(NamedTuple):
-    """What of a signal must stay available."""
+    """The minimum amount of a signal that must stay available."""
 
     signal: str
     amount: str  # `100Mi` or `10%`.
@@ -51,15 +52,15 @@ class Threshold(NamedTuple):
 
     @property
     def resource(self) -> str:
-        """What runs out."""
+        """The resource that the signal measures."""
         return RESOURCES[self.signal]
 
     def quantity(self, capacity: int) -> int:
-        """The amount, of such a capacity."""
+        """The threshold as an absolute amount, for this capacity."""
         return _of(self.amount, capacity)
 
     def is_met(self, observation: Observation, *, with_reclaim: bool = False) -> bool:
-        """Whether too little is available; `with_reclaim`: so little that more has to be reclaimed."""
+        """Whether too little is available. `with_reclaim` adds the minimum reclaim to the threshold."""
         wanted = self.quantity(observation.capacity)
         if with_reclaim and self.min_reclaim:
             wanted += _of(self.min_reclaim, observation.capacity)
@@ -74,7 +75,7 @@ def _of(amount: str, capacity: int) -> int:
 
 
 def thresholds_of(configuration: KubeletConfiguration) -> tuple[Threshold, ...]:
-    """All thresholds of a kubelet, hard ones first; 0% and 100% switch one off."""
+    """All thresholds of a kubelet, hard ones first. 0% and 100% disable a threshold."""
     found = []
     for hard, amounts in ((True, configuration.eviction_hard), (False, configuration.eviction_soft)):
         for signal, amount in sorted(amounts.items()):
@@ -92,8 +93,10 @@ def thresholds_of(configuration: KubeletConfiguration) -> tuple[Threshold, ...]:
     return tuple(found)
 
 
-def met(thresholds: Iterable[Threshold], observations: Observations, *, with_reclaim: bool = False) -> list[Threshold]:
-    """Those of which too little is available."""
+def thresholds_met(
+    thresholds: Iterable[Threshold], observations: Observations, *, with_reclaim: bool = False
+) -> list[Threshold]:
+    """The thresholds that the observations meet."""
     return [
         each
         for each in thresholds
@@ -102,17 +105,17 @@ def met(thresholds: Iterable[Threshold], observations: Observations, *, with_rec
 
 
 def conditions_of(thresholds: Iterable[Threshold]) -> list[str]:
-    """The node conditions that these bring about."""
+    """The node conditions that these thresholds cause."""
     return list(dict.fromkeys(CONDITIONS[each.resource] for each in thresholds))
 
 
 def by_eviction_priority(thresholds: Sequence[Threshold]) -> list[Threshold]:
-    """Memory first."""
+    """Sorts memory thresholds first."""
     return sorted(thresholds, key=lambda each: each.resource != "memory")
 
 
 def amount_is_valid(text: str) -> bool:
-    """Whether a threshold can be written so."""
+    """Whether the text is a valid threshold: a quantity or a percentage."""
     if match := re.fullmatch(r"(\d+(?:\.\d+)?)%", text):
         return 0 <= float(match[1]) <= 100
     try:
@@ -122,30 +125,34 @@ def amount_is_valid(text: str) -> bool:
 
 
 class Pressure:
-    """Remembers, for one node, which thresholds are missed since when, and which conditions hold."""
+    """Tracks since when each of a node's thresholds has been met, and the resulting node conditions."""
 
     def __init__(self, configuration: KubeletConfiguration) -> None:
         self.thresholds = thresholds_of(configuration)
         self.conditions: tuple[str, ...] = ()
         self._transition_ns = round(configuration.eviction_pressure_transition_period * NANOSECONDS_PER_SECOND)
         self._met: list[Threshold] = []
-        self._since_ns: dict[Threshold, int] = {}
-        self._seen_ns: dict[str, int] = {}  # Condition -> when it was last seen.
+        self._first_observed_ns: dict[Threshold, int] = {}
+        self._last_observed_ns: dict[str, int] = {}  # By condition.
 
     @property
     def is_active(self) -> bool:
-        """Whether there is anything to wait for."""
-        return bool(self.conditions or self._since_ns)
+        """Whether any threshold is met or any pressure condition is still set."""
+        return bool(self.conditions or self._first_observed_ns)
 
-    def update(self, seen: Observations, now_ns: int) -> list[Threshold]:
-        """Takes note of what was seen; returns the thresholds for which Pods are to be evicted now."""
-        low = met(self.thresholds, seen)
-        low += [each for each in met(self._met, seen, with_reclaim=True) if each not in low]
-        self._since_ns = {each: self._since_ns.get(each, now_ns) for each in low}
-        self._seen_ns |= dict.fromkeys(conditions_of(low), now_ns)
-        self._seen_ns = {name: at for name, at in self._seen_ns.items() if now_ns - at < self._transition_ns}
-        self.conditions = tuple(sorted(self._seen_ns))
+    def update(self, observations: Observations, now_ns: int) -> list[Threshold]:
+        """Records new observations, and returns the thresholds that require an eviction now."""
+        low = thresholds_met(self.thresholds, observations)
+        low += [each for each in thresholds_met(self._met, observations, with_reclaim=True) if each not in low]
+        self._first_observed_ns = {each: self._first_observed_ns.get(each, now_ns) for each in low}
+        self._last_observed_ns |= dict.fromkeys(conditions_of(low), now_ns)
+        self._last_observed_ns = {
+            name: at for name, at in self._last_observed_ns.items() if now_ns - at < self._transition_ns
+        }
+        self.conditions = tuple(sorted(self._last_observed_ns))
         self._met = [
-            each for each in low if now_ns - self._since_ns[each] >= each.grace_seconds * NANOSECONDS_PER_SECOND
+            each
+            for each in low
+            if now_ns - self._first_observed_ns[each] >= each.grace_seconds * NANOSECONDS_PER_SECOND
         ]
         return list(self._met)

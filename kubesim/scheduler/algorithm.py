@@ -1,9 +1,12 @@
-"""Chooses a node for one Pod: which nodes will do (Filter), which is best (Score), and which of the best.
+"""Selects a node for one Pod: filters the nodes, scores the feasible ones, and picks the highest score.
 
-In a big cluster not all nodes are evaluated: the search stops once enough feasible ones are found, and the next Pod's
-search begins where this one stopped, so that every node gets its turn. Ties are broken by chance. Everything here is
-synchronous and pure but for the random stream and that index. With extenders `extenders/extender.py` uses the same
-parts. Upstream: pkg/scheduler/schedule_one.go.
+In a large cluster the search stops once it has found enough feasible nodes (`percentageOfNodesToScore`). The next Pod's
+search starts where this one stopped, so that all nodes are considered over time. Ties are broken randomly.
+
+The code is synchronous, and has no side effects except on the random stream and the start index.
+`extenders/algorithm.py` combines the same steps with calls to extenders.
+
+Upstream: pkg/scheduler/schedule_one.go.
 """
 
 from __future__ import annotations
@@ -29,13 +32,13 @@ if TYPE_CHECKING:
 
 MIN_FEASIBLE_NODES = 100
 MIN_PERCENTAGE = 5
-NODES_PER_PERCENT = 125  # Every 125 nodes lower the percentage by one, from 50.
-COLUMNS_MIN_NODES = 65  # With fewer nodes, evaluating each anew is quicker than keeping arrays (and loading numpy).
+NODES_PER_PERCENT = 125  # The default percentage starts at 50 and drops by one for every 125 nodes.
+COLUMNS_MIN_NODES = 65  # With fewer nodes, the normal path is faster than importing numpy and updating arrays.
 NEVER = sys.maxsize
 
 
 class Decision(msgspec.Struct):
-    """The outcome for one Pod: a node, or "" and a diagnosis."""
+    """The result of scheduling one Pod: the selected node, or "" and a diagnosis."""
 
     node: str
     evaluation: Evaluation | None
@@ -44,7 +47,7 @@ class Decision(msgspec.Struct):
 
 
 class SchedulingAlgorithm:
-    """Schedules Pods of one profile after another on a shared snapshot."""
+    """Selects nodes for Pods. All profiles share one instance and its snapshot."""
 
     def __init__(
         self,
@@ -58,14 +61,14 @@ class SchedulingAlgorithm:
         self.snapshot = snapshot
         self.next_start_index = 0
         self.columns_min_nodes = COLUMNS_MIN_NODES
-        self.extenders_filter_or_score = extenders_filter_or_score  # Whether any extender filters or scores nodes.
+        self.extenders_filter_or_score = extenders_filter_or_score
         self._random = random
-        self._recorded_node = recorded_node  # Uid -> the node chosen in a recorded decision that is replayed.
+        self._recorded_node = recorded_node  # Pod UID → its node in a replayed recording.
         self._percentage = percentage_of_nodes_to_score
         self._columns: dict[str, ColumnStore] = {}
 
     def schedule_pod(self, framework: Framework, pod: PodInfo) -> Decision:
-        """Chooses a node for `pod` on the present snapshot; the decision says why if none fits."""
+        """Selects a node for `pod` from the current snapshot. If none fits, the decision has a diagnosis."""
         state = CycleState()
         # In large clusters, cached per-node results give the same evaluation faster. Skip this on a first reading.
         evaluation = self._try_fast_path(framework, state, pod)
@@ -85,7 +88,7 @@ class SchedulingAlgorithm:
         return Decision(host.name, evaluation, state)
 
     def num_feasible_nodes_to_find(self, nodes: int, percentage: int | None = None) -> int:
-        """After how many feasible nodes the search stops; `percentage` is a profile's own (None: it has none)."""
+        """The number of feasible nodes at which the search stops. A profile may override `percentage`."""
         if nodes < MIN_FEASIBLE_NODES:
             return nodes
         percentage = self._percentage if percentage is None else percentage
@@ -93,7 +96,7 @@ class SchedulingAlgorithm:
         return max(nodes * percentage // 100, MIN_FEASIBLE_NODES)
 
     def _num_nodes_to_find(self, framework: Framework, nodes: int) -> int:
-        """The same for a profile: 1 if no plugin and no extender scores nodes, since any feasible node will do."""
+        """The search limit for a profile. If nothing scores nodes, the first feasible node is enough."""
         if not framework.scores and not self.extenders_filter_or_score:
             return 1
         return self.num_feasible_nodes_to_find(nodes, framework.percentage_of_nodes_to_score)
@@ -101,7 +104,7 @@ class SchedulingAlgorithm:
     def pre_filter(
         self, framework: Framework, state: CycleState, pod: PodInfo
     ) -> tuple[PreFilterOutcome, Decision | None]:
-        """Runs PreFilter; the second result is the decision if PreFilter ends the search."""
+        """Runs the PreFilter plugins. The second result is the final decision if one of them rejects the Pod."""
         narrowed = framework.run_pre_filter_plugins(state, pod, self.snapshot)
         if narrowed.status is SUCCESS:
             return narrowed, None
@@ -116,7 +119,7 @@ class SchedulingAlgorithm:
     def find_nodes_that_fit_pod(
         self, framework: Framework, state: CycleState, pod: PodInfo, narrowed: PreFilterOutcome
     ) -> tuple[list[int], Diagnosis]:
-        """The feasible nodes in the order of the search, and the statuses of rejected ones."""
+        """Runs the Filter plugins. Returns the indices of the feasible nodes, and why the others were rejected."""
         snapshot = self.snapshot
         names = narrowed.node_names
         diagnosis = Diagnosis()
@@ -129,16 +132,17 @@ class SchedulingAlgorithm:
         return self._find_nodes_that_pass_filters(framework, state, pod, candidates, diagnosis), diagnosis
 
     def advance_start_index(self, evaluated: int) -> None:
-        """The next search begins where this one stopped."""
+        """Makes the next search start where this one stopped."""
         self.next_start_index = (self.next_start_index + evaluated) % len(self.snapshot)
 
     def _filter_and_score(
         self, framework: Framework, state: CycleState, pod: PodInfo, narrowed: PreFilterOutcome
     ) -> Evaluation:
-        """Filters and scores one node after another: the readable form."""
+        """The normal path: filters and scores the nodes one at a time."""
         feasible, diagnosis = self.find_nodes_that_fit_pod(framework, state, pod, narrowed)
         evaluated = len(feasible) + len(diagnosis.node_to_status)
         nodes = [self.snapshot.nodes[index] for index in feasible]
+        # A single feasible node needs no score.
         totals = prioritize_nodes(framework, state, pod, nodes) if len(nodes) > 1 else []
 
         def rejections() -> Mapping[Status, int]:
@@ -167,11 +171,9 @@ class SchedulingAlgorithm:
         count = len(candidates)
         wanted = self._num_nodes_to_find(framework, count)
         feasible: list[int] = []
-        run_filters = (
-            framework.run_filter_plugins_with_nominated_pods
-            if len(framework.nominator)
-            else framework.run_filter_plugins
-        )
+        run_filters = framework.run_filter_plugins
+        if len(framework.nominator):  # Resources that preemptors are waiting for count as used.
+            run_filters = framework.run_filter_plugins_with_nominated_pods
         for step in range(count):
             index = candidates[(self.next_start_index + step) % count]
             status = run_filters(state, pod, nodes[index])
@@ -184,7 +186,7 @@ class SchedulingAlgorithm:
         return feasible
 
     def select_host(self, evaluation: Evaluation, uid: str) -> int:
-        """One of the nodes with the highest total, each as likely as the other."""
+        """Returns the index of the node with the highest total score. Ties are broken randomly."""
         feasible = evaluation.feasible
         # When a recording of a real scheduler is replayed, its choice replaces the random one.
         recorded = self.snapshot.index.get(self._recorded_node(uid))
@@ -218,6 +220,6 @@ class SchedulingAlgorithm:
 
 
 def prioritize_nodes(framework: Framework, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> list[int]:
-    """The totals of feasible nodes."""
+    """Runs the PreScore and Score plugins, and returns the total score of each node."""
     framework.run_pre_score_plugins(state, pod, nodes)
     return framework.run_score_plugins(state, pod, nodes).totals

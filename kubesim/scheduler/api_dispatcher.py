@@ -18,7 +18,7 @@ Job = tuple[Callable[[], Awaitable[None]], tuple[Cause, ...]]
 
 
 class ApiDispatcher:
-    """A pool of at most `limit` workers, made as they are needed; one that has nothing to do waits for more."""
+    """A pool of at most `limit` workers, started on demand. Idle workers are reused."""
 
     def __init__(self, tasks: Tasks, limit: int) -> None:
         self._tasks = tasks
@@ -30,7 +30,7 @@ class ApiDispatcher:
         self._capacity: asyncio.Future[None] | None = None
 
     def start(self, work: Callable[[], Awaitable[None]], causes: tuple[Cause, ...]) -> None:
-        """Runs `work` as soon as a worker is free, in the order of these calls."""
+        """Runs `work` as soon as a worker is free. Jobs start in the order of submission."""
         self._jobs.append((work, causes))
         if self._busy >= self._limit:
             return
@@ -42,7 +42,7 @@ class ApiDispatcher:
             self._tasks.spawn(self._work(), f"writer-{self._spawned}")
 
     def start_unlimited(self, work: Callable[[], Awaitable[None]], causes: tuple[Cause, ...]) -> None:
-        """Runs `work` at once, outside of the limit: for work that mostly waits for others."""
+        """Runs `work` immediately, outside the limit. This is for jobs that mostly wait, as in the Permit phase."""
 
         async def run() -> None:
             CAUSES.set(merge_causes(causes))
@@ -51,7 +51,7 @@ class ApiDispatcher:
         self._tasks.spawn(run(), "waiting")
 
     async def wait_for_capacity(self) -> None:
-        """Waits while as many jobs wait as there may be workers."""
+        """Waits until fewer than `limit` jobs are queued."""
         while len(self._jobs) >= self._limit:
             self._capacity = asyncio.get_running_loop().create_future()
             await self._capacity

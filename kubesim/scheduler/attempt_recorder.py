@@ -1,8 +1,8 @@
-"""Records every scheduling attempt: enough to explain it later, cheap enough for every Pod.
+"""Records each scheduling attempt in the trace, with enough detail to explain it later.
 
-The whole table (node by plugin) is made by `kubesim.scheduler.explain`: at once where it was asked for in advance (a
-trace that is written, annotations on Pods), else on demand by `kubesim.scheduler.explain.past_attempt`, from what is in
-the record: the revisions of Pods and Nodes that the scheduler had `seen`, and where its search began.
+The full table of nodes and plugins is expensive. It is computed immediately only if a trace file or Pod annotations
+need it. Otherwise `kubesim.scheduler.explain.past_attempt` rebuilds it on demand from the record, which has the Pod and
+Node revisions that the scheduler had `seen` and the index at which the search started.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from kubesim.scheduler.queue.queued_pod import QueuedPod
 from kubesim.scheduler.snapshot import Snapshot
 from kubesim.sim import Trace
 
-if TYPE_CHECKING:  # Imported late: only explanations need these modules.
+if TYPE_CHECKING:  # Imported lazily: only explanations need these modules.
     from kubesim.scheduler.explain import Explanation
 
 DETAIL = "scheduling_attempt"
@@ -70,7 +70,7 @@ class AttemptRecorder:
         return self._annotates or DETAIL in self._trace.details
 
     def explain(self, framework: Framework, pod: PodInfo, decision: Decision, nominated: str) -> ExplainedAttempt:
-        """Explains a decision that has just been made."""
+        """Explains the decision that was just made."""
         from kubesim.scheduler.explain import explain, table_with_preemption
 
         snapshot = self._algorithm.snapshot
@@ -110,7 +110,7 @@ class AttemptRecorder:
 
 
 def _extender_statuses(decision: Decision) -> dict[str, Status]:
-    """Statuses from extenders, by node: rejections without a plugin."""
+    """The extenders' rejections by node. They are the statuses without a plugin name."""
     if decision.evaluation is None:
         return {}
     verdicts = decision.evaluation.diagnose().node_to_status
@@ -134,7 +134,7 @@ def record_attempt(
     explained: ExplainedAttempt | None = None,
     nominated: str = "",
 ) -> None:
-    """Adds one `scheduling_attempt` to the trace. `next_start` is where the search after this one begins."""
+    """Adds a `scheduling_attempt` record to the trace. `next_start` is the start index of the next search."""
     fields: dict[str, Any] = {"pod": queued.info.key, "uid": queued.uid, "attempt": queued.attempts}
     fields["nodes"] = len(snapshot)
     fields["seen"] = seen
@@ -158,7 +158,7 @@ def record_attempt(
 
 
 def record_error(trace: Trace, queued: QueuedPod, message: str) -> None:
-    """An attempt that failed for another reason than the plugins' verdicts."""
+    """Records an attempt that failed after or without the evaluation of nodes."""
     trace.emit(EVENT, pod=queued.info.key, uid=queued.uid, attempt=queued.attempts, error=message)
 
 
@@ -172,7 +172,7 @@ def _search_fields(evaluation: Evaluation, snapshot: Snapshot) -> dict[str, Any]
 
 
 def _by_reason(rejections: Mapping[Status, int]) -> dict[str, int]:
-    """Reason → how many nodes gave it, the most frequent first."""
+    """The number of nodes rejected for each reason, most frequent first."""
     counts: dict[str, int] = {}
     for status, count in rejections.items():
         for reason in status.reasons:
@@ -181,6 +181,6 @@ def _by_reason(rejections: Mapping[Status, int]) -> dict[str, int]:
 
 
 def _top_scores(evaluation: Evaluation, snapshot: Snapshot) -> dict[str, int]:
-    """The best nodes and their totals, best first."""
+    """The highest total scores by node name, in descending order."""
     nodes = snapshot.nodes
     return {nodes[index].name: total for index, total in evaluation.ranking(NODES_SHOWN_MAX)}

@@ -1,10 +1,11 @@
-"""The scheduler's cache of nodes and the Pods on them, assumed Pods included.
+"""The scheduler's cache of nodes and their Pods, including assumed Pods.
 
-Binding is slow and the next Pod cannot wait for it. So once a node is chosen the Pod is *assumed* to be
-there: its requests count at once, and either the informer confirms it or the binding fails and it is
-forgotten. So the scheduler never gives the same room to two Pods.
+Binding takes an API request, and the next Pod does not wait for it. Instead, the scheduler *assumes* the Pod on the
+selected node, so its requests count immediately and the same resources are never given to two Pods. Later either the
+informer confirms the assignment, or the binding fails and the Pod is forgotten. As upstream, an assumed Pod does not
+expire.
 
-Upstream: pkg/scheduler/backend/cache/cache.go. As there, an assumption does not expire by itself.
+Upstream: pkg/scheduler/backend/cache/cache.go.
 """
 
 from __future__ import annotations
@@ -16,13 +17,13 @@ from kubesim.scheduler.snapshot import Snapshot
 
 
 class SchedulerCache:
-    """Nodes by name and Pods by uid. All methods are synchronous."""
+    """Nodes by name and Pods by UID. All methods are synchronous."""
 
     def __init__(self) -> None:
         self.nodes: dict[str, NodeInfo] = {}
-        self._node_by_pod: dict[str, NodeInfo] = {}  # uid → where the Pod is counted.
+        self._node_by_pod: dict[str, NodeInfo] = {}  # By Pod UID.
         self._assumed: dict[str, None] = {}
-        self._changed: dict[str, bool] = {}  # Node → whether more changed than the groups of its Pods.
+        self._changed: dict[str, bool] = {}  # Node name → False if only its Pod groups changed.
         self._layout_changed = True
         self._images_changed = False
         self._objects_changed = False
@@ -30,7 +31,7 @@ class SchedulerCache:
     # -- nodes ----------------------------------------------------------------------------------------
 
     def set_node(self, node: Node) -> None:
-        """A node was added or changed."""
+        """Adds or updates a node."""
         name = node.metadata.name
         info = self.nodes.get(name)
         if info is None:
@@ -45,10 +46,10 @@ class SchedulerCache:
         self._objects_changed = True
         self._images_changed = self._images_changed or images != info.images
         if before is None or before.metadata.labels != node.metadata.labels:
-            self._layout_changed = True  # New, or perhaps in another zone now.
+            self._layout_changed = True  # The node is new, or may be in a different zone.
 
     def remove_node(self, name: str) -> None:
-        """A node was deleted; Pods still assigned to it stay counted until they are deleted too."""
+        """Removes a node. Its Pods stay in the cache until they are deleted too."""
         info = self.nodes.get(name)
         if info is None or info.node is None:
             return
@@ -59,7 +60,7 @@ class SchedulerCache:
     # -- Pods -----------------------------------------------------------------------------------------
 
     def add_pod(self, pod: PodInfo, node_name: str) -> None:
-        """The informer shows the Pod on `node_name`: adds it, confirms an assumption or corrects it."""
+        """Adds or updates a Pod that the informer shows on `node_name`. This confirms or corrects an assumed Pod."""
         current = self._node_by_pod.get(pod.uid)
         was_assumed = self.is_assumed(pod.uid)
         self._assumed.pop(pod.uid, None)
@@ -74,41 +75,41 @@ class SchedulerCache:
         self._add(pod, node_name)
 
     def remove_pod(self, uid: str) -> None:
-        """The Pod was deleted or has ended: frees its resources."""
+        """Removes a deleted or terminal Pod, which frees its resources."""
         self._assumed.pop(uid, None)
         current = self._node_by_pod.get(uid)
         if current is not None:
             self._remove(uid, current)
 
     def assume_pod(self, pod: PodInfo, node_name: str) -> None:
-        """Counts the Pod on `node_name` before the apiserver knows of it."""
-        assert pod.uid not in self._node_by_pod, f"{pod.key} has a place already"
+        """Adds the Pod to `node_name` before the API server has stored the binding."""
+        assert pod.uid not in self._node_by_pod, f"{pod.key} is already in the cache"
         self._add(pod, node_name)
         self._assumed[pod.uid] = None
 
     def forget_pod(self, uid: str) -> None:
-        """Binding failed: takes an assumption back. No effect once the informer has confirmed it."""
+        """Removes an assumed Pod after its binding failed. Does nothing if the informer has confirmed the Pod."""
         if uid in self._assumed:
             self.remove_pod(uid)
 
     def is_assumed(self, uid: str) -> bool:
-        """Whether the Pod has a place that the informer has not confirmed."""
+        """Whether the Pod is assumed, and not yet confirmed by the informer."""
         return uid in self._assumed
 
     def node_of(self, uid: str) -> str:
-        """The node that the Pod is counted on, or ""."""
+        """The name of the node on which the Pod is assigned or assumed, or ""."""
         current = self._node_by_pod.get(uid)
         return current.name if current else ""
 
     def pod(self, uid: str) -> PodInfo | None:
-        """A Pod that is counted somewhere."""
+        """The assigned or assumed Pod with this UID, if any."""
         current = self._node_by_pod.get(uid)
         return current.pods[uid] if current else None
 
     # -- the snapshot ---------------------------------------------------------------------------------
 
     def update_snapshot(self, snapshot: Snapshot) -> None:
-        """Brings `snapshot` up to date; costs as much as changed since the last call."""
+        """Updates `snapshot`, in time proportional to the changes since the last call."""
         if self._objects_changed:
             snapshot.nodes_version += 1
             self._objects_changed = False
@@ -141,7 +142,7 @@ class SchedulerCache:
 
 
 def _affects_scheduling(old: Node, new: Node) -> bool:
-    """Whether anything differs that a plugin reads; heartbeats of conditions do not count."""
+    """Whether a field that plugins read has changed. Condition heartbeats do not count."""
     return (
         old.metadata.labels != new.metadata.labels
         or old.metadata.annotations != new.metadata.annotations

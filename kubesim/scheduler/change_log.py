@@ -9,7 +9,7 @@ Entry = TypeVar("Entry", bound=Hashable)
 
 
 class ChangeLog(Generic[Entry]):
-    """Entries with a position. The older half is dropped when there are more than `limit`."""
+    """A log in which each entry has a position. The older half is dropped when it exceeds `limit` entries."""
 
     def __init__(self, limit: int) -> None:
         self.limit = limit
@@ -22,7 +22,7 @@ class ChangeLog(Generic[Entry]):
         return self._dropped + len(self._entries)
 
     def since(self, position: int) -> Iterable[Entry] | None:
-        """What changed after `position`, each once; None if the log no longer reaches back that far."""
+        """The distinct entries after `position`, or None if some of them were dropped already."""
         start = position - self._dropped
         return None if start < 0 else dict.fromkeys(self._entries[start:])
 
@@ -35,6 +35,6 @@ class ChangeLog(Generic[Entry]):
             self._dropped += half
 
     def clear(self) -> None:
-        """Drops all entries: every reader has to begin anew."""
+        """Drops all entries, which forces readers that are behind to rebuild their state."""
         self._dropped = self.position
         self._entries = []

@@ -1,15 +1,14 @@
-"""The quick form of Filter and Score: verdicts and raw scores per shape of Pod, one column over all nodes.
+"""The fast path of Filter and Score: caches per-node results for each Pod shape in numpy arrays (columns).
 
-Pods of one shape get the same answer from the same node as long as the node does not change. So the answers
-are kept in arrays, and after a placement only one node has to be evaluated again, and only if the search reaches
-it. What is left per Pod is a handful of array operations. This form is used from 65 nodes on, if numpy is installed.
+Pods of the same shape get the same result from a node until that node changes. After a placement only one node has to
+be evaluated again, and only if the search reaches it. The remaining work per Pod is a few array operations. The fast
+path is used with 65 or more nodes, if numpy is installed.
 
-A plugin that is `node_local` gives the answers by its own `filter` and `score`. PodTopologySpread and InterPodAffinity
-look beyond one node and have a second implementation in `kubesim.scheduler.wide_columns`, so their `filter` is not
-called here. Any other plugin that looks beyond one node leaves its whole profile to the readable form. A test holds
-the two forms against each other.
+`node_local` plugins fill the columns through their own `filter` and `score`. PodTopologySpread and InterPodAffinity
+depend on other nodes too (they are "wide"), and have a second implementation in `kubesim.scheduler.wide_columns`. A
+profile with any other wide plugin always uses the normal path. Tests check that both paths give the same results.
 
-Upstream has no such thing (v1.35's batching reuses the last Pod's ranking in a narrower case).
+Upstream has no equivalent. Its opportunistic batching (v1.35) reuses the previous Pod's ranking in fewer cases.
 """
 
 from __future__ import annotations
@@ -36,12 +35,12 @@ from kubesim.scheduler.shape_columns import (
 from kubesim.scheduler.snapshot import Snapshot
 from kubesim.scheduler.wide_columns import columns_of
 
-SHAPES_MIN = 64  # How many shapes are kept at least,
-CELLS_MAX = 1_000_000  # and how many shapes times nodes otherwise: some 30 MB.
+SHAPES_MIN = 64  # The cache holds at least this many shapes.
+CELLS_MAX = 1_000_000  # Beyond that, shapes times nodes is limited to this: about 30 MB.
 
 
 class ColumnStore:
-    """The columns of the shapes that were scheduled last, for one profile."""
+    """The columns of the most recently scheduled Pod shapes of one profile."""
 
     def __init__(self, framework: Framework, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
@@ -51,7 +50,8 @@ class ColumnStore:
         deciding = [(plugin, weight) for plugin, weight in framework.weighted if isinstance(plugin, kinds)]
         wide = [(plugin, weight, columns_of(plugin)) for plugin, weight in deciding if not plugin.node_local]
         self._wide = [(plugin, weight, columns) for plugin, weight, columns in wide if columns is not None]
-        # The first rejection counts, so a plugin that looks beyond one node must be asked after all that do not.
+        # The first rejection is the one reported. Wide plugins are applied last here, so they must also be last in the
+        # profile.
         filters = [plugin.node_local for plugin in framework.filters]
         self._usable = len(self._wide) == len(wide) and filters == sorted(filters, reverse=True)
         self._usable = self._usable and not framework.has_custom_points
@@ -59,9 +59,9 @@ class ColumnStore:
         self._local = Framework(framework.profile, [(framework.queue_sort, 0), *local], framework.nominator)
 
     def evaluate(self, pod: PodInfo, start: int, wanted: int) -> Evaluation | None:
-        """The same result as the readable form; None if only that form can evaluate this Pod."""
+        """Returns the same result as the normal path, or None if this Pod needs the normal path."""
         spec = pod.pod.spec
-        # A Pod that names its node or its own claims shares its verdicts with no other, so a column would not pay.
+        # With a node name or volumes, the results are specific to this Pod and cannot be shared.
         if not self._usable or spec.node_name or has_restricted_volumes(pod):
             return None
         if len(self._local.nominator) and self._nominations_affect_topology(pod):
@@ -70,16 +70,16 @@ class ColumnStore:
         if wide is None:
             return None
         columns = self._columns.pop(pod.shape.signature, None)
-        # A node that comes or goes shifts the indices, and with them the meaning of every cell.
+        # Adding or removing a node shifts the indices, which invalidates all columns.
         if columns is None or columns.layout != self._snapshot.layout:
             columns = ShapeColumns(self._local, self._snapshot, pod)
-        self._columns[pod.shape.signature] = columns  # The latest is last.
+        self._columns[pod.shape.signature] = columns  # Most recently used last.
         if len(self._columns) > max(SHAPES_MIN, CELLS_MAX // len(self._snapshot)):
             del self._columns[next(iter(self._columns))]
         return columns.evaluate(pod, start, wanted, wide) if columns.usable else None
 
     def _nominations_affect_topology(self, pod: PodInfo) -> bool:
-        """Whether nominated Pods could reject this one by more than the resources they take, e.g. by anti-affinity."""
+        """Whether nominated Pods can affect this Pod through affinity or topology spread, not only resources."""
         nominator = self._local.nominator
         if any(
             other.priority >= pod.priority and other.uid != pod.uid for other in nominator.with_anti_affinity.values()
@@ -89,7 +89,7 @@ class ColumnStore:
         return has_hard_constraints and any(nominator.competing_pods(pod, node) for node in nominator.by_node)
 
     def _evaluate_wide(self, pod: PodInfo) -> WideView | None:
-        """Verdicts and scores of the plugins that look beyond one node; None if the node table is too big."""
+        """The Filter results and scores of the wide plugins, or None if the node table is too large."""
         table = self._table
         applicable = [one for one in self._wide if one[2].applies_to(pod, table)]
         if not applicable:

@@ -1,7 +1,10 @@
-"""One attempt for one Pod: decide, assume, bind beside the next attempt; or say why not.
+"""One scheduling attempt for one Pod: select a node, assume the Pod, and bind it, or report why it is unschedulable.
 
-The scheduling cycle (which node?) is synchronous: one Pod at a time sees one state of the world. The binding
-cycle (post the Binding) runs beside it. A failure of either brings the Pod back into the queue.
+An attempt has two phases. The scheduling cycle selects the node. It handles one Pod at a time and, without extenders,
+is synchronous, so it sees a consistent snapshot of the cluster. The binding cycle creates the Binding through the API
+server, and runs concurrently with the scheduling cycles of later Pods. If either phase fails, the Pod returns to the
+queue.
+
 Upstream: pkg/scheduler/schedule_one.go.
 """
 
@@ -36,7 +39,7 @@ from kubesim.sim import Simulation
 
 
 class Cycle:
-    """Takes Pods from the queue to their nodes."""
+    """Runs the scheduling cycle and the binding cycle for Pods taken from the queue."""
 
     def __init__(
         self,
@@ -70,10 +73,10 @@ class Cycle:
         self._writes = writes
         self._executor = executor
         self._extenders = extenders
-        self._patches: dict[str, asyncio.Future[None]] = {}  # Conditions being written, by uid.
+        self._patches: dict[str, asyncio.Future[None]] = {}  # Pending status patches, by Pod UID.
 
     def schedule_one(self, queued: QueuedPod) -> None:
-        """The scheduling cycle of one Pod; leaves the rest to `ApiDispatcher`."""
+        """Runs the scheduling cycle for one Pod. API writes continue in the background, through `ApiDispatcher`."""
         framework = self._prepare_attempt(queued)
         if framework is None:
             return
@@ -88,7 +91,7 @@ class Cycle:
             self._handle_error(queued, REASON_SCHEDULER_ERROR, str(error))
 
     async def schedule_one_with_extenders(self, queued: QueuedPod) -> None:
-        """Schedules one Pod as `schedule_one` does, and calls the extenders."""
+        """Like `schedule_one`, but also calls the extenders."""
         framework = self._prepare_attempt(queued)
         if framework is None:
             return
@@ -106,7 +109,7 @@ class Cycle:
             self._handle_error(queued, REASON_SCHEDULER_ERROR, str(error))
 
     def _prepare_attempt(self, queued: QueuedPod) -> Framework | None:
-        """The Pod's framework; None if the Pod no longer needs a node."""
+        """Updates the snapshot and returns the framework of the Pod's profile, or None if the attempt ends here."""
         pod = queued.info
         if pod.pod.metadata.deletion_timestamp:
             self._record_event(
@@ -115,7 +118,7 @@ class Cycle:
             self._queue.done(pod.uid)
             return None
         if self._cache.node_of(pod.uid):
-            self._queue.done(pod.uid)  # It got its node by now.
+            self._queue.done(pod.uid)  # The Pod is already assumed or assigned.
             return None
         if queued.sort_error:
             self._handle_error(queued, REASON_SCHEDULER_ERROR, queued.sort_error)
@@ -130,7 +133,7 @@ class Cycle:
     # -- success --------------------------------------------------------------------------------------
 
     def _assume_and_reserve(self, framework: Framework, queued: QueuedPod, decision: Decision) -> None:
-        """Assumes the Pod on its node, so that the next Pod sees the room taken; binds beside the next cycle."""
+        """Assumes the Pod on its node, runs the Reserve and Permit plugins, and starts the binding cycle."""
         pod = queued.info
         node = decision.node
         explained = self._record_attempt(framework, queued, decision)
@@ -149,6 +152,7 @@ class Cycle:
         async def bind() -> None:
             await self._binding_cycle(framework, queued, decision, explained)
 
+        # A Pod that waits for a Permit plugin stays in flight, and must not occupy one of the API workers.
         if status.code is Code.WAIT:
             self._writes.start_unlimited(bind, queued.causes)
         else:
@@ -158,7 +162,7 @@ class Cycle:
     async def _binding_cycle(
         self, framework: Framework, queued: QueuedPod, decision: Decision, explained: ExplainedAttempt | None = None
     ) -> None:
-        """The binding cycle."""
+        """Waits for the Permit plugins if necessary, then runs PreBind, Bind and PostBind."""
         pod = queued.info
         node = decision.node
         if pod.uid in framework.waiting:
@@ -169,13 +173,14 @@ class Cycle:
                 return
             self._queue.done(pod.uid)
         if (patch := self._patches.get(pod.uid)) is not None:
-            await patch  # Or "unschedulable" could be written after the Pod got its node.
+            await patch  # Otherwise an earlier PodScheduled=False could be written after the binding.
         extender_bind = self._extenders.bind if len(self._extenders) else None
         status = await framework.run_bind(decision.state, pod, node, extender_bind)
         if status.code is not Code.SUCCESS:
             self._unreserve_and_forget(framework, queued, decision)
             reason = REASON_UNSCHEDULABLE if status.is_rejection else REASON_SCHEDULER_ERROR
-            self._handle_error(queued, reason, status.message)  # An error says nothing about nodes: to back-off.
+            # No plugin is recorded as the cause, so the Pod is retried after backoff.
+            self._handle_error(queued, reason, status.message)
             return
         self._record_event(queued, "Normal", "Scheduled", "Binding", f"Successfully assigned {pod.key} to {node}")
         for problem in framework.run_post_bind_plugins(decision.state, pod, node):
@@ -184,26 +189,25 @@ class Cycle:
             await self._attempt_recorder.annotate(framework, pod, explained, node)
 
     def _unreserve_and_forget(self, framework: Framework, queued: QueuedPod, decision: Decision) -> None:
-        """Undoes reservation and assumption after a failed binding."""
+        """Runs Unreserve and removes the assumed Pod from the cache after a failed binding."""
         framework.run_reserve_plugins_unreserve(decision.state, queued.info, decision.node)
         self._cache.forget_pod(queued.uid)
-        self._queue.move_all_to_active_or_backoff_queue(
-            ClusterEvent.ASSIGNED_POD_DELETE, queued.info, None
-        )  # The assumed resources are free again.
+        # The assumed resources are free again, so other Pods may fit.
+        self._queue.move_all_to_active_or_backoff_queue(ClusterEvent.ASSIGNED_POD_DELETE, queued.info, None)
 
     # -- failure --------------------------------------------------------------------------------------
 
     def _run_post_filters(
         self, framework: Framework, queued: QueuedPod, decision: Decision
     ) -> tuple[str | None, Status]:
-        """Runs PostFilter when no node is feasible."""
+        """Runs the PostFilter plugins (by default, preemption) when no node is feasible."""
         assert decision.diagnosis is not None, "a decision without a node carries a diagnosis"
         return framework.run_post_filter_plugins(
             decision.state, queued.info, self._algorithm.snapshot, decision.diagnosis
         )
 
     def _handle_fit_error(self, queued: QueuedPod, decision: Decision, nominated: str | None, status: Status) -> None:
-        """Reports why no node is feasible, and starts the eviction of victims."""
+        """Reports why no node is feasible, and starts evicting victims if preemption found any."""
         diagnosis = decision.diagnosis
         snapshot = self._algorithm.snapshot
         assert diagnosis is not None, "a decision without a node carries a diagnosis"
@@ -230,7 +234,7 @@ class Cycle:
         message: str = "",
         nominated: str | None = None,
     ) -> ExplainedAttempt | None:
-        """Writes the attempt to the trace, with the whole table if that is configured."""
+        """Writes the attempt to the trace, with the full table of nodes and plugins if that is enabled."""
         algorithm = self._algorithm
         trace = self._sim.trace
         explained = None
@@ -250,7 +254,7 @@ class Cycle:
         return explained
 
     def _handle_rejection(self, queued: QueuedPod, node: str, status: Status) -> None:
-        """A plugin refused the Pod its node: then the Pod does not fit that one node."""
+        """Handles a Reserve or Permit plugin that rejected the selected node or failed."""
         if not status.is_rejection:
             self._handle_error(queued, REASON_SCHEDULER_ERROR, status.message)
             return
@@ -261,16 +265,17 @@ class Cycle:
         self._handle_error(queued, REASON_UNSCHEDULABLE, fit_error(1, diagnosis))
 
     def _handle_error(self, queued: QueuedPod, reason: str, message: str) -> None:
-        """The attempt failed with an error: clears the Pod's nomination."""
+        """Records a failed attempt, clears the Pod's nominated node and requeues the Pod."""
         record_error(self._sim.trace, queued, message)
         self._handle_scheduling_failure(queued, reason, message, nominated="")
 
     def _handle_scheduling_failure(
         self, queued: QueuedPod, reason: str, message: str, nominated: str | None = None
     ) -> None:
-        """Back into the queue, unless the Pod is gone or assigned by now; then condition and event.
+        """Requeues the Pod, records a FailedScheduling event and sets PodScheduled=False.
 
-        `nominated` is the new nominated node, "" to clear the nomination, None to leave it as it is.
+        A Pod that was deleted or assigned in the meantime is dropped instead. `nominated` is the new nominated node, ""
+        to clear the nomination, or None to keep it.
         """
         stored = self._pods.get(queued.info.key)
         if stored is None or stored.uid != queued.info.stored.uid or stored.view(Pod).spec.node_name:
@@ -295,7 +300,7 @@ class Cycle:
         except (ApiError, TransportError) as error:
             self._sim.trace.emit("pod_condition_not_written", pod=pod.key, error=str(error))
         finally:
-            if not written.done():  # Cancelled with the binding that waited for it.
+            if not written.done():  # The future is cancelled if a binding that awaited it was cancelled.
                 written.set_result(None)
             if self._patches.get(pod.uid) is written:
                 del self._patches[pod.uid]

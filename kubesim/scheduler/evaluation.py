@@ -1,4 +1,4 @@
-"""What Filter and Score found for one Pod: the same for the readable and for the quick form of the search."""
+"""The result of Filter and Score for one Pod. The normal path and the fast path both produce it."""
 
 from __future__ import annotations
 
@@ -11,10 +11,9 @@ from kubesim.scheduler.framework.status import Status
 
 
 class Evaluation(msgspec.Struct):
-    """What Filter and Score found. `feasible` are node indices in the order of the search, `totals` theirs.
+    """`feasible` has the indices of the feasible nodes in search order, and `totals` has their total scores.
 
-    With one feasible node nothing is scored and `totals` is empty. `rejections` counts the rejected nodes
-    by status.
+    A single feasible node is not scored, so `totals` is then empty. `rejections` counts the rejected nodes by status.
     """
 
     feasible: Sequence[int]
@@ -24,11 +23,11 @@ class Evaluation(msgspec.Struct):
     rejections: Callable[[], Mapping[Status, int]]
 
     def ranking(self, limit: int) -> Sequence[tuple[int, int]]:
-        """The best `limit` nodes with their totals, best first, equals in the order of the search."""
+        """The top `limit` nodes with their total scores, in descending order. Ties keep the search order."""
         places = sorted(range(len(self.totals)), key=lambda place: -self.totals[place])[:limit]
         return [(self.feasible[place], self.totals[place]) for place in places]
 
     def best(self) -> Sequence[int]:
-        """Positions in `totals` of the highest, in the order of the search."""
+        """The positions of the highest score in `totals`, in search order."""
         highest = max(self.totals)
         return [place for place, total in enumerate(self.totals) if total == highest]

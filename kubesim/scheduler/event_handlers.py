@@ -35,7 +35,7 @@ class EventHandlers:
         self._profiles = profiles
 
     def listen(self, pods: Informer, nodes: Informer) -> None:
-        """Registers with the informers."""
+        """Registers the handlers for Pods and Nodes."""
         pods.add_handler(on_add=self.pod_added, on_update=self.pod_updated, on_delete=self.pod_deleted)
         nodes.add_handler(on_add=self.node_added, on_update=self.node_updated, on_delete=self.node_deleted)
 
@@ -48,7 +48,7 @@ class EventHandlers:
         capacities: Informer,
         attachments: Informer,
     ) -> None:
-        """Registers with the informers of claims, volumes, classes and CSI objects."""
+        """Registers the handlers for PVCs, PersistentVolumes, StorageClasses and CSI objects."""
         for informer, event in (
             (claims, ClusterEvent.CLAIM_CHANGE),
             (volumes, ClusterEvent.VOLUME_CHANGE),
@@ -72,13 +72,13 @@ class EventHandlers:
     # -- nodes ----------------------------------------------------------------------------------------
 
     def node_added(self, stored: Stored) -> None:
-        """A new node may be what some Pod waits for."""
+        """Adds the node to the cache, and retries the Pods that may fit on it."""
         node = stored.view(Node)
         self._cache.set_node(node)
         self._queue.move_all_to_active_or_backoff_queue(ClusterEvent.NODE_ADD, None, node)
 
     def node_updated(self, old: Stored, new: Stored) -> None:
-        """Labels, taints or capacity may have changed for the better."""
+        """Updates the node in the cache, and reports changed labels, taints or allocatable resources to the queue."""
         before = old.view(Node)
         after = new.view(Node)
         self._cache.set_node(after)
@@ -86,21 +86,21 @@ class EventHandlers:
             self._queue.move_all_to_active_or_backoff_queue(event, before, after)
 
     def node_deleted(self, stored: Stored) -> None:
-        """Its Pods stay counted until they are gone."""
+        """Removes the node from the cache. Its Pods stay there until they are deleted."""
         self._cache.remove_node(stored.name)
         self._queue.move_all_to_active_or_backoff_queue(ClusterEvent.NODE_DELETE, stored.view(Node), None)
 
     # -- Pods -----------------------------------------------------------------------------------------
 
     def pod_added(self, stored: Stored) -> None:
-        """A Pod that was not there before."""
+        """Adds an assigned Pod to the cache, or an unscheduled Pod to the queue."""
         if is_assigned(stored):
             self._add_assigned_pod_to_cache(self._shapes.pod_info(stored))
         elif self._responsible_for_pod(stored):
             self._queue.add(self._shapes.pod_info(stored))
 
     def pod_updated(self, old: Stored, new: Stored) -> None:
-        """A Pod changed, perhaps from waiting to assigned or ended."""
+        """Handles an update of a Pod, which may have become assigned or terminal."""
         if is_assigned(new):
             self._update_assigned_pod_in_cache(new, was_assigned=is_assigned(old))
         elif is_assigned(old) or not self._responsible_for_pod(new):
@@ -109,7 +109,7 @@ class EventHandlers:
             self._update_pod_in_scheduling_queue(old, new)
 
     def pod_deleted(self, stored: Stored) -> None:
-        """Gone or ended: it frees its place, or needs none any more."""
+        """Removes a deleted or terminal Pod from the queue and the cache."""
         pod = stored.view(Pod)
         uid = pod.metadata.uid or stored.key
         waiting = self._queue.get(uid)
@@ -142,7 +142,7 @@ class EventHandlers:
     def _update_pod_in_scheduling_queue(self, old: Stored, new: Stored) -> None:
         uid = new.uid or new.key
         if self._cache.is_assumed(uid):
-            return  # On its way to a node already.
+            return  # Its binding is in progress.
         queued = self._queue.get(uid)
         before = queued.info if queued else self._shapes.pod_info(old)
         info = self._shapes.pod_info(new, before)
@@ -152,7 +152,7 @@ class EventHandlers:
             self._nomination_ended(before)
 
     def _nomination_ended(self, pod: PodInfo) -> None:
-        """A nomination ended: Pods that it had kept away are woken as if the Pod had left the node."""
+        """Retries the Pods that a nominated Pod may have blocked, as if it had been deleted from the node."""
         self._queue.move_all_to_active_or_backoff_queue(
             ClusterEvent.ASSIGNED_POD_DELETE, pod, None, priority_max=pod.priority
         )
@@ -163,18 +163,18 @@ class EventHandlers:
 
 
 def is_assigned(stored: Stored) -> bool:
-    """Whether the Pod takes up room on a node; one that has ended does not."""
+    """Whether the Pod uses resources on a node. A terminal Pod does not."""
     return bool(stored.object["spec"].get("nodeName")) and not is_terminal(stored)
 
 
 def is_terminal(stored: Stored) -> bool:
-    """Whether all its containers have ended for good."""
+    """Whether the Pod's phase is Succeeded or Failed."""
     status = stored.object.get("status")
     return status is not None and status.get("phase") in TERMINAL_PHASES
 
 
 def node_changes(old: Node, new: Node) -> list[ClusterEvent]:
-    """The events of a node's update; a heartbeat is none."""
+    """The cluster events for a node update. A heartbeat produces none."""
     events = []
     if old.status.allocatable != new.status.allocatable:
         events.append(ClusterEvent.NODE_ALLOCATABLE)
@@ -186,7 +186,7 @@ def node_changes(old: Node, new: Node) -> list[ClusterEvent]:
 
 
 def waiting_pod_changes(old: PodInfo, new: PodInfo) -> list[ClusterEvent]:
-    """The events of an update of a Pod without a node."""
+    """The cluster events for an update of an unscheduled Pod."""
     same_labels = (labels_of(old) or {}) == (labels_of(new) or {})
     if same_labels and has_same_spec(old.stored, new.stored):
         return [ClusterEvent.POD_UPDATE]
@@ -205,7 +205,7 @@ def waiting_pod_changes(old: PodInfo, new: PodInfo) -> list[ClusterEvent]:
 
 
 def assigned_pod_changes(old: PodInfo, new: PodInfo) -> list[ClusterEvent]:
-    """The events of an update of a Pod on a node; changes of its status make none."""
+    """The cluster events for an update of an assigned Pod. A status change produces none."""
     labels = labels_of(new)
     before = labels_of(old)
     if old.shape is new.shape and labels == before:
@@ -219,7 +219,7 @@ def assigned_pod_changes(old: PodInfo, new: PodInfo) -> list[ClusterEvent]:
 
 
 def labels_of(pod: PodInfo) -> dict[str, str] | None:
-    """The labels as they are stored."""
+    """The Pod's labels, read without decoding the whole Pod."""
     labels: dict[str, str] | None = pod.stored.object["metadata"].get("labels")
     return labels
 

@@ -19,7 +19,7 @@ EVENT_MESSAGE_LENGTH_MAX = 1024
 
 
 def fit_error(nodes: int, diagnosis: Diagnosis) -> str:
-    """The whole text for a cluster of `nodes` nodes."""
+    """The full message for a cluster of `nodes` nodes."""
     text = f"0/{nodes} nodes are available:"
     if diagnosis.pre_filter_message:
         text += f" {diagnosis.pre_filter_message}."
@@ -31,10 +31,10 @@ def fit_error(nodes: int, diagnosis: Diagnosis) -> str:
 
 
 def count_reasons(nodes: int, diagnosis: Diagnosis) -> dict[str, int]:
-    """Reason → how many nodes gave it; a node may give several."""
+    """The number of nodes rejected for each reason. A node may have several reasons."""
     counts: dict[str, int] = {}
     by_node = diagnosis.node_to_status.values()
-    distinct = dict(zip(map(id, by_node), by_node, strict=True))  # Thousands of nodes share a few.
+    distinct = dict(zip(map(id, by_node), by_node, strict=True))  # Many nodes share a few status objects.
     statuses = [(distinct[key], count) for key, count in Counter(map(id, by_node)).items()]
     absent = nodes - len(by_node)
     if absent > 0:
@@ -46,7 +46,7 @@ def count_reasons(nodes: int, diagnosis: Diagnosis) -> dict[str, int]:
 
 
 def truncate_message(message: str) -> str:
-    """An event's message is at most 1024 characters long."""
+    """Truncates an event message to 1024 characters."""
     if len(message) <= EVENT_MESSAGE_LENGTH_MAX:
         return message
     return f"{message[: EVENT_MESSAGE_LENGTH_MAX - 4]} ..."

@@ -1,4 +1,4 @@
-"""A node with the resources requested by its Pods: what Filter and Score read.
+"""A node with its Pods and the sum of their requests. This is what Filter and Score plugins read.
 
 Upstream: `NodeInfo` in pkg/scheduler/framework/types.go.
 """
@@ -12,32 +12,43 @@ from kubesim.scheduler.pod_info import ANY_IP, PODS_RESOURCE, Amounts, HostPort,
 
 
 class NodeInfo:
-    """One node. `generation` grows with every change that a plugin could see.
+    """The scheduler's data about one node.
 
-    `node` is None while Pods are assigned to a node that is not in the cache (yet, or any more); such a node is in no
-    snapshot.
+    `node` is None while Pods are assigned to a Node object that is not in the cache. Such a node is in no snapshot.
     """
 
     __slots__ = (
-        "affine_groups", "allocatable", "allowed_pods", "generation", "groups", "images", "name", "node",
-        "non_zero_cpu", "non_zero_memory", "pods", "ports", "renewals", "requested",
-    )  # fmt: skip
+        "affine_groups",
+        "allocatable",
+        "allowed_pods",
+        "generation",
+        "groups",
+        "images",
+        "name",
+        "node",
+        "non_zero_cpu",
+        "non_zero_memory",
+        "pods",
+        "ports",
+        "renewals",
+        "requested",
+    )
 
     def __init__(self, name: str, node: Node | None = None) -> None:
         self.name = name
-        self.generation = 0  # Grows with every change that a plugin can see,
-        self.renewals = 0  # and this one with newer revisions of Pods in which it sees none.
+        self.generation = 0  # Incremented by every change that can affect a plugin's result.
+        self.renewals = 0  # Incremented by the other Pod updates.
         self.requested: Amounts = {}
         self.non_zero_cpu = 0
         self.non_zero_memory = 0
-        self.pods: dict[str, PodInfo] = {}  # By uid, in the order of arrival.
+        self.pods: dict[str, PodInfo] = {}  # By UID, in the order in which they were added.
         self.ports: dict[HostPort, int] = {}
-        self.groups: dict[PodGroup, int] = {}  # How many Pods there are of each group,
-        self.affine_groups: dict[PodGroup, int] = {}  # and of those with affinity to other Pods.
+        self.groups: dict[PodGroup, int] = {}  # The number of Pods in each Pod group.
+        self.affine_groups: dict[PodGroup, int] = {}  # The same, only for groups with affinity terms.
         self.set_node(node)
 
     def set_node(self, node: Node | None) -> None:
-        """The node object appeared, changed or (None) went."""
+        """Sets the Node object, or None if it was deleted."""
         self.node = node
         allocatable = amounts(node.status.allocatable) if node else {}
         self.allowed_pods = allocatable.pop(PODS_RESOURCE, 0)
@@ -51,18 +62,18 @@ class NodeInfo:
 
     @property
     def known(self) -> Node:
-        """The node object of a node that is in a snapshot."""
-        assert self.node is not None, f"{self.name} is in no snapshot"
+        """The Node object. Every node in a snapshot has one."""
+        assert self.node is not None, f"{self.name} has no Node object"
         return self.node
 
     @property
     def zone(self) -> tuple[str, str]:
-        """(region, zone): nodes are visited zone by zone in turn."""
+        """The node's (region, zone). The snapshot interleaves nodes by zone."""
         labels = self.known.metadata.labels
         return labels.get(REGION, ""), labels.get(ZONE, "")
 
     def add_pod(self, pod: PodInfo) -> None:
-        """A Pod is (or is about to be) on this node."""
+        """Adds an assigned or assumed Pod."""
         shape = pod.shape
         self.pods[pod.uid] = pod
         add(self.requested, shape.requests)
@@ -77,7 +88,7 @@ class NodeInfo:
         self.generation += 1
 
     def remove_pod(self, uid: str) -> None:
-        """A Pod left."""
+        """Removes a Pod."""
         pod = self.pods.pop(uid)
         shape = pod.shape
         subtract(self.requested, shape.requests)
@@ -97,7 +108,7 @@ class NodeInfo:
         self.generation += 1
 
     def replace_pod(self, pod: PodInfo) -> bool:
-        """A newer revision of a Pod that is here; True if a plugin could see the difference."""
+        """Replaces a Pod with a newer revision. Returns whether that can affect a plugin's result."""
         old = self.pods[pod.uid]
         if old.shape is pod.shape and old.group == pod.group:
             self.pods[pod.uid] = pod
@@ -108,7 +119,7 @@ class NodeInfo:
         return True
 
     def has_port_conflict(self, port: HostPort) -> bool:
-        """Whether the port is taken: a taken or wanted address of 0.0.0.0 stands for all addresses."""
+        """Whether the host port is in use. The address 0.0.0.0 conflicts with every address."""
         if not self.ports:
             return False
         address, protocol, number = port
@@ -117,7 +128,7 @@ class NodeInfo:
         return port in self.ports or (ANY_IP, protocol, number) in self.ports
 
     def clone(self) -> NodeInfo:
-        """A copy to try changes on, as preemption does."""
+        """Returns a copy for a dry run, as in preemption."""
         copy = NodeInfo(self.name)
         copy.node = self.node
         copy.allocatable = self.allocatable

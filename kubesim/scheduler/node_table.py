@@ -17,20 +17,20 @@ from kubesim.scheduler.change_log import ChangeLog
 from kubesim.scheduler.pod_group import NO_TERMS, PodGroup, PodTerms
 from kubesim.scheduler.snapshot import Snapshot
 
-CELLS_MAX = 20_000_000  # Groups times nodes: 80 MB. Beyond that the readable form has to do.
+CELLS_MAX = 20_000_000  # The limit for groups times nodes: 80 MB. Beyond it, the normal path is used.
 MEMO_MAX = 256
 CHANGES_MAX = 4096
 
 T = TypeVar("T")
 Scalar = TypeVar("Scalar", bound=np.generic)
-Counts = npt.NDArray[np.int32]  # Of Pods, by node.
+Counts = npt.NDArray[np.int32]  # Pod counts by node.
 Integers = npt.NDArray[np.int64]
 Mask = npt.NDArray[np.bool_]
 Places = npt.NDArray[np.intp]
 
 
 class Domains:
-    """The domains of one topology key: an index for every node, -1 for one without the label."""
+    """The topology domains of one key. Each node has a domain index, or -1 if it lacks the label."""
 
     def __init__(self, labels: Iterable[str | None]) -> None:
         known: dict[str, int] = {}
@@ -42,47 +42,47 @@ class Domains:
         self._slots = np.where(self.is_in, self.of_node, self.count)  # Nodes without the label share the last slot.
 
     def sum_by_domain(self, amounts: Counts | Integers, nodes: Mask | None = None) -> Integers:
-        """The sum of each domain, over all nodes or some; then the sum of the nodes that are in none."""
+        """Sums per-node amounts by domain, optionally only for `nodes`. The last element is for nodes in no domain."""
         slots = self._slots if nodes is None else self._slots[nodes]
         weights = amounts if nodes is None else amounts[nodes]
         return np.bincount(slots, weights, self.count + 1).astype(np.int64)
 
     def have_nodes(self, nodes: Mask | Places) -> Mask:
-        """Which domains some of the nodes are in; then whether some are in none."""
+        """Whether each domain contains any of `nodes`. The last element is for nodes in no domain."""
         return np.bincount(self._slots[nodes], minlength=self.count + 1) > 0
 
     def spread(self, sums: npt.NDArray[Scalar], nodes: Places | None = None) -> npt.NDArray[Scalar]:
-        """What the domain of each node has, or of some nodes."""
+        """Maps per-domain values back to all nodes, or to `nodes`."""
         return sums[self._slots if nodes is None else self._slots[nodes]]
 
 
 class NodeTable:
-    """The columns of a snapshot. `sync` has to come first in every cycle that reads them."""
+    """The columns of a snapshot. Call `sync` before reading them in each cycle."""
 
     def __init__(self, snapshot: Snapshot) -> None:
         self.snapshot = snapshot
-        self.groups: dict[PodGroup, Counts] = {}  # Pods of the group, by node.
-        self.terms: dict[PodTerms, int] = {}  # Affinities to other Pods, and how many groups have each.
-        self.version = 0  # Grows when those come or go.
+        self.groups: dict[PodGroup, Counts] = {}  # Per-node Pod counts of each group.
+        self.terms: dict[PodTerms, int] = {}  # The number of groups with each set of affinity terms.
+        self.version = 0  # Incremented when a key of `terms` is added or removed.
         self.is_too_big = False
-        self._counted: list[dict[PodGroup, int]] = []  # What `groups` says of each node.
+        self._counted: list[dict[PodGroup, int]] = []  # Per node, the counts that `groups` reflects.
         self._totals: dict[PodGroup, int] = {}
         self._layout = -1
         self._nodes_version = -1
         self._position = 0
         self._domains: dict[str, Domains] = {}
         self._memo: dict[Hashable, tuple[Hashable, object]] = {}
-        self._changes: ChangeLog[tuple[int, PodGroup, int, int]] = ChangeLog(CHANGES_MAX)  # Serial, group, node, Pods.
-        self._sums: dict[Hashable, tuple[int, Counts]] = {}  # Each up to a position of that log.
+        self._changes: ChangeLog[tuple[int, PodGroup, int, int]] = ChangeLog(CHANGES_MAX)  # Serial, group, node, delta.
+        self._sums: dict[Hashable, tuple[int, Counts]] = {}  # Cached sums, each with its position in `_changes`.
 
     def __len__(self) -> int:
         return len(self._counted)
 
     def sync(self) -> None:
-        """Takes in what changed since the last time."""
+        """Applies the snapshot's changes since the last call."""
         snapshot = self.snapshot
         self._nodes_version = snapshot.nodes_version
-        if self._layout != snapshot.layout:  # It also grows when labels change, but not with a node's images.
+        if self._layout != snapshot.layout:  # The layout also changes with node labels.
             self._domains = {}
         changed = snapshot.group_changes.since(self._position)
         self._position = snapshot.group_changes.position
@@ -107,9 +107,10 @@ class NodeTable:
         return found
 
     def sum_where(self, key: Hashable, counts: Callable[[PodGroup], bool]) -> Counts:
-        """Pods of the groups that count, by node. The sum is kept under `key`, and only what changed since is added.
+        """Per-node Pod counts of the groups that match. The sum is cached under `key` and updated incrementally.
 
-        Every Pod of a StatefulSet has labels of its own and so is a group: to add them all up again would be quadratic.
+        Each Pod of a StatefulSet has unique labels and so forms its own group. Summing all groups for each new Pod
+        would be quadratic.
         """
         position, total = self._sums.pop(key, (0, None))
         is_recent = self._changes.position - position <= len(self.groups)
@@ -122,13 +123,13 @@ class NodeTable:
             for _, group, index, delta in changes:
                 if counts(group):
                     total[index] += delta
-        self._sums[key] = (self._changes.position, total)  # The latest is last.
+        self._sums[key] = (self._changes.position, total)  # Most recently used last.
         if len(self._sums) > MEMO_MAX:
             del self._sums[next(iter(self._sums))]
         return total
 
     def where(self, key: Hashable, predicate: Callable[[Node], bool]) -> Mask:
-        """The nodes that meet a predicate, remembered under `key` while no node changes."""
+        """The nodes that match a predicate, cached under `key` until a node changes."""
         nodes = self.snapshot.nodes
 
         def compute() -> Mask:
@@ -137,11 +138,11 @@ class NodeTable:
         return self.memoize(key, (self._layout, self._nodes_version), compute)
 
     def memoize(self, key: Hashable, token: Hashable, make: Callable[[], T]) -> T:
-        """What `make` gives, as long as `token` stays the same."""
+        """Caches the result of `make` under `key` for as long as `token` stays the same."""
         known = self._memo.pop(key, None)
         if known is None or known[0] != token:
             known = (token, make())
-        self._memo[key] = known  # The latest is last.
+        self._memo[key] = known  # Most recently used last.
         if len(self._memo) > MEMO_MAX:
             del self._memo[next(iter(self._memo))]
         return known[1]  # type: ignore[return-value]  # The key tells the type.

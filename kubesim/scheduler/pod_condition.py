@@ -1,7 +1,6 @@
-"""What the scheduler writes into a Pod's status: PodScheduled, nominatedNodeName and DisruptionTarget.
+"""Builds the scheduler's patches of a Pod's status: PodScheduled, nominatedNodeName and DisruptionTarget.
 
-Upstream: `updatePod` in pkg/scheduler/schedule_one.go, `PreemptPod` in pkg/scheduler/framework/preemption,
-pkg/api/v1/pod.
+Upstream: `updatePod` in pkg/scheduler/schedule_one.go, and `PreemptPod` in pkg/scheduler/framework/preemption.
 """
 
 from __future__ import annotations
@@ -21,9 +20,9 @@ REASON_SCHEDULER_ERROR = "SchedulerError"
 def condition_patch(
     pod: PodInfo, reason: str, message: str, now: str, nominated: str | None = None
 ) -> dict[str, Any] | None:
-    """A strategic merge patch of the status; None when it changes nothing.
+    """A strategic merge patch that sets PodScheduled=False, or None if nothing would change.
 
-    `nominated` is the nominated node, "" to clear it, None to leave it as it is.
+    `nominated` is the nominated node, "" to clear it, or None to keep it.
     """
     status = _scheduled_patch(pod, reason, message, now) or {}
     if nominated is not None and nominated != pod.nominated_node_name:

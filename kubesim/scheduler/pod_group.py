@@ -1,7 +1,8 @@
-"""Pods that look alike to other Pods: same namespace, labels and pod affinity.
+"""Pod groups: Pods with the same namespace, labels and affinity terms, which other Pods cannot tell apart.
 
-Affinity and topology spread ask how many Pods with certain labels are on a node. Pods of one ReplicaSet always count
-together, so nodes count groups of Pods and each group is looked at once. Upstream looks at every Pod.
+Inter-Pod affinity and topology spread count the Pods that match a selector. The Pods of a ReplicaSet always match
+together, so each node counts its Pods by group and each group is matched once. Upstream matches every Pod. This is
+unrelated to the PodGroup API for gang scheduling.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ NamespaceLabels = Callable[[str], Mapping[str, str]]
 
 
 class AffinityTerm(msgspec.Struct, frozen=True):
-    """A term of a Pod's affinity, ready to be matched; `weight` is 0 for a required one."""
+    """A compiled Pod affinity term. `weight` is 0 for a required term."""
 
     namespaces: frozenset[str]
     namespace_selector: Selector
@@ -27,7 +28,7 @@ class AffinityTerm(msgspec.Struct, frozen=True):
     weight: int = 0
 
     def matches(self, group: PodGroup, labels_of: NamespaceLabels) -> bool:
-        """Whether Pods of the group are meant."""
+        """Whether the term selects the group's Pods."""
         return self.selector.matches(group.labels) and (
             group.namespace in self.namespaces
             or (not self.namespace_selector.nothing and self.namespace_selector.matches(labels_of(group.namespace)))
@@ -47,7 +48,7 @@ NO_TERMS = PodTerms()
 
 
 class PodGroup:
-    """What other Pods can see of a Pod. Equal groups count as one."""
+    """The properties of a Pod that affect the scheduling of other Pods. Groups compare by value."""
 
     __slots__ = ("_hash", "_is_selected", "_key", "_last_selector", "labels", "namespace", "terminating", "terms")
 
@@ -60,18 +61,18 @@ class PodGroup:
         self.terms = terms
         self._key = (namespace, tuple(sorted(labels.items())), terminating, signature)
         self._hash = hash(self._key)
-        self._last_selector: Selector | None = None  # The last selector that was asked about, and the answer.
+        self._last_selector: Selector | None = None  # Caches the last selector and its result.
         self._is_selected = False
 
     def is_selected_by(self, selector: Selector) -> bool:
-        """Whether the labels match. One Pod after another of a set asks about the same selector."""
+        """Whether the selector matches. The result is cached, because the replicas of a workload share a selector."""
         if self._last_selector is not selector:
             self._is_selected = selector.matches(self.labels)
             self._last_selector = selector
         return self._is_selected
 
     def renewed(self, labels: dict[str, str], terminating: bool) -> PodGroup:
-        """The group of the same Pod with other metadata."""
+        """The group of the same Pod after a change of its metadata."""
         return PodGroup(self.namespace, labels, terminating, self.terms, self._key[3])
 
     def is_bound_form_of(self, other: PodGroup) -> bool:
@@ -87,7 +88,7 @@ class PodGroup:
 
 
 def compile_terms(affinity: Affinity, namespace: str) -> PodTerms:
-    """The terms of a Pod in `namespace`, which is meant where a term names none."""
+    """Compiles a Pod's affinity terms. A term without namespaces applies to the Pod's own `namespace`."""
     pod_affinity = affinity.pod_affinity or PodAffinity()
     anti_affinity = affinity.pod_anti_affinity or PodAntiAffinity()
 

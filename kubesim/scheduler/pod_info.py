@@ -1,9 +1,10 @@
-"""A Pod as the scheduler sees it, and its shape: what Pods made from one template have in common.
+"""The scheduler's view of a Pod (`PodInfo`), its shape, and its resource requests.
 
-Everything that costs work (adding up requests, compiling affinities) is done once per shape. The shape's
-signature is the encoded part of the spec that placement depends on, so it needs no trust in owner references
-or hashes: two Pods of one signature are placed alike. Names, volumes and environment are not in it.
-Upstream computes `framework.PodInfo` for every Pod, and since v1.35 signs Pods for the same purpose.
+A shape is what the Pods of one template have in common. Expensive work, such as summing requests and compiling
+affinity, is done once per shape. Shapes are identified by a signature, the encoded fields of the spec that affect
+scheduling, and not by owner references or template hashes. Names, volumes and environment variables are not part of it.
+
+Upstream computes `framework.PodInfo` for every Pod, and has had Pod signatures for a similar purpose since v1.35.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ _encode = msgspec.json.Encoder().encode
 
 
 class PodShape:
-    """What the plugins need to know of all Pods of one signature. `memo` is theirs, by plugin name."""
+    """Data shared by all Pods with the same signature. Plugins cache their own data in `memo`, by plugin name."""
 
     __slots__ = (
         "affinity_signature",
@@ -81,7 +82,7 @@ class PodInfo:
         self._group: PodGroup | None = None
 
     def renewed(self, stored: Stored) -> PodInfo:
-        """A later revision with the same spec. The whole object is read only when a plugin asks for more."""
+        """The PodInfo of a later revision with the same spec. The Pod is decoded only if a plugin needs it."""
         renewed = PodInfo(stored, None, self.shape, self.priority)
         if self._group is not None:
             metadata = stored.object["metadata"]
@@ -93,7 +94,7 @@ class PodInfo:
 
     @property
     def pod(self) -> Pod:
-        """The Pod, read at the first call."""
+        """The typed Pod, decoded on first use."""
         pod = self._pod
         if pod is None:
             pod = self._pod = self.stored.view(Pod)
@@ -101,7 +102,7 @@ class PodInfo:
 
     @property
     def nominated_node_name(self) -> str:
-        """`status.nominatedNodeName`: where it waits for its victims to end."""
+        """The Pod's `status.nominatedNodeName`: the node on which it preempted other Pods, or ""."""
         status = self.stored.object.get("status")
         if not status:
             return ""
@@ -111,7 +112,7 @@ class PodInfo:
 
     @property
     def group(self) -> PodGroup:
-        """The group that the Pod is counted in, made at the first call."""
+        """The Pod's group, computed on first use."""
         group = self._group
         if group is None:
             group = self._group = group_of(self.pod, self.shape)
@@ -122,7 +123,7 @@ class PodInfo:
 
 
 def group_of(pod: Pod, shape: PodShape) -> PodGroup:
-    """The group of a Pod; its terms are made once per shape and namespace."""
+    """Computes a Pod's group. Its affinity terms are compiled once per shape and namespace."""
     metadata = pod.metadata
     affinity = shape.spec.affinity
     terms = NO_TERMS
@@ -137,13 +138,13 @@ def group_of(pod: Pod, shape: PodShape) -> PodGroup:
 
 
 class PodShapes:
-    """Makes `PodInfo`s, with one `PodShape` for all Pods of a signature. The oldest shapes are forgotten."""
+    """Creates `PodInfo`s that share one `PodShape` per signature. The oldest shapes are evicted."""
 
     def __init__(self) -> None:
         self._shapes: dict[bytes, PodShape] = {}
 
     def pod_info(self, stored: Stored, previous: PodInfo | None = None) -> PodInfo:
-        """The Pod with its shape; `previous`, an older revision of it, saves work while the spec is the same."""
+        """Creates a PodInfo. `previous` is an older revision of the Pod, which is reused if the spec is unchanged."""
         if previous is not None and has_same_spec(previous.stored, stored):
             return previous.renewed(stored)
         pod = stored.view(Pod)
@@ -161,7 +162,7 @@ class PodShapes:
 
 
 def pod_signature(spec: PodSpec) -> bytes:
-    """The part of the spec that decides where a Pod can and would like to run, as bytes."""
+    """Encodes the fields of the spec that affect filtering and scoring."""
     return _encode(
         (
             [_container_part(container) for container in spec.containers],
@@ -179,7 +180,7 @@ def pod_signature(spec: PodSpec) -> bytes:
 
 
 def profile_of(pod: Pod) -> str:
-    """The scheduler that the Pod asks for; the apiserver fills in the default."""
+    """The Pod's scheduler name, which selects its profile."""
     return pod.spec.scheduler_name or DEFAULT_SCHEDULER_NAME
 
 
@@ -188,13 +189,13 @@ def _container_part(container: Container) -> tuple[object, ...]:
 
 
 def has_same_spec(old: Stored, new: Stored) -> bool:
-    """Whether two revisions want the same. Generations count changes of the spec; one without is not known to."""
+    """Whether two revisions have the same spec, judged by `metadata.generation`. False if that is unset."""
     generation = new.object["metadata"].get("generation", 0)
     return bool(generation) and generation == old.object["metadata"].get("generation") and old.uid == new.uid
 
 
 def _host_ports(spec: PodSpec) -> tuple[HostPort, ...]:
-    """The ports that the Pod takes on its node: of containers and sidecars, as upstream counts them."""
+    """The host ports of the Pod's containers and sidecars."""
     sidecars = [container for container in spec.init_containers if container.restart_policy == "Always"]
     return tuple(
         (port.host_ip or ANY_IP, port.protocol or "TCP", port.host_port)
@@ -204,12 +205,8 @@ def _host_ports(spec: PodSpec) -> tuple[HostPort, ...]:
     )
 
 
-# -- resources -----------------------------------------------------------------------------------------
-# How much a Pod asks for, and how much a node has, as the scheduler counts it.
-#
-# "Scalar" is upstream's word for what is neither cpu, memory nor ephemeral-storage: extended resources and huge pages.
-# For scoring, a container that says nothing counts as 100m and 200Mi ("non-zero").
-# Upstream: pkg/scheduler/framework/types.go. What a Pod asks for is in `kubesim.api.scheduling`.
+# Resource requests. The shared arithmetic is in `kubesim.api.scheduling`, and is re-exported for the plugins. Upstream:
+# pkg/scheduler/framework/types.go.
 
 __all__ = [
     "CPU", "DEFAULT_REQUESTS", "EPHEMERAL_STORAGE", "HUGE_PAGES", "MEMORY", "NATIVE", "PODS_RESOURCE", "Amounts",
@@ -220,17 +217,17 @@ EPHEMERAL_STORAGE = "ephemeral-storage"
 PODS_RESOURCE = "pods"
 NATIVE = (CPU, MEMORY, EPHEMERAL_STORAGE)
 
-DEFAULT_REQUESTS = {CPU: 100, MEMORY: 200 * 1024 * 1024}  # What a silent container counts as when scoring.
+DEFAULT_REQUESTS = {CPU: 100, MEMORY: 200 * 1024 * 1024}  # For scoring containers without requests.
 
 
 def non_zero_pod_requests(spec: PodSpec) -> Amounts:
-    """What the Pod asks for, where containers that ask for no cpu or memory count with upstream's defaults."""
+    """The Pod's requests for scoring, in which missing CPU and memory requests count as 100m and 200Mi."""
     requests = pod_level_requests(spec)
     return pod_requests(spec, {name: default for name, default in DEFAULT_REQUESTS.items() if not requests.get(name)})
 
 
 def subtract(total: Amounts, less: Mapping[str, int]) -> None:
-    """total -= less; resources that are used up disappear."""
+    """Subtracts `less` from `total` in place, and removes the resources that reach zero."""
     for name, quantity in less.items():
         rest = total.get(name, 0) - quantity
         if rest:

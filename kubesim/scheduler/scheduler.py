@@ -1,8 +1,9 @@
-"""kube-scheduler: gives every Pod without a node one.
+"""The scheduler process: connects informers, cache, queue and plugins, and runs the scheduling loop.
 
-It is a client like any other: it watches Pods and Nodes, decides, and posts Bindings. Of several schedulers
-only the one that holds the lease kube-system/kube-scheduler decides; the others keep their caches warm.
-Upstream: cmd/kube-scheduler, pkg/scheduler/scheduler.go.
+With several replicas, only the holder of the Lease kube-system/kube-scheduler schedules Pods. The others keep their
+caches up to date, so that they can take over quickly.
+
+Upstream: cmd/kube-scheduler and pkg/scheduler/scheduler.go.
 """
 
 from __future__ import annotations
@@ -52,13 +53,14 @@ if TYPE_CHECKING:
     from kubesim.scheduler.explain import Explanation
 
 NAME = "kube-scheduler"
-# A Pod that finds no node takes longer: victims are looked for. So news that is under way is there for the next one.
+# After a failed attempt, yield three times, so that pending informer events reach the cache before the next Pod. A real
+# scheduler spends that time on preemption.
 YIELDS_AFTER_FAILURE = 3
 NOT_TERMINAL = "status.phase!=Succeeded,status.phase!=Failed"
 
 
 class Scheduler:
-    """One scheduler process. `cache`, `queue` and `algorithm` may be looked at, for tests and explanations."""
+    """One scheduler process. `cache`, `queue` and `algorithm` are public for tests and explanations."""
 
     def __init__(self, sim: Simulation, client: Client, *, config: SchedulerConfiguration | None = None) -> None:
         self.config = config or SchedulerConfiguration()
@@ -138,9 +140,9 @@ class Scheduler:
             await elector.run(self._lead)
 
     def explain(self, key: str) -> Explanation | None:
-        """The table for the Pod "namespace/name" as of now; None if it is unknown, ended or another scheduler's.
+        """Explains where the Pod "namespace/name" would be scheduled now. An assigned Pod is treated as unassigned.
 
-        A Pod that has its node is explained as if it had none.
+        Returns None if the Pod is unknown, is terminal or belongs to another scheduler.
         """
         stored = self._pods().get(key)
         if stored is None:
@@ -162,7 +164,7 @@ class Scheduler:
         return self.informers.of(PODS, field_selector=NOT_TERMINAL)
 
     async def _lead(self) -> None:
-        """Schedules one Pod after another while this process leads."""
+        """The scheduling loop, which runs while this process is the leader."""
         self._recover()
         async with Tasks("scheduler") as tasks:
             writes = ApiDispatcher(tasks, self.config.parallel_writes)
@@ -207,10 +209,10 @@ class Scheduler:
                     cycle.schedule_one(queued)
                 was_assumed = bool(self.cache.node_of(queued.info.uid))
                 for _ in range(1 if was_assumed else YIELDS_AFTER_FAILURE):
-                    await asyncio.sleep(0)  # Lets informers and writers go on between two Pods.
+                    await asyncio.sleep(0)  # Lets informers and API writes run between two Pods.
 
     def _recover(self) -> None:
-        """Leading anew after the lease was lost: what was under way then is decided afresh."""
+        """Requeues the Pods that were assumed or in flight when this process last lost the lease."""
         for stored in self._pods().list():
             uid = stored.uid or stored.key
             queued = self.queue.get(uid)

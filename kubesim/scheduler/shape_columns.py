@@ -28,14 +28,14 @@ from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 from kubesim.scheduler.wide_columns import Layer
 
-STALE_MAX = 32  # So many nodes without a verdict are kept in mind one by one.
-# Verdicts; from 2 on they are indices of `statuses`.
+STALE_MAX = 32  # Up to this many stale nodes are tracked individually.
+# A verdict is a node's cached Filter result. Values from 2 are indices into `_statuses`.
 UNKNOWN = 0
 FEASIBLE = 1
 
 
 class WideView:
-    """Verdicts and scores of the plugins that look beyond one node, for one Pod."""
+    """The Filter results and scores of the wide plugins for one Pod."""
 
     def __init__(self, layers: Sequence[Layer], scores: Callable[[Places], Integers] | None) -> None:
         self.layers = layers
@@ -49,7 +49,7 @@ NOTHING_WIDE = WideView((), None)
 
 
 class ShapeColumns:
-    """Verdicts and raw scores for one shape by the `node_local` plugins, filled in as the search needs them."""
+    """The verdicts and raw scores of the `node_local` plugins for one Pod shape, computed on demand."""
 
     def __init__(self, framework: Framework, snapshot: Snapshot, pod: PodInfo) -> None:
         self._framework = framework
@@ -65,8 +65,8 @@ class ShapeColumns:
         self._dependent = [one for one in framework.plugins if type(one).depends_on is not Plugin.depends_on]
         count = len(snapshot)
         self._verdicts: npt.NDArray[np.int16] = np.zeros(count, np.int16)
-        self._possible: Places | None = None  # Nodes that are not known to be infeasible; None: to be looked up.
-        self._stale: dict[int, None] | None = None  # Nodes without a verdict; None: many.
+        self._possible: Places | None = None  # Nodes not known to be infeasible. None: must be recomputed.
+        self._stale: dict[int, None] | None = None  # Nodes without a verdict. None: too many to track.
         self._as_is: Integers = np.zeros(count, np.int64)  # Weighted sum of the plugins that need no scaling.
         self._raw: dict[str, Integers] = {plugin.name: np.zeros(count, np.int64) for plugin, _ in self._scaled}
         self._has_scores: set[str] = set()  # Plugins that ever gave a raw score other than 0.
@@ -74,15 +74,13 @@ class ShapeColumns:
         self._numbers: dict[Status, int] = {}
         self._position = snapshot.changes.position
         self._tokens = self._read_tokens()
-        self._rejected_by_nomination: dict[
-            int, None
-        ] = {}  # Nodes that are rejected because of Pods that are promised them.
-        self._nominations_position = -1  # How much of the log of promises is counted in,
-        self._nominations_priority = 0  # for Pods of which priority,
-        self._own_nomination = ""  # but for the last Pod's own.
+        self._rejected_by_nomination: dict[int, None] = {}  # By node index.
+        self._nominations_position = -1  # The position in the nominator's log that is applied.
+        self._nominations_priority = 0  # The Pod priority for which it is applied.
+        self._own_nomination = ""  # The previous Pod's own nominated node, which was excluded.
 
     def evaluate(self, pod: PodInfo, start: int, wanted: int, wide: WideView) -> Evaluation:
-        """The first `wanted` feasible nodes from `start` on, with their totals."""
+        """Finds the first `wanted` feasible nodes from index `start`, with their total scores."""
         changed = self._invalidate_changed()
         if len(self._framework.nominator) or self._rejected_by_nomination:
             self._apply_nominations(pod, changed)
@@ -107,7 +105,7 @@ class ShapeColumns:
         return ColumnEvaluation(feasible, totals, reached, diagnose, rejections)  # type: ignore[arg-type]
 
     def _with_layers(self, pod: PodInfo, wide: WideView, start: int, reached: int) -> npt.NDArray[np.int16]:
-        """The verdicts of all plugins. Nodes that were passed over for a wide reason may have a local one first."""
+        """The verdicts of all plugins. A node that a wide plugin rejected may have an earlier local rejection."""
         if wide.rejected is None:
             return self._verdicts
         count = len(self._verdicts)
@@ -120,12 +118,12 @@ class ShapeColumns:
         return verdicts
 
     def _invalidate_changed(self) -> Iterable[int] | None:
-        """Verdicts of nodes that changed since the last look are unknown again; which, None: all."""
+        """Resets the verdicts of the nodes that changed. Returns their indices, or None if all were reset."""
         snapshot = self._snapshot
         changed = snapshot.changes.since(self._position)
         self._position = snapshot.changes.position
         tokens = self._read_tokens()
-        # The log of changes no longer reaches back to our last look, or something changed that concerns all nodes.
+        # Either the change log was truncated, or a change affects all nodes.
         if changed is None or tokens != self._tokens:
             self._tokens = tokens
             self._verdicts[:] = UNKNOWN
@@ -136,7 +134,7 @@ class ShapeColumns:
         return changed
 
     def _set_verdict(self, index: int, verdict: int) -> None:
-        """Keeps what is known of all verdicts together up to date."""
+        """Sets one verdict, and keeps `_possible` and `_stale` consistent."""
         # The usual step, FEASIBLE → UNKNOWN → FEASIBLE after a placement, leaves `_possible` as it is.
         if bool(self._verdicts[index] > FEASIBLE) != (verdict > FEASIBLE):
             self._possible = None
@@ -150,15 +148,15 @@ class ShapeColumns:
                 self._stale = None
 
     def _apply_nominations(self, pod: PodInfo, changed: Iterable[int] | None) -> None:
-        """Verdicts of nodes that are promised to Pods that go first; only what changed since the last Pod."""
+        """Updates the verdicts of nodes with competing nominated Pods, as far as they changed since the last Pod."""
         nominator = self._framework.nominator
         snapshot = self._snapshot
         names = nominator.changes.since(self._nominations_position) if self._nominations_position >= 0 else None
-        self._nominations_position = -1  # Should a plugin fail on the way, all is counted anew.
+        self._nominations_position = -1  # Forces a full update next time if a plugin fails below.
         own = nominator.node_of(pod.uid)
         before = self._own_nomination
         self._own_nomination = own
-        # Only Pods of equal or higher priority are rivals, so another priority changes what counts on every node.
+        # Only nominated Pods of equal or higher priority compete, so a different priority affects every node.
         if names is None or changed is None or pod.priority != self._nominations_priority:
             self._nominations_priority = pod.priority
             wanted = {**self._rejected_by_nomination, **self._indices(nominator.by_node)}
@@ -197,10 +195,10 @@ class ShapeColumns:
         return tokens
 
     def _search(self, pod: PodInfo, start: int, wanted: int, rejected: Mask | None) -> tuple[Places, int]:
-        """(the feasible nodes in the order of the search, how many nodes were looked at)."""
+        """Returns the feasible nodes in search order, and the number of nodes that the search covered."""
         count = len(self._verdicts)
-        # Hopeful: nodes without a verdict count as feasible, and only those among the first `wanted` are asked. Each
-        # that says no lets the next turn reach further. So no node is asked that upstream's search would not reach.
+        # Optimistically treat nodes without a verdict as feasible, and evaluate only those among the first `wanted`.
+        # Each rejection extends the next iteration. This evaluates no node that upstream's search would not reach.
         while True:
             possible = self._possible
             if possible is None:
@@ -209,7 +207,7 @@ class ShapeColumns:
                 possible = possible[~rejected[possible]]
             first = int(possible.searchsorted(start))
             found = possible[first : first + wanted]
-            if len(found) < wanted and first:  # The search goes round.
+            if len(found) < wanted and first:  # The search wraps around.
                 found = np.concatenate((found, possible[: min(first, wanted - len(found))]))
             reached = (int(found[-1]) - start) % count + 1 if len(found) == wanted else count
             unknown = self._unknown_among(found, start, reached, rejected)
@@ -219,7 +217,7 @@ class ShapeColumns:
                 self._evaluate_node(pod, index)
 
     def _unknown_among(self, found: Places, start: int, reached: int, rejected: Mask | None) -> Sequence[int]:
-        """Those without a verdict, in the order of the search."""
+        """The nodes in `found` without a verdict, in search order."""
         count = len(self._verdicts)
         if self._stale is None:
             unknown: list[int] = found[self._verdicts[found] == UNKNOWN].tolist()
@@ -232,7 +230,7 @@ class ShapeColumns:
         return unknown if rejected is None else [index for index in unknown if not rejected[index]]
 
     def _evaluate_node(self, pod: PodInfo, index: int) -> None:
-        """Fills in verdict and raw scores of one node."""
+        """Computes the verdict and raw scores of one node."""
         node = self._snapshot.nodes[index]
         state = self._state
         status = self._framework.run_filter_plugins(state, pod, node)
@@ -264,8 +262,8 @@ class ShapeColumns:
         return number
 
     def _totals(self, pod: PodInfo, feasible: npt.NDArray[np.intp]) -> Integers:
-        # Scores are scaled by the highest among this Pod's feasible nodes, so only raw ones can be kept. Indexing by an
-        # array copies: `+=` leaves the column alone.
+        # Normalization depends on this Pod's feasible nodes, so only raw scores can be cached. Indexing with an array
+        # makes a copy, so `+=` does not modify the column.
         totals: Integers = self._as_is[feasible]
         for plugin, weight in self._scaled:
             if plugin.scale is Scale.OWN:
@@ -273,7 +271,7 @@ class ShapeColumns:
                 totals += weight * np.array(normalized_scores(plugin, self._state, pod, scores), np.int64)
             elif plugin.name in self._has_scores:
                 totals += weight * _by_maximum(self._raw[plugin.name][feasible], plugin.scale)
-            elif plugin.scale is Scale.BY_MAXIMUM_REVERSED:  # All are 0, as without taints: each node is the best.
+            elif plugin.scale is Scale.BY_MAXIMUM_REVERSED:  # All raw scores are 0, so every node gets 100.
                 totals += weight * NODE_SCORE_MAX
         return totals
 
@@ -295,7 +293,7 @@ class ShapeColumns:
 
 
 def _by_maximum(raw: Integers, scale: Scale) -> Integers | int:
-    """The array form of `normalize_by_maximum`."""
+    """The numpy version of `normalize_by_maximum`."""
     highest = int(raw.max())
     if highest == 0:
         return NODE_SCORE_MAX if scale is Scale.BY_MAXIMUM_REVERSED else 0
@@ -306,21 +304,21 @@ def _by_maximum(raw: Integers, scale: Scale) -> Integers | int:
 class ColumnEvaluation(Evaluation):
     """An evaluation whose totals are an array."""
 
-    ties: Sequence[int] | None = None  # What `best` found.
+    ties: Sequence[int] | None = None  # The cached result of `best`.
 
     def ranking(self, limit: int) -> Sequence[tuple[int, int]]:
-        """As in the readable form, without sorting all of it."""
+        """Like `Evaluation.ranking`, but avoids a full sort."""
         feasible: Any = self.feasible
         totals: Any = self.totals
         count = len(totals)
         if not count:
             return []  # One feasible node is not scored.
         places: Any = self.best()
-        if len(places) >= limit:  # The usual case: many nodes are alike.
+        if len(places) >= limit:  # The usual case: many nodes tie.
             places = places[:limit]
         else:
             ranks = totals * count
-            ranks -= np.arange(count)  # All different now: of equals the earlier is the higher.
+            ranks -= np.arange(count)  # Makes the ranks unique: among ties, the earlier node ranks higher.
             if count > limit:
                 ranks.partition(count - limit)
                 ranks = ranks[count - limit :]
@@ -329,7 +327,7 @@ class ColumnEvaluation(Evaluation):
         return list(zip(feasible[places].tolist(), totals[places].tolist(), strict=True))
 
     def best(self) -> Sequence[int]:
-        """As in the readable form."""
+        """Like `Evaluation.best`, with array operations."""
         if self.ties is None:
             totals: Any = self.totals
             ties: list[int] = (totals == totals[totals.argmax()]).nonzero()[0].tolist()

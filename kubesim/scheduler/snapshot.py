@@ -1,8 +1,9 @@
-"""The nodes as one scheduling cycle sees them, in the order in which they are visited.
+"""The snapshot of the nodes that a scheduling cycle reads, in search order.
 
-A cycle is synchronous: nothing changes while it looks. So the snapshot shares its `NodeInfo`s with the cache
-instead of copying them, and a new snapshot costs only as much as changed since the last one. What changed is
-logged for `kubesim.scheduler.columns` and `kubesim.scheduler.wide_columns`, which keep something per node.
+A cycle is synchronous, so nothing changes while it runs. The snapshot therefore shares its `NodeInfo`s with the cache
+instead of copying them, and an update costs only as much as has changed. Changes are logged for the per-node caches of
+the fast path.
+
 Upstream: pkg/scheduler/backend/cache/snapshot.go and node_tree.go.
 """
 
@@ -19,18 +20,18 @@ CHANGES_MIN = 1024
 
 
 class Snapshot:
-    """`layout` grows when nodes come or go, so that an index means another node."""
+    """The list of nodes. `layout` is incremented whenever the list is rebuilt, which invalidates node indices."""
 
     def __init__(self, nodes: Iterable[NodeInfo] = ()) -> None:
         self.nodes: list[NodeInfo] = []
         self.index: dict[str, int] = {}
         self.layout = 0
-        self.nodes_version = 0  # Grows when the object of a node changes.
-        self.changes = ChangeLog[int](CHANGES_MIN)  # Indices of nodes that changed,
-        self.group_changes = ChangeLog[int](CHANGES_MIN)  # and of those whose groups of Pods did.
+        self.nodes_version = 0  # Incremented when a Node object changes.
+        self.changes = ChangeLog[int](CHANGES_MIN)  # Indices of nodes that changed.
+        self.group_changes = ChangeLog[int](CHANGES_MIN)  # The same, plus nodes where only Pod groups changed.
         self.image_nodes: dict[str, int] = {}  # Image name → how many nodes have it.
         self.images_version = 0
-        self.affine: dict[int, None] = {}  # Indices of nodes with Pods that have affinity to other Pods.
+        self.affine: dict[int, None] = {}  # Indices of the nodes that have Pods with affinity terms.
         self.rebuild(nodes)
 
     def __len__(self) -> int:
@@ -42,11 +43,11 @@ class Snapshot:
         return None if index is None else self.nodes[index]
 
     def affine_nodes(self) -> Iterable[NodeInfo]:
-        """The nodes with Pods that have affinity to other Pods."""
+        """The nodes that have Pods with inter-Pod affinity or anti-affinity."""
         return [self.nodes[index] for index in self.affine]
 
     def rebuild(self, nodes: Iterable[NodeInfo]) -> None:
-        """Nodes came or went."""
+        """Rebuilds the list after nodes were added, removed or relabelled."""
         self.nodes = interleave_zones(nodes)
         self.index = {node.name: number for number, node in enumerate(self.nodes)}
         self.layout += 1
@@ -57,7 +58,7 @@ class Snapshot:
         self.count_images()
 
     def touch(self, changed: Mapping[str, bool]) -> None:
-        """These nodes changed, but are still there; False: only in the groups of their Pods."""
+        """Logs changes of existing nodes. The value is False if only the node's Pod groups changed."""
         for name, affects_node in changed.items():
             index = self.index.get(name)
             if index is None:
@@ -71,7 +72,7 @@ class Snapshot:
                 self.affine.pop(index, None)
 
     def count_images(self) -> None:
-        """Some node's images changed: counts anew how widely each is spread."""
+        """Recounts how many nodes have each image."""
         spread: dict[str, int] = {}
         for node in self.nodes:
             for name in node.images:

@@ -1,7 +1,7 @@
-"""The quick forms of plugins that look beyond one node: verdicts and scores of all nodes at once.
+"""The fast path of the wide plugins, whose result for a node depends on other nodes.
 
-Each computes what its plugin's readable form does, from the columns of a `NodeTable`; a test holds the
-two against each other. Arithmetic with fractions keeps the order of the readable form, so that rounding is the same.
+Each class computes the same results as its plugin, for all nodes at once, from the columns of a `NodeTable`. Tests
+compare the two. Floating-point operations keep the plugin's order, so that rounding is identical.
 """
 
 from __future__ import annotations
@@ -30,22 +30,20 @@ from kubesim.scheduler.plugins.taints import find_matching_untolerated_taint, is
 from kubesim.scheduler.pod_group import NO_TERMS, AffinityTerm, PodTerms
 from kubesim.scheduler.pod_info import PodInfo
 
-# -- wide columns --------------------------------------------------------------------------------------
-
-Layer = tuple[Mask, Status]  # Nodes that are rejected, and with what words.
+Layer = tuple[Mask, Status]  # The rejected nodes, and their status.
 
 
 class WideColumns(Protocol):
-    """The quick form of one plugin."""
+    """The fast path of one wide plugin."""
 
     def applies_to(self, pod: PodInfo, table: NodeTable) -> bool:
         """Whether the plugin may affect this Pod; checked before the table is brought up to date."""
 
     def has_hard_constraints(self, pod: PodInfo) -> bool:
-        """Whether other Pods could rule a node out by more than the resources that they take."""
+        """Whether other Pods can make this plugin reject a node."""
 
     def layers(self, pod: PodInfo, table: NodeTable) -> list[Layer]:
-        """Rejections; of several for one node the first counts."""
+        """The rejections in plugin order. The first one that covers a node applies."""
 
     def scores(self, pod: PodInfo, table: NodeTable, feasible: Places) -> Integers | None:
         """The normalised scores of the feasible nodes; None when the plugin skips this Pod."""
@@ -62,11 +60,11 @@ class AffinityColumns:
         return bool(table.snapshot.affine) or pod.group.terms != NO_TERMS
 
     def has_hard_constraints(self, pod: PodInfo) -> bool:
-        """The Pod has requirements."""
+        """Whether the Pod has required affinity or anti-affinity."""
         return bool(pod.group.terms.required or pod.group.terms.anti_required)
 
     def layers(self, pod: PodInfo, table: NodeTable) -> list[Layer]:
-        """The Pod's requirements, then those of Pods that are there."""
+        """The rejections by the incoming Pod's required terms, then by the anti-affinity of existing Pods."""
         terms = pod.group.terms
         layers = []
         if terms.required:
@@ -79,7 +77,7 @@ class AffinityColumns:
         return layers
 
     def scores(self, pod: PodInfo, table: NodeTable, feasible: Places) -> Integers | None:
-        """The points of all domains that a node is in, scaled."""
+        """The normalized sum of the scores of each node's domains."""
         if self._plugin.can_skip_scoring(pod):
             return None
         points: dict[str, Integers] = {}
@@ -119,7 +117,7 @@ class AffinityColumns:
         return has_keys & is_near
 
     def _in_occupied_domain(self, table: NodeTable, pairs: Sequence[tuple[AffinityTerm, Counts]]) -> Mask:
-        """The nodes in a domain that has some of these Pods."""
+        """The nodes whose domain contains any of these Pods."""
         near = np.zeros(len(table), np.bool_)
         for term, counts in pairs:
             domains = table.domains(term.topology_key)
@@ -127,7 +125,7 @@ class AffinityColumns:
         return near
 
     def _matching_pods(self, table: NodeTable, terms: tuple[AffinityTerm, ...]) -> Counts:
-        """The Pods that all of these terms mean."""
+        """Per-node counts of the Pods that match all of these terms."""
         labels_of = self._plugin.namespace_labels
         revision = self._plugin.namespaces_revision
         return table.sum_where(
@@ -135,11 +133,11 @@ class AffinityColumns:
         )
 
     def _pods_with_terms(self, table: NodeTable, terms: PodTerms) -> Counts:
-        """The Pods that have these terms."""
+        """Per-node counts of the Pods that have these terms."""
         return table.sum_where(terms, lambda group: group.terms == terms)
 
     def _existing_anti_affinity(self, pod: PodInfo, table: NodeTable) -> list[tuple[AffinityTerm, Counts]]:
-        """The required anti-affinity of Pods that are there, as far as it means the new one."""
+        """The required anti-affinity terms of existing Pods that match the incoming Pod, with per-node counts."""
         labels_of = self._plugin.namespace_labels
         new = pod.group
         found = self._memoize(
@@ -152,7 +150,7 @@ class AffinityColumns:
         return [(term, self._pods_with_terms(table, terms)) for term, terms in found]
 
     def _preferred_terms(self, pod: PodInfo, table: NodeTable) -> list[tuple[AffinityTerm, int, Counts]]:
-        """Terms with their points, and the Pods that give them: the new one's terms, then those that mean it."""
+        """The scoring terms with weights and per-node counts: the incoming Pod's, then those that match it."""
         labels_of = self._plugin.namespace_labels
         weighted_terms = self._plugin.weighted_terms
         new = pod.group
@@ -173,7 +171,7 @@ class AffinityColumns:
         return own + [(term, weight, self._pods_with_terms(table, terms)) for term, weight, terms in theirs]
 
     def _memoize(self, table: NodeTable, key: tuple[str, object], make: Callable[[], T]) -> T:
-        """Caches which terms mean a group until terms come or go, or labels of namespaces change."""
+        """Caches a result until the set of terms or a namespace changes."""
         return table.memoize(key, (table.version, self._plugin.namespaces_revision), make)
 
 
@@ -184,15 +182,15 @@ class SpreadColumns:
         self._plugin = plugin
 
     def applies_to(self, pod: PodInfo, table: NodeTable) -> bool:  # noqa: ARG002 (one signature for all)
-        """The Pod has constraints, be it the system's."""
+        """Whether the Pod has any constraints, including default ones."""
         return bool(self._plugin.hard_constraints(pod) or self._plugin.soft_constraints(pod))
 
     def has_hard_constraints(self, pod: PodInfo) -> bool:
-        """The Pod has hard constraints."""
+        """Whether the Pod has DoNotSchedule constraints."""
         return bool(self._plugin.hard_constraints(pod))
 
     def layers(self, pod: PodInfo, table: NodeTable) -> list[Layer]:
-        """Two layers for each hard constraint: no such label, and too many Pods already."""
+        """Two rejections for each hard constraint: a missing topology key, and too much skew."""
         constraints = self._plugin.hard_constraints(pod)
         layers = []
         for constraint in constraints:
@@ -207,11 +205,11 @@ class SpreadColumns:
         return layers
 
     def scores(self, pod: PodInfo, table: NodeTable, feasible: Places) -> Integers | None:
-        """The weighted number of Pods in a node's domains, scaled so that the fewest are best."""
+        """The weighted number of matching Pods in each node's domains, normalized so that fewer is better."""
         constraints = self._plugin.soft_constraints(pod)
         if not constraints:
             return None
-        # Only the feasible nodes are looked at, a tenth of a large cluster, unless domains have to be added up.
+        # Work on the feasible nodes only (about 10% of a large cluster), except where domains must be summed.
         has_keys = self._with_all_keys(table, constraints if self._plugin.needs_all_keys(pod) else ())
         is_scored = has_keys[feasible]
         scored = feasible[is_scored]
@@ -234,14 +232,14 @@ class SpreadColumns:
         raw = (whole + (total - whole >= 0.5)).astype(np.int64)
         scores = np.zeros(len(feasible), np.int64)
         if len(raw):
-            # Quicker than max and min.
+            # argmax and argmin are faster than max and min.
             highest = int(raw[raw.argmax()])
             lowest = int(raw[raw.argmin()])
             scores[is_scored] = NODE_SCORE_MAX * (highest + lowest - raw) // highest if highest else NODE_SCORE_MAX
         return scores
 
     def _counts(self, pod: PodInfo, table: NodeTable, constraint: Constraint) -> Counts:
-        """The Pods that count, by node."""
+        """Per-node counts of the Pods that match the constraint."""
         if not constraint.selector.requirements:
             return np.zeros(len(table), np.int32)
         namespace = pod.namespace
@@ -254,7 +252,7 @@ class SpreadColumns:
         return mask
 
     def _included_nodes(self, pod: PodInfo, table: NodeTable, constraint: Constraint, mask: Mask) -> Mask:
-        """Which of the nodes in `mask` the Pod's policies want to be counted."""
+        """The nodes in `mask` that are eligible under `nodeAffinityPolicy` and `nodeTaintsPolicy`."""
         wanted = compiled_affinity(pod)
         if constraint.honors_affinity and (wanted.selector or wanted.required is not None):
             mask = mask & table.where(("affinity", pod.shape.signature), wanted.matches)
@@ -269,7 +267,7 @@ class SpreadColumns:
 
 
 def columns_of(plugin: Plugin) -> WideColumns | None:
-    """The quick form of a plugin that is not `node_local`; without one no Pod can be scheduled by columns."""
+    """The fast path of a wide plugin, or None if it has none, in which case its profile uses the normal path."""
     if isinstance(plugin, affinity.InterPodAffinity):
         return AffinityColumns(plugin)
     return SpreadColumns(plugin) if isinstance(plugin, spread.PodTopologySpread) else None

@@ -12,7 +12,7 @@ from kubesim.api.scheduling import pod_requests
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, PodSpec
 from kubesim.kubelet import NodeConfig
-from kubesim.kubelet.allocation import Admission
+from kubesim.kubelet.admission import Admission
 from kubesim.kubelet.pod_state import PodState, new_pod_state
 from kubesim.sim import Simulation
 
@@ -129,7 +129,7 @@ def test_the_kubelet_asks_labels_and_taints_again(labels: Any, taint: Any, spec:
     """Teaches: spec.nodeName bypasses node selectors and taints of the scheduler, but NoExecute drives away."""
     admission = Admission(NODE)
     node = {"metadata": {"name": "node-1", "labels": labels}, "spec": {"taints": [taint] if taint else []}}
-    admission.see(msgspec.convert(node, Node))
+    admission.set_node(msgspec.convert(node, Node))
     refused = admission.admit(pod_of(spec))
     assert (refused[0] if refused else "") == reason
     if refused:

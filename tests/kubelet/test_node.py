@@ -9,7 +9,7 @@ from typing import Any
 from kubesim.api.errors import ServiceUnavailableError
 from kubesim.api.resources import LEASES, NODES
 from kubesim.kubelet import HOLLOW, NodeConfig
-from kubesim.kubelet.node_status import node_images, node_patch, status_differs
+from kubesim.kubelet.node_setters import node_images, node_patch, node_status_has_changed
 from kubesim.runtime.cri import Image
 from kubesim.runtime.layers import library_manifest
 from kubesim.sim import Simulation
@@ -217,8 +217,10 @@ def test_heartbeats_alone_are_no_change() -> None:
     """Teaches: lastHeartbeatTime moves with every report, which must not cause one."""
     old = {"conditions": [{"type": "Ready", "status": "True", "lastHeartbeatTime": "a"}], "images": []}
     new = {"conditions": [{"type": "Ready", "status": "True", "lastHeartbeatTime": "b"}]}
-    assert not status_differs(old, new)
-    assert status_differs(old, {"conditions": [{"type": "Ready", "status": "False", "lastHeartbeatTime": "b"}]})
+    assert not node_status_has_changed(old, new)
+    assert node_status_has_changed(
+        old, {"conditions": [{"type": "Ready", "status": "False", "lastHeartbeatTime": "b"}]}
+    )
 
 
 def test_a_node_patch_names_what_changed() -> None:

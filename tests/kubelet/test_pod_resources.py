@@ -12,8 +12,9 @@ import pytest
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Stored
 from kubesim.api.views import PodSpec
-from kubesim.kubelet.pod_state import PodState, allocated_status, new_pod_state, qos_class
-from kubesim.kubelet.pod_usage import ContainerUsage, PodUsage, oom_score_adjustment, ranked
+from kubesim.kubelet.pod_resources import allocated_status, qos_class
+from kubesim.kubelet.pod_state import PodState, new_pod_state
+from kubesim.kubelet.pod_usage import ContainerUsage, PodUsage, oom_score_adjustment, rank_for_eviction
 from kubesim.sim import Simulation
 
 NewWorld = Callable[..., Any]
@@ -97,7 +98,7 @@ def test_who_keeps_within_the_pods_request_is_evicted_last() -> None:
     within, over = state_of("within", resources=whole("1", "500Mi")), state_of("over")
     used = {within: 300 * MI, over: 50 * MI}
     usage = {pod: PodUsage((ContainerUsage("a", memory, 0, "", 1),), True) for pod, memory in used.items()}
-    assert ranked([within, over], usage, "memory") == [over, within]
+    assert rank_for_eviction([within, over], usage, "memory") == [over, within]
 
 
 def test_the_kernel_hears_of_the_pods_request() -> None:

@@ -9,7 +9,8 @@ import pytest
 
 from kubesim.api.views import PodSpec
 from kubesim.containers.behaviour import Behaviour
-from kubesim.kubelet.pod_status import ContainerFacts, PodFacts, generate_status
+from kubesim.kubelet.container_status import ContainerFacts
+from kubesim.kubelet.pod_status import PodFacts, generate_api_pod_status
 from kubesim.runtime.cri import Container, ContainerState, RuntimePod, Sandbox
 
 NOW, BEFORE = "2024-01-13T09:01:00Z", "2024-01-13T09:00:00Z"
@@ -36,7 +37,7 @@ def status(
     facts = {"reasons": {}, "ready": {}, "started": {}, "deleting": False, "ended": False}
     facts |= {name: more.pop(name) for name in tuple(more) if name in facts}
     container_facts = ContainerFacts(msgspec.convert(raw, PodSpec), runtime, "containerd", known, **facts)
-    return generate_status(PodFacts(container_facts, 1, old, "192.168.49.2", BEFORE, NOW, **more))
+    return generate_api_pod_status(PodFacts(container_facts, 1, old, "192.168.49.2", BEFORE, NOW, **more))
 
 
 def conditions(status: dict[str, Any]) -> dict[str, tuple[str, str, str]]:
@@ -175,12 +176,12 @@ def test_readiness_gates_wait_for_somebody_elses_condition() -> None:
         'corresponding condition of pod readiness gate "example.com/lb" does not exist.',
     )  # fmt: skip
     gate = {"type": "example.com/lb", "status": "False", "lastTransitionTime": BEFORE}
-    refused = status(RUNNING, spec=spec, foreign=[gate])
+    refused = status(RUNNING, spec=spec, other_conditions=[gate])
     assert conditions(refused)["Ready"][2] == (
         'the status of pod readiness gate "example.com/lb" is not "True", but False'
     )
     assert refused["conditions"][0] == gate
-    assert conditions(status(RUNNING, spec=spec, foreign=[gate | {"status": "True"}]))["Ready"][0] == "True"
+    assert conditions(status(RUNNING, spec=spec, other_conditions=[gate | {"status": "True"}]))["Ready"][0] == "True"
 
 
 def test_init_containers_hold_everything_back() -> None:

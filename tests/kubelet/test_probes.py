@@ -9,7 +9,7 @@ import msgspec
 import pytest
 
 from kubesim.api.views import ContainerPort, Probe
-from kubesim.kubelet.probes import failure_words
+from kubesim.kubelet.probes import failure_message
 from kubesim.runtime.cri import Sandbox
 from kubesim.sim import Simulation
 
@@ -216,12 +216,12 @@ async def test_readiness_fails_while_the_sandbox_is_torn_down(
 def test_every_kind_of_probe_fails_in_its_own_words(handler: Any, is_up: bool, timed_out: bool, words: str) -> None:
     """Teaches: the text says what went wrong: refused, too late, or an answer that says no."""
     probe = msgspec.convert(handler, Probe)
-    assert failure_words(probe, "readiness", (), SANDBOX, is_up=is_up, timed_out=timed_out) == words
+    assert failure_message(probe, "readiness", (), SANDBOX, is_up=is_up, timed_out=timed_out) == words
 
 
 def test_a_port_with_a_name_is_told_by_its_number() -> None:
     """Teaches: names of ports are for people who write manifests; a connection has a number."""
     probe = msgspec.convert({"tcpSocket": {"port": "db"}}, Probe)
     ports = (msgspec.convert({"name": "db", "containerPort": 5432}, ContainerPort),)
-    words = failure_words(probe, "readiness", ports, SANDBOX, is_up=False, timed_out=False)
+    words = failure_message(probe, "readiness", ports, SANDBOX, is_up=False, timed_out=False)
     assert words == "dial tcp 10.0.0.9:5432: connect: connection refused"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubesim.kubelet.images import matching
+from kubesim.kubelet.pull_secrets import matching_credentials
 from kubesim.runtime.cri import Credentials
 
 USER = Credentials("me", "secret")
@@ -25,4 +25,4 @@ USER = Credentials("me", "secret")
 )
 def test_a_docker_config_is_matched_by_host_and_path(key: str, image: str, matches: bool) -> None:
     """Teaches: a pull secret is for the registry that it names, and for no other."""
-    assert bool(matching({key: USER}, image)) is matches
+    assert bool(matching_credentials({key: USER}, image)) is matches

@@ -1,6 +1,6 @@
-"""Checks of single values in a configuration, in the words of kube-scheduler; each returns what was read.
+"""Validators for single configuration values. Each reports errors in kube-scheduler's wording and returns the value.
 
-Upstream: pkg/scheduler/apis/config/validation/validation_pluginargs.go, k8s.io/apimachinery/pkg/labels,
+Upstream: pkg/scheduler/apis/config/validation/validation_pluginargs.go, k8s.io/apimachinery/pkg/labels and
 k8s.io/component-helpers/scheduling/corev1/nodeaffinity.
 """
 
@@ -22,8 +22,6 @@ from kubesim.scheduler.plugins.resource_strategies import (
     ScoringStrategy,
 )
 
-# -- checks --------------------------------------------------------------------------------------------
-
 Check = Callable[[Problems, str, Any], Any]
 QUALIFIED = re.compile(r"([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]")
 SUBDOMAIN = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
@@ -38,17 +36,17 @@ UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
 
 
 def integer(least: int, most: int | None, why: str) -> Check:
-    """A number in a range."""
+    """Returns a validator for an integer in a range."""
     return lambda problems, path, value: problems.integer(path, value, least, least=least, most=most, why=why)
 
 
 def flag(problems: Problems, path: str, value: Any) -> bool:
-    """true or false."""
+    """Reads a boolean."""
     return problems.flag(path, value, default=False)
 
 
 def duration(problems: Problems, path: str, value: Any) -> float:
-    """A Go duration such as `1m30s`, in seconds."""
+    """Reads a Go duration such as `1m30s`, and returns it in seconds."""
     match = DURATION.fullmatch(value) if isinstance(value, str) else None
     if match is None:
         problems.invalid(path, value, 'must be a duration such as "1m30s"')
@@ -59,7 +57,7 @@ def duration(problems: Problems, path: str, value: Any) -> float:
 
 
 def qualified_name_problems(name: str) -> list[str]:
-    """What is wrong with a name such as `example.com/gpu` or `cpu`."""
+    """The validation errors of a qualified name such as `example.com/gpu` or `cpu`."""
     parts = name.split("/")
     if len(parts) > 2:
         return [
@@ -81,7 +79,7 @@ def qualified_name_problems(name: str) -> list[str]:
 
 
 def label_names(problems: Problems, path: str, value: Any) -> tuple[str, ...]:
-    """A list of names."""
+    """Reads a list of qualified names."""
     read = [problems.text(f"{path}[{number}]", each) for number, each in enumerate(problems.items(path, value))]
     for number, name in enumerate(read):
         _label_name(problems, f"{path}[{number}]", name)
@@ -89,7 +87,7 @@ def label_names(problems: Problems, path: str, value: Any) -> tuple[str, ...]:
 
 
 def resource_groups(problems: Problems, path: str, value: Any) -> tuple[str, ...]:
-    """The parts before the `/` of names of resources."""
+    """Reads a list of resource groups. A group is the part of a resource name before the `/`."""
     for number, each in enumerate(problems.items(path, value)):
         if isinstance(each, str) and "/" in each:
             problems.invalid(f"{path}[{number}]", each, "resource group name can't contain '/'")
@@ -97,7 +95,7 @@ def resource_groups(problems: Problems, path: str, value: Any) -> tuple[str, ...
 
 
 def strategy(problems: Problems, path: str, value: Any) -> ScoringStrategy:
-    """How NodeResourcesFit scores."""
+    """Reads the `scoringStrategy` of NodeResourcesFit."""
     read = problems.mapping(path, value, ("type", "resources", "requestedToCapacityRatio"))
     type_ = problems.text(join(path, "type"), read.get("type"))
     if type_ not in STRATEGIES:
@@ -117,7 +115,7 @@ def strategy(problems: Problems, path: str, value: Any) -> ScoringStrategy:
 
 
 def balanced_resources(problems: Problems, path: str, value: Any) -> tuple[str, ...]:
-    """The resources that should be used to the same degree."""
+    """Reads the `resources` of NodeResourcesBalancedAllocation."""
     names: list[str] = []
     for number, each in enumerate(problems.items(path, value)):
         here = f"{path}[{number}]"
@@ -127,14 +125,14 @@ def balanced_resources(problems: Problems, path: str, value: Any) -> tuple[str, 
             problems.found.append(f'{join(here, "name")}: Duplicate value: "{name}"')
         else:
             names.append(name)
-        weight = problems.integer(join(here, "weight"), item.get("weight"), 1) or 1  # 0 is "not given".
+        weight = problems.integer(join(here, "weight"), item.get("weight"), 1) or 1  # 0 means unset.
         if weight != 1:
             problems.invalid(join(here, "weight"), weight, "must be 1")
     return tuple(names) or tuple(name for name, _ in CPU_AND_MEMORY)
 
 
 def shape(problems: Problems, path: str, value: Any) -> tuple[tuple[int, int], ...]:
-    """Points of a line: utilization from 0 to 100, rising, and a score from 0 to 10 each."""
+    """Reads the points of a scoring function: increasing utilization from 0 to 100, each with a score from 0 to 10."""
     points: list[tuple[int, int]] = []
     for number, each in enumerate(problems.items(path, value)):
         point = problems.mapping(f"{path}[{number}]", each, ("utilization", "score"))
@@ -158,13 +156,13 @@ def shape(problems: Problems, path: str, value: Any) -> tuple[tuple[int, int], .
 
 
 def no_shape(problems: Problems, path: str, value: Any) -> None:
-    """VolumeBinding's shape needs a feature gate that is off in v1.36."""
+    """Rejects VolumeBinding's `shape`, which needs a feature gate that is disabled in v1.36."""
     why = "unexpected field `shape`, remove it or turn on the feature gate StorageCapacityScoring"
     problems.invalid(path, value, why)
 
 
 def added_affinity(problems: Problems, path: str, value: Any) -> NodeAffinity | None:
-    """The node affinity that every Pod of the profile has beside its own."""
+    """Reads `addedAffinity`: node affinity that applies to every Pod of the profile, in addition to its own."""
     hard = "requiredDuringSchedulingIgnoredDuringExecution"
     soft = "preferredDuringSchedulingIgnoredDuringExecution"
     read = problems.mapping(path, value, (hard, soft))
@@ -177,7 +175,7 @@ def added_affinity(problems: Problems, path: str, value: Any) -> NodeAffinity | 
         here = f"{join(path, soft)}[{number}]"
         term = problems.mapping(here, each, ("weight", "preference"))
         if problems.integer(join(here, "weight"), term.get("weight"), 0):
-            _check_term(problems, here, term.get("preference"))  # Without "preference" in the path, as upstream.
+            _check_term(problems, here, term.get("preference"))  # Upstream also omits "preference" from the path.
     if len(problems.found) > before:
         return None
     try:
@@ -193,7 +191,7 @@ def _weights(problems: Problems, path: str, value: Any) -> tuple[tuple[str, int]
         here = f"{path}[{number}]"
         item = problems.mapping(here, each, ("name", "weight"))
         name = problems.text(join(here, "name"), item.get("name"))
-        weight = problems.integer(join(here, "weight"), item.get("weight"), 1) or 1  # 0 is "not given".
+        weight = problems.integer(join(here, "weight"), item.get("weight"), 1) or 1  # 0 means unset.
         if not 0 < weight <= 100:
             why = f"resource weight of {name} not in valid range (0, 100]"
             problems.invalid(join(here, "weight"), weight, why)
@@ -245,7 +243,7 @@ def _label_name(problems: Problems, path: str, name: str) -> None:
 
 
 class _GoStringSlice:
-    """A list as Go prints it."""
+    """Formats a list as Go prints a string slice."""
 
     def __init__(self, values: Any) -> None:
         self._values = values

@@ -1,6 +1,6 @@
-"""What can be set about a scheduler, named as in KubeSchedulerConfiguration v1.
+"""The scheduler's settings, named as in KubeSchedulerConfiguration v1.
 
-A file is read by `kubesim.scheduler.config.file`. Upstream: pkg/scheduler/apis/config.
+`kubesim.scheduler.config.file` reads them from a file. Upstream: pkg/scheduler/apis/config.
 """
 
 from __future__ import annotations
@@ -13,18 +13,20 @@ from kubesim.scheduler.pod_info import DEFAULT_SCHEDULER_NAME
 
 
 class Profile(msgspec.Struct, frozen=True):
-    """A scheduler by name: Pods choose it with spec.schedulerName."""
+    """A scheduling profile: a set of plugins that Pods select with `spec.schedulerName`."""
 
     scheduler_name: str = DEFAULT_SCHEDULER_NAME
     plugins: tuple[Registration, ...] = DEFAULT_PLUGINS
-    points: dict[str, tuple[str, ...]] | None = None  # Extension point → plugins in order; None: all where they can.
-    percentage_of_nodes_to_score: int | None = None  # None: the configuration's; 0: adapts to the cluster's size.
+    # Plugin names by extension point. None: each plugin runs at every point that it implements.
+    points: dict[str, tuple[str, ...]] | None = None
+    percentage_of_nodes_to_score: int | None = None  # None: use the global value. 0: adaptive.
 
 
 class SchedulerConfiguration(msgspec.Struct, frozen=True):
-    """The defaults are kube-scheduler's. `parallel_writes` bounds bindings and status patches under way.
+    """The settings of one scheduler, with kube-scheduler's defaults.
 
-    `annotates`: every attempt is written on its Pod as kube-scheduler-simulator does; no file says so.
+    `parallel_writes` limits concurrent bindings and status patches. `annotates` writes each attempt to the Pod's
+    annotations, as kube-scheduler-simulator does. Neither can be set in a configuration file.
     """
 
     profiles: tuple[Profile, ...] = (Profile(),)
@@ -32,7 +34,7 @@ class SchedulerConfiguration(msgspec.Struct, frozen=True):
     pod_initial_backoff_seconds: int = 1
     pod_max_backoff_seconds: int = 10
     leader_elect: bool = True
-    releases_lease: bool = False  # A scheduler that is stopped releases its lease; one that crashes does not.
+    releases_lease: bool = False  # Whether a graceful stop releases the leader lease. A crash never does.
     host: str = "control-plane"
     parallel_writes: int = 64
     extenders: tuple[ExtenderConfig, ...] = ()

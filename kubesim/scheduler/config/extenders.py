@@ -25,7 +25,7 @@ HTTP = ("http://", "https://")
 
 
 def read_extenders(problems: Problems, given: Any, finder: PluginFinder) -> tuple[ExtenderConfig, ...]:
-    """All of them, in the order in which they are asked."""
+    """Reads the extenders, in the order in which they are called."""
     found: list[ExtenderConfig] = []
     seen: list[str] = []
     for number, each in enumerate(problems.items("extenders", given)):

@@ -1,7 +1,8 @@
-"""Reads a KubeSchedulerConfiguration v1, the file of `kube-scheduler --config`, unchanged.
+"""Reads a KubeSchedulerConfiguration v1: the same file that `kube-scheduler --config` takes.
 
-Fields about the process (addresses, profiling, the connection) are checked and have no effect here. Everything
-that is wrong is reported together, with the path of each field, before anything starts.
+Fields that configure the process (addresses, profiling, the client connection) are accepted but have no effect. All
+errors are reported together, each with its field path, before the scheduler starts.
+
 Upstream: pkg/scheduler/apis/config/types.go and validation/validation.go.
 """
 
@@ -41,7 +42,7 @@ PROFILE_FIELDS = ("schedulerName", "percentageOfNodesToScore", "plugins", "plugi
 
 
 def read_configuration(path: Path, consent: Consent = TRUSTED) -> SchedulerConfiguration:
-    """Reads a configuration file and imports the Python that it names; ConfigurationError if it is invalid."""
+    """Reads a configuration file and imports its custom plugins. Raises ConfigurationError if it is invalid."""
     consent.check_read(path)
     try:
         text = read_file(path).decode()
@@ -62,7 +63,7 @@ def read_configuration(path: Path, consent: Consent = TRUSTED) -> SchedulerConfi
 def parse_configuration(
     document: Any, folder: Path = Path(), classes: Sequence[Any] = (), consent: Consent = TRUSTED
 ) -> SchedulerConfiguration:
-    """The configuration; `folder` is where the paths of plugins of one's own begin, `classes` are known by name."""
+    """Parses a configuration. Plugin paths are relative to `folder`; `classes` are additional plugins."""
     if not isinstance(document, dict):
         raise ConfigurationError([f"a {KIND} is an object with apiVersion {API_VERSION}"])
     if (document.get("apiVersion"), document.get("kind")) != (API_VERSION, KIND):

@@ -37,7 +37,7 @@ CONSTRAINT_FIELDS = (
 
 
 def defaulting(problems: Problems, path: str, value: Any) -> str:
-    """`defaultingType`: the system's default constraints, or the listed ones."""
+    """Reads `defaultingType`: "System" for the built-in default constraints, or "List" for the configured ones."""
     read = problems.text(path, value, "System")
     if read not in ("System", "List"):
         problems.unsupported(path, read, ("System", "List"))
@@ -45,7 +45,7 @@ def defaulting(problems: Problems, path: str, value: Any) -> str:
 
 
 def constraints(problems: Problems, path: str, value: Any) -> tuple[TopologySpreadConstraint, ...]:
-    """Default topologySpreadConstraints: without a selector, which is made from Services and owners."""
+    """Reads `defaultConstraints`. They have no selector: it is derived from each Pod's Services and owner."""
     seen: set[tuple[str, str]] = set()
     found = []
     for number, each in enumerate(problems.items(path, value)):
@@ -98,7 +98,7 @@ def _topology_key(problems: Problems, path: str, value: Any) -> str:
     return key
 
 
-# Plugin → argument → how it is read.
+# Plugin name → argument name → validator.
 ARGUMENTS: dict[str, dict[str, Check]] = {
     "DefaultPreemption": {
         "minCandidateNodesPercentage": integer(0, 100, "not in valid range [0, 100]"),
@@ -122,11 +122,12 @@ ARGUMENTS: dict[str, dict[str, Check]] = {
     },
     "DynamicResources": {"filterTimeout": duration, "bindingTimeout": duration},
 }
-WITHOUT_EFFECT = ("shape", "filterTimeout", "bindingTimeout")  # Refused; or of claims for devices, of which none are.
+# `shape` is rejected. The timeouts apply to ResourceClaims, which are not simulated.
+WITHOUT_EFFECT = ("shape", "filterTimeout", "bindingTimeout")
 
 
 def read_arguments(problems: Problems, path: str, plugin: str, given: Any, make: Any) -> dict[str, Any]:
-    """The keywords for `make`, the plugin's class. A plugin of the user's own gets its arguments as they are."""
+    """Returns the keyword arguments for `make`, the plugin's class. Values for custom plugins are not validated."""
     known = ARGUMENTS.get(plugin)
     if known is None:
         read = problems.mapping(path, given)

@@ -1,11 +1,14 @@
-"""Which plugins a profile has, at which extension point and in which order.
+"""Resolves which plugins a profile runs at each extension point, and in which order.
 
-`multiPoint` names plugins for all points that they serve; it begins with the defaults. A point's own list adds
-plugins, weighs them anew (score), puts them first, or disables some ("*": all) of those of multiPoint.
+`multiPoint` enables a plugin at every extension point that it implements, and starts with the default plugins. The list
+of a single extension point can add plugins, change score weights, move plugins to the front, or disable `multiPoint`
+plugins ("*" disables all).
 
-A plugin of one's own is named by an entry point of the group `kubesim.scheduler_plugins`, or by where it is:
-`package.module:Class`, or `path/to/file.py:Class` (a path that counts from the folder of the configuration).
-Upstream: `mergePlugins` in pkg/scheduler/apis/config/v1, `expandMultiPointPlugins` in pkg/scheduler/framework/runtime.
+A custom plugin is named by an entry point in the group `kubesim.scheduler_plugins`, by `package.module:Class`, or by
+`path/to/file.py:Class` relative to the directory of the configuration file.
+
+Upstream: `mergePlugins` in pkg/scheduler/apis/config/v1, and `expandMultiPointPlugins` in
+pkg/scheduler/framework/runtime.
 """
 
 from __future__ import annotations
@@ -49,7 +52,7 @@ ALL = "*"
 
 
 class EnabledPlugin(msgspec.Struct, frozen=True):
-    """One entry of a list; weight 0 is not given."""
+    """One entry of an `enabled` list. A weight of 0 means unset."""
 
     name: str
     weight: int
@@ -57,14 +60,14 @@ class EnabledPlugin(msgspec.Struct, frozen=True):
 
 
 class PluginSet(msgspec.Struct, frozen=True):
-    """What a point's list says."""
+    """The enabled and disabled plugins of one extension point."""
 
     enabled: tuple[EnabledPlugin, ...] = ()
     disabled: frozenset[str] = frozenset()
 
 
 class PluginFinder:
-    """Finds plugins by the name that a configuration gives them; `directory` is where relative paths begin."""
+    """Loads plugins by their name in a configuration. Paths are relative to `directory`."""
 
     def __init__(self, directory: Path, classes: Sequence[type[Plugin]] = (), consent: Consent = TRUSTED) -> None:
         self._directory = directory
@@ -73,13 +76,13 @@ class PluginFinder:
         self._found |= {each.name: each for each in classes}
 
     def find(self, problems: Problems, path: str, name: str) -> Any:
-        """The plugin's class; None if it cannot be loaded, which is added to the problems."""
+        """Returns the plugin's class. If it cannot be loaded, records a problem and returns None."""
         if name not in self._found:
             self._found[name] = self._load(problems, path, name)
         return self._found[name]
 
     def find_callable(self, problems: Problems, path: str, reference: str) -> Any:
-        """The callable at a place such as `file.py:function`; None, and a new problem, if it cannot be loaded."""
+        """Loads a callable such as `file.py:function`. If that fails, records a problem and returns None."""
         self._check_consent(reference)
         try:
             found = _import_object(self._directory, reference) if ":" in reference else None
@@ -92,7 +95,7 @@ class PluginFinder:
         return found
 
     def _check_consent(self, name: str) -> None:
-        """A name without a colon is an entry point, whose package the user has installed."""
+        """Asks for consent to run Python code. An entry point needs none: the user has installed its package."""
         if ":" in name:
             self._consent.ask(RUNS_PYTHON, name)
 
@@ -139,7 +142,7 @@ def _from_entry_point(name: str) -> Any:
 
 
 class ChosenPlugins(msgspec.Struct, frozen=True):
-    """The plugins of a profile (class and weight by name), and their names at each point."""
+    """The plugins of a profile: class and weight by name, and the names at each extension point."""
 
     makers: dict[str, Callable[..., Any]]
     weights: dict[str, int]
@@ -165,7 +168,7 @@ def choose_plugins(problems: Problems, path: str, given: Any, finder: PluginFind
         if not points[point] or (point == "queueSort" and len(points[point]) > 1):
             count = "exactly one" if point == "queueSort" else "at least one"
             problems.invalid(join(path, point), list(points[point]), f"{count} {what} plugin is needed")
-    order = [*(each.make.name for each in multi), *makers]  # The order of asking is that of multiPoint.
+    order = [*(each.make.name for each in multi), *makers]  # Plugins are ordered as in `multiPoint`.
     return ChosenPlugins({name: makers[name] for name in dict.fromkeys(order) if name in makers}, weights, points)
 
 
@@ -191,9 +194,9 @@ def _read_set(problems: Problems, path: str, given: Any, finder: PluginFinder) -
 
 
 def _merge_defaults(given: PluginSet) -> list[EnabledPlugin]:
-    """The defaults that are not disabled, where one that is named again has its new weight; then what is added."""
+    """The default plugins that are not disabled, with overridden weights, followed by the added plugins."""
     again = {each.name: each for each in given.enabled}
-    kept: list[EnabledPlugin] = []  # One that is named again stands where it stood.
+    kept: list[EnabledPlugin] = []  # An overridden default plugin keeps its position.
     if ALL not in given.disabled:
         left = [row for row in DEFAULT_PLUGINS if row.name not in given.disabled]
         kept = [again.pop(row.name, EnabledPlugin(row.name, row.weight, row.make)) for row in left]
@@ -203,7 +206,7 @@ def _merge_defaults(given: PluginSet) -> list[EnabledPlugin]:
 def _at_point(
     problems: Problems, path: str, kind: type, given: PluginSet, multi: Sequence[EnabledPlugin]
 ) -> list[EnabledPlugin]:
-    """First what the point's own list says of plugins of multiPoint, then the rest of multiPoint, then what it adds."""
+    """The plugins of one extension point: overridden `multiPoint` plugins, the other ones, then additions."""
 
     def implements(each: EnabledPlugin) -> bool:
         return isinstance(each.make, type) and issubclass(each.make, kind)

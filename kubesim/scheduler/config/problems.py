@@ -10,7 +10,7 @@ from typing import Any
 
 
 class ConfigurationError(Exception):
-    """The configuration is refused; `problems` are its reasons, one sentence each."""
+    """The configuration is invalid. `problems` has one message for each error."""
 
     def __init__(self, problems: Sequence[str]) -> None:
         super().__init__("; ".join(problems))
@@ -18,37 +18,37 @@ class ConfigurationError(Exception):
 
 
 class Problems:
-    """What was found so far. Readers return a usable value even where something is wrong, to find the rest, too."""
+    """The errors found so far. After an error the methods return a default, so that validation can continue."""
 
     def __init__(self) -> None:
         self.found: list[str] = []
 
     def invalid(self, path: str, value: Any, why: str) -> None:
-        """Adds: the value is invalid."""
+        """Records an invalid value."""
         shown = f'"{value}"' if isinstance(value, str) else str(value)
         self.found.append(f"{path}: Invalid value: {shown}: {why}")
 
     def required(self, path: str, why: str = "") -> None:
-        """Adds: a required value is missing."""
+        """Records that a required value is missing."""
         self.found.append(f"{path}: Required value" + (f": {why}" if why else ""))
 
     def unsupported(self, path: str, value: str, supported: Sequence[str]) -> None:
-        """Adds: the value is not one of the supported ones."""
+        """Records a value that is not one of the supported ones."""
         listed = ", ".join(f'"{each}"' for each in supported)
         self.found.append(f'{path}: Unsupported value: "{value}": supported values: {listed}')
 
     def forbidden(self, path: str, why: str) -> None:
-        """Adds: the field may not be set here."""
+        """Records a field that must not be set."""
         self.found.append(f"{path}: Forbidden: {why}")
 
     def unknown_fields(self, path: str, value: Mapping[str, Any], known: Sequence[str]) -> None:
-        """Adds each unknown field."""
+        """Records each unknown field."""
         for key in value:
             if key not in known:
                 self.found.append(f'strict decoding error: unknown field "{join(path, str(key))}"')
 
     def mapping(self, path: str, value: Any, known: Sequence[str] = ()) -> Mapping[str, Any]:
-        """An object with these fields at most ((): any); absent is empty."""
+        """Reads an object, which is empty if absent. If `known` is given, other fields are errors."""
         if value is None:
             return {}
         if not isinstance(value, dict):
@@ -59,7 +59,7 @@ class Problems:
         return value
 
     def items(self, path: str, value: Any) -> Sequence[Any]:
-        """A list; absent is empty."""
+        """Reads a list, which is empty if absent."""
         if value is None:
             return ()
         if not isinstance(value, list):
@@ -68,7 +68,7 @@ class Problems:
         return value
 
     def text(self, path: str, value: Any, default: str = "") -> str:
-        """A string."""
+        """Reads a string."""
         if value is None:
             return default
         if not isinstance(value, str):
@@ -77,7 +77,7 @@ class Problems:
         return value
 
     def flag(self, path: str, value: Any, default: bool) -> bool:
-        """true or false."""
+        """Reads a boolean."""
         if value is None:
             return default
         if not isinstance(value, bool):
@@ -88,7 +88,7 @@ class Problems:
     def integer(
         self, path: str, value: Any, default: int, *, least: int | None = None, most: int | None = None, why: str = ""
     ) -> int:
-        """A whole number in a range."""
+        """Reads an integer in a range."""
         if value is None:
             return default
         if not isinstance(value, int) or isinstance(value, bool):
@@ -101,5 +101,5 @@ class Problems:
 
 
 def join(path: str, field: str) -> str:
-    """The path of a field of what is at `path`."""
+    """Appends a field name to a field path."""
     return f"{path}.{field}" if path else field

@@ -1,9 +1,10 @@
-"""An attempt as annotations of its Pod, as kube-scheduler-simulator writes them, for its users and its web page.
+"""Formats an attempt as the Pod annotations that kube-scheduler-simulator writes and its web UI reads.
 
-Every value is JSON with sorted keys: `filter-result` is node → plugin → "passed" or the reason, `score-result` node →
-plugin → raw score, `finalscore-result` the same normalised and weighted, the others plugin → "success" ("" if it had
-nothing to say about the Pod). `result-history` is a list of all attempts. What differs: the points at which a plugin
-is listed are those that it serves here.
+Each value is JSON with sorted keys. `filter-result` maps node → plugin → "passed" or the reason. `score-result` maps
+node → plugin → raw score, and `finalscore-result` has the normalized and weighted scores. Most others map plugin →
+"success", or "" if the plugin skipped the Pod. `result-history` lists all attempts. A plugin is listed only at the
+extension points that it implements in kubesim.
+
 Upstream: sigs.k8s.io/kube-scheduler-simulator, simulator/scheduler/plugin/resultstore and storereflector.
 """
 
@@ -18,7 +19,7 @@ from kubesim.scheduler.framework.runtime import Framework
 
 PREFIX = "kube-scheduler-simulator.sigs.k8s.io/"
 HISTORY = f"{PREFIX}result-history"
-HISTORY_LENGTH_MAX = 128 * 1024  # All annotations of an object together may have 256 KiB.
+HISTORY_LENGTH_MAX = 128 * 1024  # The API server limits an object's annotations to 256 KiB in total.
 PREEMPTION = "DefaultPreemption"
 PASSED = "passed"
 SUCCEEDED = "success"
@@ -28,7 +29,7 @@ VICTIMS = "preemption victim"
 def annotations_of(
     framework: Framework, explanation: Explanation, node: str = "", nominated: str = ""
 ) -> dict[str, str]:
-    """The annotations of one attempt; `node` is where the Pod was bound, `nominated` what it was promised."""
+    """The annotations of one attempt. `node` is the node that the Pod was bound to, `nominated` its nominated node."""
     asked = explanation.asked
     is_bound = node != ""
     results: dict[str, Any] = {
@@ -51,7 +52,7 @@ def annotations_of(
 
 
 def with_history(found: Mapping[str, str], known: Mapping[str, str]) -> dict[str, str]:
-    """The annotations, and the history with this attempt added; the oldest attempts are dropped when it is long."""
+    """Appends this attempt to the history annotation. The oldest attempts are dropped if it gets too long."""
     try:
         history = json.loads(known.get(HISTORY, "[]"))
     except ValueError:
@@ -63,7 +64,7 @@ def with_history(found: Mapping[str, str], known: Mapping[str, str]) -> dict[str
 
 
 def _filter_results(row: NodeRow, filters: tuple[str, ...]) -> dict[str, str]:
-    """Filters are asked until one says no."""
+    """The result of each Filter plugin, up to the first rejection."""
     if not row.is_out:
         return dict.fromkeys(filters, PASSED)
     asked = filters[: filters.index(row.rejected_by)] if row.rejected_by in filters else ()
@@ -73,7 +74,7 @@ def _filter_results(row: NodeRow, filters: tuple[str, ...]) -> dict[str, str]:
 def _post_filter_results(framework: Framework, explanation: Explanation, nominated: str) -> dict[str, dict[str, str]]:
     result: dict[str, dict[str, str]] = {row.node: {} for row in explanation.rows if row.is_out}
     names = [plugin.name for plugin in framework.post_filters]
-    if nominated and names:  # With several PostFilter plugins the last one made room.
+    if nominated and names:  # Without DefaultPreemption, the last PostFilter plugin is credited.
         result[nominated] = {PREEMPTION if PREEMPTION in names else names[-1]: VICTIMS}
     return result
 
@@ -83,6 +84,6 @@ def _as_strings(scores: Mapping[str, int]) -> dict[str, str]:
 
 
 def _encode(value: object) -> str:
-    """As Go's encoding/json does."""
+    """Encodes a value as Go's encoding/json does."""
     text = json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")

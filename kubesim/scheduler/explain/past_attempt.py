@@ -1,10 +1,10 @@
-"""Explains a past attempt: rebuilds the cache that the scheduler had at that moment.
+"""Explains a past attempt by rebuilding the scheduler's cache as it was at that time.
 
-Tables are not kept for every attempt: at thousands of Pods a second, making them would be most of the work.
-What an attempt saw can be found out later instead: its record says up to which revision the scheduler knew Pods and
-Nodes, the store has every revision, and Pods that were only assumed then (their binding was under way) are in earlier
-records. So the same plugins evaluate the same state again. Extenders cannot be called again, nor can
-custom plugins that keep state. Upstream has no such thing.
+At thousands of Pods per second, computing a table for every attempt would dominate the run time. Instead, each record
+has the Pod and Node revisions that the scheduler had seen. etcd's history provides the objects at those revisions, and
+earlier records provide the Pods that were only assumed. The same plugins then evaluate the same state again.
+
+Extenders are not called again, and the state of custom plugins is not restored. Upstream has no equivalent.
 """
 
 from __future__ import annotations
@@ -44,12 +44,12 @@ class RecordedRandom(Random):
         self._number = number
 
     def randrange(self, *_: Any, **__: Any) -> int:
-        """The number that was drawn."""
+        """Returns the recorded number."""
         return self._number
 
 
 class PastAttempt:
-    """The scheduler's view at one attempt. First `needs` is asked for, then `fill` is called with it."""
+    """The scheduler's state at one past attempt. Call `needs`, pass those objects to `fill`, then call `table`."""
 
     def __init__(self, config: SchedulerConfiguration, attempt: Mapping[str, Any]) -> None:
         self._attempt = attempt
@@ -59,7 +59,8 @@ class PastAttempt:
         self._shapes = PodShapes()
         self._nominator = Nominator()
         random = RecordedRandom(attempt.get("offset", 0))
-        handle = Handle(self._snapshot, cast("Client", None), self._informer, random)  # Nothing is written.
+        # No client is needed, because nothing is written.
+        handle = Handle(self._snapshot, cast("Client", None), self._informer, random)
         self._frameworks = {
             profile.scheduler_name: Framework(
                 profile.scheduler_name,
@@ -77,9 +78,9 @@ class PastAttempt:
         return others | {PODS: pods, NODES: nodes}
 
     def fill(self, listed: Mapping[Resource, Sequence[Stored]], placed: Mapping[str, str]) -> None:
-        """The objects of that moment; `placed` are Pods (by uid) that had been given a node, in that order.
+        """Fills the cache. `placed` maps Pod UIDs to their nodes in scheduling order, and includes assumed Pods.
 
-        The order shows where preemption has to choose between Pods that are alike. A binding need not have been seen.
+        The order matters when preemption chooses between otherwise equal Pods.
         """
         for resource, items in listed.items():
             if resource in self._informers:
@@ -99,7 +100,7 @@ class PastAttempt:
         self._cache.update_snapshot(self._snapshot)
 
     def table(self, listed: Mapping[Resource, Sequence[Stored]]) -> dict[str, Any] | None:
-        """The attempt's table; None if the Pod or its profile was not there then."""
+        """The attempt's table, or None if the Pod or its profile did not exist at that time."""
         stored = next((stored for stored in listed[PODS] if stored.uid == self._attempt["uid"]), None)
         if stored is None:
             return None
@@ -118,7 +119,7 @@ class PastAttempt:
         return table_with_preemption(explanation, dry_run, attempt.get("nominated", ""))
 
     def _dry_run(self, framework: Framework, pod: PodInfo) -> DryRun | None:
-        """Preemption is tried again."""
+        """Repeats the preemption dry run."""
         state = CycleState()
         diagnosis = Diagnosis()
         narrowed = framework.run_pre_filter_plugins(state, pod, self._snapshot)
@@ -139,7 +140,7 @@ class PastAttempt:
 
 
 def placed_before(records: Iterable[Record], until: Record) -> dict[str, str]:
-    """Pods by uid, and the nodes that they were given before `until`; not those whose binding had failed by then."""
+    """The node selected for each Pod UID before the record `until`, except for Pods whose binding had failed."""
     places: dict[str, str] = {}
     for record in records:
         if record is until:

@@ -12,7 +12,7 @@ from kubesim.scheduler.preemption.selection import elimination_rounds
 
 
 def preemption_as_data(search: DryRun, chosen: str) -> Object:
-    """The dry run as plain data: `candidates` could be cleared, of the `rejected` it is said why not."""
+    """The dry run as JSON data: the `candidates`, and under `hopeless` why the other nodes were rejected."""
     rejected: dict[str, list[str]] = {}
     for node, status in search.statuses.items():
         rejected.setdefault(status.message, []).append(node)
@@ -48,7 +48,7 @@ def _why_spared(is_protected: bool) -> str:
 
 
 def why_chosen(candidates: Sequence[Candidate], chosen: str) -> str:
-    """The criteria that decided between the candidates, in order, until one was left."""
+    """Describes the criteria that eliminated candidates, in order."""
     if len(candidates) == 1:
         return "it is the only candidate"
     decided = []
@@ -69,7 +69,7 @@ def _finalists(candidates: Sequence[Candidate]) -> Sequence[Candidate]:
 
 
 def format_preemption(found: Object) -> list[str]:
-    """The dry run, a sentence a line."""
+    """Formats the result of `preemption_as_data` as lines of text."""
     considered = found["considered"]
     lines = [f"Preemption: evaluated {pluralize(considered, 'node')} where evicting lower-priority Pods might help."]
     if not found.get("helpable"):

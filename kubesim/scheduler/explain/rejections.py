@@ -38,7 +38,7 @@ KIB = 1024
 
 
 class Rejection(msgspec.Struct, frozen=True):
-    """One rejection. `node` is as the plugin saw it: with the Pods nominated to it."""
+    """The input for one explanation. `node` is the node as the plugin saw it, including nominated Pods."""
 
     plugin: Plugin
     state: CycleState
@@ -49,7 +49,7 @@ class Rejection(msgspec.Struct, frozen=True):
 
 
 def explain_rejection(rejection: Rejection) -> str:
-    """Why the node is out, to follow "NODE is out: "."""
+    """Explains why the node was rejected, as a clause that follows the node's name."""
     explainer = EXPLAINERS.get(rejection.plugin.name)
     text = (
         explainer(rejection)
@@ -60,7 +60,7 @@ def explain_rejection(rejection: Rejection) -> str:
 
 
 def resources_fit(rejection: Rejection) -> str:
-    """Every resource that is short."""
+    """Lists each insufficient resource."""
     node = rejection.node
     short = []
     if len(node.pods) + 1 > node.allowed_pods:
@@ -82,13 +82,13 @@ def resources_fit(rejection: Rejection) -> str:
 
 
 def format_amount_pair(resource: str, has: int, wants: int) -> tuple[str, str]:
-    """Both amounts, rounded for reading unless they would then look equal."""
+    """Formats two amounts, rounded unless rounding would make them look equal."""
     rounded = format_amount(resource, has), format_amount(resource, wants)
     return rounded if rounded[0] != rounded[1] else (_exact(resource, has), _exact(resource, wants))
 
 
 def format_amount(resource: str, amount: int) -> str:
-    """`300m`, `2`, `7.6Gi`."""
+    """Formats an amount for display, such as `300m`, `2` or `7.6Gi`."""
     if not _is_bytes(resource) or amount < KIB:
         return _exact(resource, amount)
     for unit, size in (("Ti", KIB**4), ("Gi", KIB**3), ("Mi", KIB**2), ("Ki", KIB)):
@@ -108,7 +108,7 @@ def _is_bytes(resource: str) -> bool:
 
 
 def node_ports(rejection: Rejection) -> str:
-    """The host ports that are taken, and the Pods that use them."""
+    """Lists the host ports that are in use, and the Pods that use them."""
     taken = [port for port in rejection.pod.shape.host_ports if rejection.node.has_port_conflict(port)]
     holders = [
         pod.key
@@ -120,7 +120,7 @@ def node_ports(rejection: Rejection) -> str:
 
 
 def ports_conflict(one: HostPort, other: HostPort) -> bool:
-    """Whether two ports of one node cannot both be had."""
+    """Whether two host ports conflict on one node."""
     return one[1:] == other[1:] and (one[0] == other[0] or ANY_IP in (one[0], other[0]))
 
 
@@ -130,12 +130,12 @@ def unschedulable(_: Rejection) -> str:
 
 
 def node_name(rejection: Rejection) -> str:
-    """Another one is asked for."""
+    """Explains that `spec.nodeName` names a different node."""
     return f"the Pod requires the node {rejection.pod.pod.spec.node_name} (spec.nodeName)"
 
 
 def taints(rejection: Rejection) -> str:
-    """Every taint that keeps the Pod out."""
+    """Lists the taints that the Pod does not tolerate."""
     tolerations = rejection.pod.pod.spec.tolerations
     untolerated = [
         f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
@@ -147,7 +147,7 @@ def taints(rejection: Rejection) -> str:
 
 
 def node_affinity(rejection: Rejection) -> str:
-    """The labels that the Pod asks for, and those that the node has."""
+    """Compares the labels that the Pod requires with the node's labels."""
     node = rejection.node.known
     spec = rejection.pod.pod.spec
     problems = []
@@ -167,7 +167,7 @@ def node_affinity(rejection: Rejection) -> str:
 
 
 def _unmet_requirements(term: NodeSelectorTerm, labels: dict[str, str], name: str) -> str:
-    """What one term asks for and the node does not have."""
+    """Lists the requirements of one term that the node does not meet."""
     missed = [
         f"{_requirement(one)} ({_has(one.key, labels.get(one.key))})"
         for one in term.match_expressions
@@ -194,7 +194,7 @@ def _has(key: str, value: str | None) -> str:
 
 
 def volume_binding(rejection: Rejection) -> str:
-    """Volumes that cannot be reached from the node, and claims that cannot be bound there."""
+    """Lists the volumes that the node cannot access, and the PVCs that cannot be bound there."""
     data: binding.PreFilterState = rejection.state.read(binding.VolumeBinding.name)
     volumes = rejection.plugin.handle.informer(PERSISTENT_VOLUMES)
     problems = []
@@ -232,7 +232,7 @@ def _expression(key: str, operator: str, values: tuple[str, ...]) -> str:
 
 
 def volume_restrictions(rejection: Rejection) -> str:
-    """The Pod that uses the disk or claim that only one Pod may use."""
+    """Names the Pod that already uses an exclusive disk or a ReadWriteOncePod PVC."""
     pod = rejection.pod
     node = rejection.node
     for volume in pod.pod.spec.volumes:
@@ -255,7 +255,7 @@ def volume_restrictions(rejection: Rejection) -> str:
 
 
 def volume_limits(rejection: Rejection) -> str:
-    """Which driver has too many volumes there."""
+    """Names the CSI drivers whose attach limit would be exceeded."""
     plugin = rejection.plugin
     assert isinstance(plugin, NodeVolumeLimits)
     over = [
@@ -267,7 +267,7 @@ def volume_limits(rejection: Rejection) -> str:
 
 
 def volume_zone(rejection: Rejection) -> str:
-    """Where the volumes are, and where the node is."""
+    """Compares the zone or region of the Pod's volumes with the node's."""
     places: zones.Topologies = rejection.state.read(zones.VolumeZone.name)
     labels = {zones.LABELS.get(key, key): value for key, value in rejection.node.known.metadata.labels.items()}
     for key, values in places:
@@ -279,7 +279,7 @@ def volume_zone(rejection: Rejection) -> str:
 
 
 def topology_spread(rejection: Rejection) -> str:
-    """The constraint that would be violated, with its counts."""
+    """Describes the violated topology spread constraint, with its Pod counts."""
     data: spreading.PreFilterState = rejection.state.read(spreading.PodTopologySpread.name)
     labels = rejection.node.known.metadata.labels
     for number, constraint in enumerate(constraints_of(rejection.pod, DO_NOT_SCHEDULE)):
@@ -308,7 +308,7 @@ def _skew(constraint: Constraint, domain: str, count: int, fewest: int, *, itsel
 
 
 def inter_pod_affinity(rejection: Rejection) -> str:
-    """The affinity that is violated: the Pod's own, or that of Pods already placed."""
+    """Describes the violated rule: one of the incoming Pod's, or the anti-affinity of existing Pods."""
     plugin = rejection.plugin
     assert isinstance(plugin, affinity.InterPodAffinity)
     data: affinity.PreFilterState = rejection.state.read(plugin.name)
@@ -321,7 +321,8 @@ def inter_pod_affinity(rejection: Rejection) -> str:
             count = data.anti.get((term.topology_key, labels.get(term.topology_key, "")), 0)
             if count > 0:
                 near = _domain_name(term.topology_key, labels[term.topology_key])
-                return f"the Pod has anti-affinity to Pods with {term.selector}, and {near} has {pluralize(count, 'such Pod')}"
+                pods = pluralize(count, "such Pod")
+                return f"the Pod has anti-affinity to Pods with {term.selector}, and {near} has {pods}"
         return ""
     return _existing_anti_affinity(rejection, plugin, labels)
 
@@ -341,7 +342,7 @@ def _unmet_affinity(
 
 
 def _existing_anti_affinity(rejection: Rejection, plugin: affinity.InterPodAffinity, labels: Mapping[str, str]) -> str:
-    """Names the first placed Pods whose anti-affinity keeps the new Pod away."""
+    """Names the existing Pods whose anti-affinity rejects the incoming Pod."""
     found: list[str] = []
     why: AffinityTerm | None = None
     for node in rejection.snapshot.affine_nodes():
@@ -361,7 +362,7 @@ def _existing_anti_affinity(rejection: Rejection, plugin: affinity.InterPodAffin
 def _blocking_term(
     plugin: affinity.InterPodAffinity, group: PodGroup, new: PodGroup, there: Mapping[str, str], here: Mapping[str, str]
 ) -> AffinityTerm | None:
-    """The term by which Pods of `group` keep the new one away from this node."""
+    """The anti-affinity term of `group` that rejects the incoming Pod on this node, if any."""
     for term in group.terms.anti_required:
         key = term.topology_key
         if key in here and there.get(key) == here[key] and term.matches(new, plugin.namespace_labels):

@@ -1,6 +1,6 @@
-"""The whole table behind a decision: every node, every plugin, and the best. Made on demand.
+"""Computes the table behind a scheduling decision: the result of every plugin on every node.
 
-It runs the plugins again, one node at a time, on the nodes of a snapshot, and changes nothing.
+It runs the plugins again on a snapshot, one node at a time, without side effects.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ EXTENDER = "extender"
 
 
 class NodeRow(msgspec.Struct, frozen=True):
-    """One node: the plugin that rejected it, why, and an explanation; or scores by plugin (none for a sole node)."""
+    """The result for one node: the rejecting plugin with reasons and an explanation, or the scores by plugin."""
 
     node: str
     rejected_by: str = ""
@@ -48,12 +48,12 @@ class PluginCalls(msgspec.Struct, frozen=True):
 
 
 class Explanation(msgspec.Struct, frozen=True):
-    """The nodes that were looked at, in that order, and the names of the best (none if no node will do)."""
+    """The evaluated nodes in search order, and the names of those with the highest score (none if none is feasible)."""
 
     pod: str
     rows: tuple[NodeRow, ...]
     best: tuple[str, ...]
-    weights: dict[str, int] = {}  # The plugins that scored.
+    weights: dict[str, int] = {}  # By score plugin.
     asked: PluginCalls = PluginCalls()
 
 
@@ -65,14 +65,14 @@ def explain(
     *,
     outside: Mapping[str, Status] | None = None,
 ) -> Explanation:
-    """Explains the decision for `pod` on a snapshot; if the Pod is on a node, its own resources count as free.
+    """Explains the decision for `pod` on a snapshot. If the Pod is already on a node, its resources count as free.
 
-    `looked_at` are the indices of the nodes that were evaluated; None: all. `outside` are the extenders' rejections.
+    `looked_at` has the indices of the evaluated nodes, or is None for all. `outside` has the extenders' rejections.
     """
     state = CycleState()
     narrowed = framework.run_pre_filter_plugins(state, pod, snapshot)
     if narrowed.status is not SUCCESS or narrowed.node_names is not None:
-        looked_at = None  # PreFilter rejects nodes that the search never evaluated: all are listed.
+        looked_at = None  # PreFilter rejects nodes without evaluating them, so list all nodes.
     chosen = snapshot.nodes if looked_at is None else [snapshot.nodes[index] for index in looked_at]
     nodes = [_without_pod(pod, node) for node in chosen]
     verdicts = [_filter_status(framework, state, pod, node, narrowed) for node in nodes]
@@ -100,7 +100,7 @@ def explain(
 
 
 def _without_pod(pod: PodInfo, node: NodeInfo) -> NodeInfo:
-    """The node as it would be if the Pod were not there."""
+    """The node without this Pod."""
     if pod.uid not in node.pods:
         return node
     node_copy = node.clone()

@@ -25,7 +25,7 @@ Table = dict[str, Any]
 
 
 def as_table(explanation: Explanation, named_max: int = NODES_NAMED_MAX) -> Table:
-    """The table; `named_max` nodes of an entry are named."""
+    """The table as JSON data. Each entry lists at most `named_max` nodes."""
     feasible: dict[Hashable, Table] = {}
     rejected: dict[Hashable, Table] = {}
     for row in explanation.rows:
@@ -49,7 +49,7 @@ def as_table(explanation: Explanation, named_max: int = NODES_NAMED_MAX) -> Tabl
 
 
 def table_with_preemption(explanation: Explanation, dry_run: DryRun | None, nominated: str) -> Table:
-    """The table as plain data, with the dry run of preemption if there was one."""
+    """The table as JSON data, with the preemption dry run if there was one."""
     table = as_table(explanation)
     if dry_run is not None:
         table["preemption"] = preemption_as_data(dry_run, nominated)

@@ -8,7 +8,7 @@ NAMES_MAX = 3
 
 
 def join_names(names: Iterable[str], *, word: str = "and") -> str:
-    """`a, b and c`; of many the first three and how many more."""
+    """Joins names as `a, b and c`. A long list is cut to three names and a count."""
     all_names: Sequence[str] = list(names)
     if len(all_names) > NAMES_MAX + 1:
         return f"{', '.join(all_names[:NAMES_MAX])} {word} {len(all_names) - NAMES_MAX} more"
@@ -18,5 +18,5 @@ def join_names(names: Iterable[str], *, word: str = "and") -> str:
 
 
 def pluralize(number: int, noun: str) -> str:
-    """`1 Pod`, `3 Pods`."""
+    """Formats a count with its noun: `1 Pod`, `3 Pods`."""
     return f"{number} {noun}{'' if number == 1 else 's'}"

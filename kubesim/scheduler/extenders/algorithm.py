@@ -24,7 +24,7 @@ from kubesim.scheduler.preemption.selection import best_candidates
 
 
 class Extenders:
-    """The extenders of a scheduler, in the order in which they are asked."""
+    """The extenders of a scheduler, in the order in which they are called."""
 
     def __init__(self, extenders: Sequence[Extender]) -> None:
         self._all = tuple(extenders)
@@ -33,7 +33,7 @@ class Extenders:
         return len(self._all)
 
     async def schedule(self, algorithm: SchedulingAlgorithm, framework: Framework, pod: PodInfo) -> Decision:
-        """The node for `pod`, or why there is none; ExtenderError if one of them fails that may not."""
+        """Selects a node for `pod`. Raises ExtenderError if the filter call of a non-ignorable extender fails."""
         state = CycleState()
         diagnosis = Diagnosis()
         narrowed, rejected = algorithm.pre_filter(framework, state, pod)
@@ -71,7 +71,7 @@ class Extenders:
     async def preempt(
         self, state: CycleState, pod: PodInfo, nodes: dict[str, NodeInfo], nominated: str | None, status: Status
     ) -> tuple[str | None, Status]:
-        """The preemption candidates that the extenders accept."""
+        """Lets the extenders narrow the preemption candidates, then selects the best remaining one."""
         plan: Preemption | None = state.read(Preemption.KEY) if status is SUCCESS else None
         interested = [each for each in self._all if each.config.preempt_verb and each.is_interested(pod)]
         if plan is None or not interested:
@@ -92,7 +92,7 @@ class Extenders:
         return best[0].node, SUCCESS
 
     async def bind(self, pod: PodInfo, node: str) -> Status | None:
-        """The status of the extender that binds; None if the Bind plugins have to."""
+        """Binds the Pod through an extender. Returns None if no extender handles it, so that Bind plugins run."""
         for extender in self._all:
             if not extender.config.bind_verb or not extender.is_interested(pod):
                 continue
@@ -128,7 +128,7 @@ class Extenders:
         return nodes
 
     async def _add_scores(self, pod: PodInfo, nodes: Sequence[NodeInfo], totals: list[int]) -> list[int]:
-        """Adds the extenders' scores; one that fails adds none."""
+        """Adds the extenders' scores to the totals. A failed call is ignored."""
         for extender in self._all:
             if not totals or not extender.is_interested(pod):
                 continue

@@ -12,7 +12,7 @@ import msgspec
 
 
 class ExtenderConfig(msgspec.Struct, frozen=True):
-    """One entry of `extenders`; `call` is the callable of an extender in this process."""
+    """One entry of `extenders`. `call` is set for an in-process Python extender."""
 
     url_prefix: str
     filter_verb: str = ""
@@ -30,4 +30,4 @@ class ExtenderConfig(msgspec.Struct, frozen=True):
 
 
 class ExtenderError(Exception):
-    """The extender gave no usable answer; the message names it."""
+    """A call to an extender failed or returned an invalid response."""

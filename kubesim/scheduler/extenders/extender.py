@@ -1,10 +1,11 @@
-"""Extenders: programs outside of the scheduler that filter and score nodes for it.
+"""The client for one extender: an external program that filters and scores nodes for the scheduler.
 
-An extender is asked over HTTP (`urlPrefix: http://…`), with JSON in and out; or, which is kubesim's own, it is a
-Python callable `(verb, arguments) → answer` in this process (`urlPrefix: file.py:function`), so that virtual runs can
-have one. It rejects nodes after the Filter plugins, adds points from 0 to 10 per node, may veto victims, and may bind.
-One that fails sends the Pod back into the queue, unless it is `ignorable`.
-Upstream: pkg/scheduler/extender.go, staging/src/k8s.io/kube-scheduler/extender/v1.
+An extender is called over HTTP with JSON (`urlPrefix: http://…`). kubesim also accepts an in-process Python callable
+`(verb, arguments) → response` (`urlPrefix: file.py:function`), which works in virtual time. An extender can reject
+nodes after the Filter plugins, give each node a score from 0 to 10, narrow preemption candidates, and bind Pods. If it
+fails, the Pod returns to the queue, unless the extender is `ignorable`.
+
+Upstream: pkg/scheduler/extender.go and staging/src/k8s.io/kube-scheduler/extender/v1.
 """
 
 from __future__ import annotations
@@ -21,8 +22,8 @@ from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.preemption.candidates import Candidate
 
-NAME = "Extender"  # The name that stands for an extender among the plugins that rejected a Pod.
-SCORE_FACTOR = 10  # Its scores go up to 10, those of plugins to 100.
+NAME = "Extender"  # Represents any extender in a Pod's list of rejecting plugins.
+SCORE_FACTOR = 10  # Extender scores go up to 10, plugin scores up to 100.
 FindNode = Callable[[str], Stored | None]
 
 
@@ -35,7 +36,7 @@ class FilterResult(msgspec.Struct, frozen=True):
 
 
 class Extender:
-    """One extender. `send` calls a verb with its arguments and returns the answer."""
+    """One extender. `send` calls a verb with its arguments and returns the response."""
 
     def __init__(
         self, config: ExtenderConfig, send: Callable[[str, dict[str, Any]], Awaitable[Any]], find_node: FindNode
@@ -46,7 +47,7 @@ class Extender:
         self._send = send
 
     def is_interested(self, pod: PodInfo) -> bool:
-        """Whether the Pod asks for a resource that the extender manages; one that manages none wants to see all."""
+        """Whether the Pod uses one of the extender's managed resources. Without any, it handles all Pods."""
         managed = self.config.managed_resources
         if not managed:
             return True
@@ -162,7 +163,7 @@ class Extender:
         return {str(name): str(why) for name, why in (self._field(response, field, dict, None) or {}).items()}
 
     def _field(self, response: Any, name: str, kind: type, default: Any) -> Any:
-        """A field by its name in small letters: Go reads JSON so."""
+        """Reads a field case-insensitively, as Go's JSON decoder does. `name` is in lowercase."""
         if not isinstance(response, dict):
             raise self._malformed("", "expected a JSON object")
         value = next((response[key] for key in response if str(key).lower() == name), None)
@@ -177,12 +178,13 @@ class Extender:
 
 
 def make_extender(config: ExtenderConfig, find_node: FindNode) -> Extender:
-    """Makes an extender with its transport: HTTP, or a Python callable."""
+    """Creates an extender with its transport: HTTP or a Python callable."""
     call = config.call
     if call is None:
 
         async def post(verb: str, arguments: dict[str, Any]) -> Any:
-            from kubesim.scheduler.extenders.http import send  # Loads aiohttp, which virtual runs do without.
+            # Imported lazily: runs in virtual time do not need aiohttp.
+            from kubesim.scheduler.extenders.http import send
 
             return await send(config, verb, arguments)
 

@@ -1,7 +1,9 @@
-"""The way to an extender over HTTP: one POST of JSON for every question.
+"""The HTTP transport for extenders: each call is one POST request with a JSON body.
 
-Sockets live in real time, so the time-out is in real seconds, whatever the speed of the clock. A virtual run has no
-time for a socket at all, and says so. Upstream: `send` in pkg/scheduler/extender.go.
+The timeout is in real seconds, whatever the speed of the simulated clock. Sockets cannot be used in virtual time, so
+calls fail there with an error that says so.
+
+Upstream: `send` in pkg/scheduler/extender.go.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ NO_TIMEOUT = aiohttp.ClientTimeout(total=None, connect=None, sock_connect=None, 
 
 
 async def send(config: ExtenderConfig, verb: str, arguments: dict[str, Any]) -> Any:
-    """Sends one call and returns the answer; ExtenderError in the words of Go's HTTP client."""
+    """Sends one call and returns the decoded response. Raises ExtenderError, worded like Go's HTTP client."""
     url = f"{config.url_prefix.rstrip('/')}/{verb}"
     loop = asyncio.get_running_loop()
     if isinstance(loop, SimLoop) and loop.mode is Mode.VIRTUAL:

@@ -1,7 +1,9 @@
-"""What happened in the cluster that may make a waiting Pod schedulable.
+"""Cluster events: changes that may make an unschedulable Pod schedulable.
 
-A plugin that rejects Pods registers the events that could change its verdict, each with a hint function that
-looks closer. Upstream: pkg/scheduler/framework/events.go and the kube-scheduler staging framework.
+A plugin that rejects Pods registers the events that could change its result. Each has a queueing hint, a function that
+decides whether a specific change is worth another attempt.
+
+Upstream: pkg/scheduler/framework/events.go and staging/src/k8s.io/kube-scheduler/framework.
 """
 
 # ruff: noqa: ARG001 (an extension point has the same parameters for every plugin)
@@ -18,7 +20,7 @@ from kubesim.scheduler.pod_info import PodInfo
 
 
 class ClusterEvent(Enum):
-    """A kind of change; the value is the label that upstream prints."""
+    """A kind of change. The value is upstream's label for it."""
 
     NODE_ADD = "NodeAdd"
     NODE_DELETE = "NodeDelete"
@@ -47,16 +49,16 @@ class ClusterEvent(Enum):
 
 
 Hint = Callable[[PodInfo, Any, Any], bool]
-"""(waiting Pod, old or None, new or None) → whether to try again; nodes are `Node` views, Pods are `PodInfo`."""
+"""A queueing hint: (queued Pod, old or None, new or None) → whether to retry. Nodes are `Node`s, Pods `PodInfo`s."""
 
 
 def always(pod: PodInfo, old: Any, new: Any) -> bool:
-    """The event alone is reason enough."""
+    """The default hint: always retry."""
     return True
 
 
 class EventWithHint(msgspec.Struct, frozen=True):
-    """One registration of a plugin."""
+    """A cluster event that a plugin registers for, with its queueing hint."""
 
     event: ClusterEvent
     hint: Hint = always

@@ -1,4 +1,4 @@
-"""The notebook of one scheduling cycle: what PreFilter computes and Filter reads.
+"""State that plugins share within one scheduling attempt, such as data that PreFilter computes for Filter.
 
 Upstream: pkg/scheduler/framework/cycle_state.go.
 """
@@ -9,25 +9,25 @@ from typing import Any
 
 
 class CycleState:
-    """Data of one attempt for one Pod; a plugin writes under its own name."""
+    """A key-value store for one attempt. Each plugin uses its own name as the key."""
 
     __slots__ = ("_data", "skip_filter", "skip_score")
 
     def __init__(self) -> None:
         self._data: dict[str, Any] = {}
-        self.skip_filter: set[str] = set()  # Plugins whose PreFilter said Skip. Only asked for membership.
+        self.skip_filter: set[str] = set()  # Plugins whose PreFilter returned Skip. Never iterated.
         self.skip_score: set[str] = set()
 
     def write(self, key: str, value: Any) -> None:
-        """Keeps `value` until the cycle ends."""
+        """Stores `value` until the attempt ends."""
         self._data[key] = value
 
     def read(self, key: str) -> Any:
-        """What was written, or None."""
+        """Returns the stored value, or None."""
         return self._data.get(key)
 
     def clone(self) -> CycleState:
-        """A copy to try things on. Values that have a `clone` are copied with it, others are shared."""
+        """Returns a copy for a dry run. Values with a `clone` method are cloned; others are shared."""
         copy = CycleState()
         copy._data = {key: value.clone() if hasattr(value, "clone") else value for key, value in self._data.items()}
         copy.skip_filter = set(self.skip_filter)

@@ -1,9 +1,12 @@
-"""The extension points: a plugin is a small class with a `name` and the methods of the points it serves.
+"""The plugin API: the extension points, the `Handle` that plugins receive, and the errors that they can cause.
 
-    PreEnqueue → (queue) → PreFilter → Filter → PostFilter, if no node is left
+A plugin is a class with a `name` and the methods of one or more extension points:
+
+    PreEnqueue → (queue) → PreFilter → Filter → PostFilter, if no node is feasible
                            → PreScore → Score → NormalizeScore → Reserve → Permit → PreBind → Bind → PostBind
 
-Everything up to Permit is a pure, synchronous decision; PreBind and Bind talk to the apiserver.
+Everything up to Permit is synchronous and does no I/O. PreBind and Bind call the API server.
+
 Upstream: staging/src/k8s.io/kube-scheduler/framework.
 """
 
@@ -34,11 +37,11 @@ NODE_SCORE_MIN = 0
 
 
 class Plugin:
-    """What every plugin has.
+    """The base class of all plugins.
 
-    `node_local` promises that verdict and raw score depend on nothing but the Pod's shape (see
-    `kubesim.scheduler.pod_info`), the one node, and what `depends_on` returns. The scheduler then asks once
-    per shape and node, and again only when that node changed.
+    Set `node_local` if the results of `filter` and `score` depend only on the Pod's shape (see
+    `kubesim.scheduler.pod_info`), the one node, and the value of `depends_on`. In large clusters the scheduler then
+    caches the results for each shape and node until that node changes.
     """
 
     name: ClassVar[str]
@@ -48,26 +51,26 @@ class Plugin:
         self.handle = handle
 
     def events(self) -> Sequence[EventWithHint]:
-        """Which cluster events may make a Pod schedulable that this plugin rejected.
+        """The cluster events that may make a Pod schedulable after this plugin rejected it.
 
-        A filter that names none is asked again after every event, as upstream's are.
+        By default, a Filter plugin registers for all events, as upstream.
         """
         if not isinstance(self, FilterPlugin):
             return ()
-        # The scheduler's own note that the Pod is unschedulable is a POD_UPDATE.
+        # POD_UPDATE is excluded, because the scheduler's own status patch would trigger it.
         return [EventWithHint(event) for event in ClusterEvent if event is not ClusterEvent.POD_UPDATE]
 
     def explain_rejection(self, pod: PodInfo, node: NodeInfo) -> str:
-        """For `kubesim explain-schedule`: why this plugin rejected the node, in numbers. "": its reason is quoted."""
+        """Explains a rejection for `kubesim explain-schedule`. If this returns "", the status message is shown."""
         return ""
 
     def depends_on(self, snapshot: Snapshot) -> Hashable:
-        """What else than Pod and node a `node_local` plugin reads: when it changes, all nodes are asked again."""
+        """Any other input of a `node_local` plugin. When this value changes, all cached results are dropped."""
         return None
 
 
 class PreFilterResult(msgspec.Struct, frozen=True):
-    """The only nodes worth looking at; None means all."""
+    """Restricts the nodes to evaluate. None means all nodes."""
 
     node_names: frozenset[str] | None = None
 
@@ -76,64 +79,64 @@ ALL_NODES = PreFilterResult()
 
 
 class PreEnqueuePlugin(Plugin, ABC):
-    """Decides whether a Pod may enter the active queue at all."""
+    """Decides whether a Pod may enter the active queue."""
 
     @abstractmethod
     def pre_enqueue(self, pod: PodInfo) -> Status:
-        """SUCCESS, or why the Pod has to wait at the gate."""
+        """Returns SUCCESS, or the reason why the Pod is gated."""
 
 
 class QueueSortPlugin(Plugin, ABC):
-    """Orders the active queue; exactly one is enabled."""
+    """Orders the active queue. Exactly one such plugin is enabled."""
 
     @abstractmethod
     def key(self, pod: PodInfo, timestamp_ns: int) -> tuple[int, ...]:
-        """Smaller comes first."""
+        """Returns the Pod's sort key. Pods with smaller keys are scheduled first."""
 
 
 class PreFilterPlugin(Plugin, ABC):
-    """Looks at the Pod once, before any node."""
+    """Runs once per attempt, before any node is filtered. It usually precomputes state for Filter."""
 
     @abstractmethod
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
-        """SKIP when Filter has nothing to say about this Pod; a rejection ends the cycle."""
+        """Returns SKIP if this plugin's Filter does not apply to the Pod. A rejection makes all nodes infeasible."""
 
     def add_pod(self, state: CycleState, pod: PodInfo, added: PodInfo, node: NodeInfo) -> None:
-        """What if `added` were on `node`, too? Brings what `pre_filter` noted in `state` up to date.
+        """Updates the PreFilter state as if `added` were on `node`, for preemption and nominated Pods.
 
-        Only a plugin whose notes depend on the Pods that are there overrides this and `remove_pod`; what it keeps in
-        `state` needs a `clone`, since these are tried on copies. `node` is a copy that has changed already.
+        Override this and `remove_pod` only if the state depends on existing Pods. The state then needs a `clone`
+        method, because dry runs work on copies. `node` is a copy that already includes the change.
         """
 
     def remove_pod(self, state: CycleState, pod: PodInfo, removed: PodInfo, node: NodeInfo) -> None:
-        """What if `removed` were not on `node`?"""
+        """Updates the PreFilter state as if `removed` were not on `node`."""
 
 
 class FilterPlugin(Plugin, ABC):
-    """Can the Pod run there?"""
+    """Decides whether the Pod can run on a node."""
 
     @abstractmethod
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS or a rejection with reasons."""
+        """Returns SUCCESS, or a rejection with reasons."""
 
 
 class Diagnosis(msgspec.Struct):
     """Why a Pod fits no node: statuses by node, and the messages of PreFilter and PostFilter."""
 
     node_to_status: dict[str, Status] = msgspec.field(default_factory=dict)
-    absent_nodes_status: Status = SUCCESS  # Nodes that PreFilter ruled out by name have no status of their own.
+    absent_nodes_status: Status = SUCCESS  # For nodes that PreFilter excluded, which have no entry.
     unschedulable_plugins: dict[str, None] = msgspec.field(default_factory=dict)  # An ordered set.
     pending_plugins: dict[str, None] = msgspec.field(default_factory=dict)
     pre_filter_message: str = ""
     post_filter_message: str = ""
 
     def add(self, node: str, status: Status) -> None:
-        """Notes that `node` is out."""
+        """Records why `node` was rejected."""
         self.node_to_status[node] = status
         self.add_plugin_status(status)
 
     def add_plugin_status(self, status: Status) -> None:
-        """Remembers the plugin that rejected the Pod, for the queueing hints."""
+        """Records the plugin that rejected the Pod. Its queueing hints decide when the Pod is retried."""
         if status.plugin:
             plugins = self.pending_plugins if status.code.value == "Pending" else self.unschedulable_plugins
             plugins[status.plugin] = None
@@ -141,12 +144,12 @@ class Diagnosis(msgspec.Struct):
     blame = add_plugin_status  # Alias, for existing custom plugins.
 
     def status_of(self, node: str) -> Status:
-        """What is wrong with `node`."""
+        """The status with which `node` was rejected."""
         return self.node_to_status.get(node, self.absent_nodes_status)
 
 
 class Filters(Protocol):
-    """All filters of a profile together, to try out what would be possible."""
+    """The part of the framework that PostFilter plugins use for dry runs."""
 
     def run_filter_plugins_with_nominated_pods(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """SUCCESS if the Pod fits both with and without the Pods nominated to `node`."""
@@ -155,7 +158,7 @@ class Filters(Protocol):
         """The Pods that are nominated to `node`."""
 
     def filters_are_node_local(self, state: CycleState) -> bool:
-        """Whether every filter with something to say about the Pod is `node_local`."""
+        """Whether all Filter plugins that apply to the Pod are `node_local`."""
 
     def run_pre_filter_extension_add_pod(self, state: CycleState, pod: PodInfo, added: PodInfo, node: NodeInfo) -> None:
         """Calls `add_pod` of the PreFilter plugins: `added` is now on `node`."""
@@ -167,7 +170,7 @@ class Filters(Protocol):
 
 
 class PostFilterPlugin(Plugin, ABC):
-    """Tries to make room when no node is left. `filters` is set by the framework that the plugin is part of."""
+    """Runs when no node is feasible, typically to preempt Pods. The framework sets `filters`."""
 
     filters: Filters
 
@@ -175,63 +178,62 @@ class PostFilterPlugin(Plugin, ABC):
     def post_filter(
         self, state: CycleState, pod: PodInfo, snapshot: Snapshot, diagnosis: Diagnosis
     ) -> tuple[str | None, Status]:
-        """(the nominated node, SUCCESS when room is being made, else why not).
+        """Returns the nominated node, and SUCCESS if the Pod is expected to become schedulable there.
 
-        "" clears an earlier nomination, since no preemption helps; None leaves it as it is.
+        For the node, "" clears an earlier nomination and None keeps it.
         """
 
 
 class Preemption(msgspec.Struct, frozen=True):
-    """Pods that have to leave a node so that another can run there.
+    """A preemption decision: the node, and the victims to evict from it.
 
-    A PostFilter plugin that found such a node leaves this in the cycle's state, under `KEY`; its decision changes
-    nothing by itself.
+    A PostFilter plugin stores it in the cycle state under `KEY`. The scheduling cycle then evicts the victims.
     """
 
     KEY: ClassVar[str] = "preemption"
 
     node: str
     victims: tuple[PodInfo, ...]
-    as_good: tuple[tuple[str, tuple[PodInfo, ...]], ...] = ()  # Every (node, victims) that chance could have chosen.
-    candidates: tuple[Any, ...] = ()  # All that were found, for extenders to choose from.
+    as_good: tuple[tuple[str, tuple[PodInfo, ...]], ...] = ()  # All (node, victims) pairs that tied for best.
+    candidates: tuple[Any, ...] = ()  # All candidates, for extenders to choose from.
 
 
 class PreScorePlugin(Plugin, ABC):
-    """Looks at the Pod and all feasible nodes once, before scoring."""
+    """Runs once with all feasible nodes, before scoring. It usually precomputes state for Score."""
 
     @abstractmethod
     def pre_score(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> Status:
-        """SKIP when Score has nothing to say about this Pod."""
+        """Returns SKIP if this plugin's Score does not apply to the Pod."""
 
 
 class Scale(Enum):
-    """How raw scores become 0 to 100."""
+    """How raw scores are normalized to the range 0 to 100."""
 
     AS_IS = "as it is"  # Raw scores are in the range already.
     BY_MAXIMUM = "by the maximum"  # The highest becomes 100.
-    BY_MAXIMUM_REVERSED = "by the maximum, reversed"  # The highest becomes 0: the plugin counts what is bad.
+    BY_MAXIMUM_REVERSED = "by the maximum, reversed"  # The highest becomes 0: high raw scores are bad.
     OWN = "own"  # The plugin overrides `normalize`.
 
 
 class ScorePlugin(Plugin, ABC):
-    """How well would the Pod run there? After normalisation from 0 to 100, times the plugin's weight."""
+    """Ranks feasible nodes. Scores are normalized to 0 to 100, then multiplied by the plugin's weight."""
 
     scale: ClassVar[Scale] = Scale.AS_IS
 
     @abstractmethod
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
-        """The raw score of one node."""
+        """Returns the raw score of one node."""
 
     def normalize(self, state: CycleState, pod: PodInfo, scores: list[int]) -> list[int]:
-        """Raw scores of all feasible nodes → 0 to 100."""
-        assert self.scale is not Scale.OWN, f"{self.name} promises a normalize of its own"
+        """Maps the raw scores of all feasible nodes to the range 0 to 100."""
+        assert self.scale is not Scale.OWN, f"{self.name} uses Scale.OWN, so it must override normalize"
         if self.scale is Scale.AS_IS:
             return scores
         return normalize_by_maximum(scores, reverse=self.scale is Scale.BY_MAXIMUM_REVERSED)
 
 
 def normalize_by_maximum(scores: list[int], *, reverse: bool) -> list[int]:
-    """Scales so that the highest is 100 (reversed: 0); when all are 0, all are alike."""
+    """Scales scores so that the highest becomes 100, or 0 if `reverse` (upstream's DefaultNormalizeScore)."""
     highest = max(scores, default=0)
     if highest == 0:
         return [NODE_SCORE_MAX] * len(scores) if reverse else scores
@@ -241,25 +243,25 @@ def normalize_by_maximum(scores: list[int], *, reverse: bool) -> list[int]:
 
 
 class ReservePlugin(Plugin, ABC):
-    """Sets something aside for a Pod that got its node, and gives it back if binding fails."""
+    """Reserves resources for an assumed Pod, and releases them if the binding fails."""
 
     @abstractmethod
     def reserve(self, state: CycleState, pod: PodInfo, node: str) -> Status:
-        """Sets it aside."""
+        """Reserves resources for the Pod on `node`."""
 
     @abstractmethod
     def unreserve(self, state: CycleState, pod: PodInfo, node: str) -> None:
-        """Gives it back; may be called without a `reserve` before."""
+        """Releases the reservation. This may be called without a previous `reserve`."""
 
 
 class PermitPlugin(Plugin, ABC):
-    """May hold a Pod back that got its node, or turn it down."""
+    """Approves, rejects or delays the binding of an assumed Pod."""
 
     @abstractmethod
     def permit(self, state: CycleState, pod: PodInfo, node: str) -> tuple[Status, float]:
-        """(SUCCESS, WAIT or a rejection; how many seconds to wait at most).
+        """Returns SUCCESS, WAIT or a rejection, and the timeout for WAIT in seconds.
 
-        A Pod that waits is in the framework's `waiting`, where the plugin may allow or reject it.
+        A waiting Pod is in the framework's `waiting`, where the plugin can allow or reject it.
         """
 
 
@@ -268,15 +270,15 @@ class PreBindPlugin(Plugin, ABC):
 
     @abstractmethod
     async def pre_bind(self, state: CycleState, pod: PodInfo, node: str) -> Status:
-        """A rejection puts the Pod back into the queue."""
+        """Returns SUCCESS, or a rejection that sends the Pod back to the queue."""
 
 
 class BindPlugin(Plugin, ABC):
-    """Writes the decision into the cluster. The first that does not SKIP is the last asked."""
+    """Binds the Pod to its node. Bind plugins are called in order until one does not return SKIP."""
 
     @abstractmethod
     async def bind(self, state: CycleState, pod: PodInfo, node: str) -> Status:
-        """SUCCESS once the apiserver accepted it."""
+        """Returns SUCCESS once the API server has accepted the binding."""
 
 
 class PostBindPlugin(Plugin, ABC):
@@ -284,19 +286,14 @@ class PostBindPlugin(Plugin, ABC):
 
     @abstractmethod
     def post_bind(self, state: CycleState, pod: PodInfo, node: str) -> None:
-        """Takes note."""
-
-
-# The scheduler's interface for plugins.
-#
-# Upstream: `Handle` in the kube-scheduler staging framework.
+        """Is notified of a successful binding."""
 
 
 class Handle(msgspec.Struct, frozen=True):
-    """The nodes as the current cycle sees them, the way to the apiserver, and the objects that plugins ask about.
+    """Gives plugins access to the current snapshot, the API client and shared informers.
 
-    A plugin asks for its informers when it is made, so that the scheduler waits for their first lists. `random` is
-    for choices that are chance upstream.
+    A plugin requests its informers in its constructor, so that the scheduler waits for them to sync. Use `random` for
+    any random choice, to keep runs deterministic.
     """
 
     snapshot: Snapshot
@@ -304,13 +301,11 @@ class Handle(msgspec.Struct, frozen=True):
     informer: Callable[[Resource], Informer] = Informer
     random: Random = msgspec.field(default_factory=lambda: Random(0))
     preempting: Preempting | None = None
-    find_pod: Callable[[str], Stored | None] | None = None  # By key, as the informer has it.
+    find_pod: Callable[[str], Stored | None] | None = None  # Looks up a Pod in the informer by key.
     recorded_node: Callable[[str], str] = lambda _: ""  # See `kubesim.sim.Chance`.
 
 
-# A plugin that fails, in the words of kube-scheduler for each extension point; and answers that are none.
-#
-# A Go plugin that has nothing to object returns nil; one in Python may return None for the same. Upstream:
+# Plugin errors, in kube-scheduler's wording for each extension point. Upstream:
 # pkg/scheduler/framework/runtime/framework.go.
 
 SCORE_MIN = 0
@@ -328,7 +323,7 @@ ERROR_TEMPLATES = {
 
 
 class PluginError(Exception):
-    """A plugin failed, which says nothing about the Pod; the message names plugin and extension point."""
+    """A plugin raised an exception or returned an invalid result. This is not a rejection of the Pod."""
 
     def __init__(self, plugin: str, point: str, why: object) -> None:
         detail = repr(why).replace("'", '"') if isinstance(why, Exception) else str(why)
@@ -338,12 +333,12 @@ class PluginError(Exception):
 
     @property
     def status(self) -> Status:
-        """The failure as an answer."""
+        """The error as a Status."""
         return failed(str(self)).by(self.plugin)
 
 
 def check_status(plugin: str, point: str, result: Any) -> Status:
-    """What a plugin said, if that is an answer at all; an Error becomes one that names the plugin."""
+    """Validates a plugin's result, and raises PluginError for an Error. None means success, like nil in Go."""
     if result is None:
         return SUCCESS
     if not isinstance(result, Status):
@@ -354,6 +349,6 @@ def check_status(plugin: str, point: str, result: Any) -> Status:
 
 
 def check_score(plugin: str, score: Any) -> None:
-    """A score that counts is a whole number from 0 to 100."""
+    """Raises PluginError unless the score is an integer from 0 to 100."""
     if not isinstance(score, int) or not SCORE_MIN <= score <= SCORE_MAX:
         raise PluginError(plugin, "Weights", str(score))

@@ -1,7 +1,9 @@
-"""Runs the plugins of one profile at each extension point and combines their results.
+"""Runs the plugins of one profile at each extension point, and combines their results.
 
-This is the readable form: one node at a time. `kubesim.scheduler.columns` keeps its answers per node and
-is held against it by tests. Upstream: pkg/scheduler/framework/runtime/framework.go.
+This is the normal path, which evaluates one node at a time. `kubesim.scheduler.columns` caches its results for large
+clusters.
+
+Upstream: pkg/scheduler/framework/runtime/framework.go.
 """
 
 from __future__ import annotations
@@ -40,13 +42,9 @@ from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.queue.nominator import Nominator
 from kubesim.scheduler.snapshot import Snapshot
 
-# The extension points after the choice of a node: Reserve, Permit, PreBind, Bind, PostBind.
-#
-# Upstream: pkg/scheduler/framework/runtime/framework.go.
-
 
 class BindingPoints:
-    """Runs the plugins of one profile for a Pod whose node is chosen. `waiting` are Pods by uid."""
+    """Runs the extension points after a node was selected: Reserve, Permit, PreBind, Bind and PostBind."""
 
     reserves: list[ReservePlugin]
     permits: list[PermitPlugin]
@@ -56,7 +54,7 @@ class BindingPoints:
     waiting: dict[str, WaitingPod]
 
     def run_reserve_plugins_reserve(self, state: CycleState, pod: PodInfo, node: str) -> Status:
-        """SUCCESS, or the first refusal (call `run_reserve_plugins_unreserve` then)."""
+        """Returns SUCCESS or the first failure. After a failure, the caller must run Unreserve."""
         for plugin in self.reserves:
             try:
                 status = check_status(plugin.name, "Reserve", plugin.reserve(state, pod, node))
@@ -69,13 +67,13 @@ class BindingPoints:
         return SUCCESS
 
     def run_reserve_plugins_unreserve(self, state: CycleState, pod: PodInfo, node: str) -> None:
-        """Gives back what was reserved, in the opposite order."""
+        """Releases the reservations, in reverse order."""
         for plugin in reversed(self.reserves):
-            with suppress(Exception):  # It may not fail; and if it does, the others must give back nonetheless.
+            with suppress(Exception):  # Unreserve must not fail. If it does, the other plugins still have to run.
                 plugin.unreserve(state, pod, node)
 
     def run_permit_plugins(self, state: CycleState, pod: PodInfo, node: str) -> Status:
-        """SUCCESS, WAIT (call `wait_on_permit` then), or the first refusal."""
+        """Returns SUCCESS, the first failure, or WAIT, after which the caller must call `wait_on_permit`."""
         timeouts: dict[str, float] = {}
         for plugin in self.permits:
             try:
@@ -95,7 +93,7 @@ class BindingPoints:
         return WAIT
 
     async def wait_on_permit(self, pod: PodInfo) -> Status:
-        """SUCCESS at once for a Pod that need not wait."""
+        """Waits until the Pod is allowed or rejected. Returns SUCCESS immediately if it is not waiting."""
         waiting = self.waiting.get(pod.uid)
         if waiting is None:
             return SUCCESS
@@ -111,7 +109,7 @@ class BindingPoints:
         node: str,
         extender_bind: Callable[[PodInfo, str], Awaitable[Status | None]] | None = None,
     ) -> Status:
-        """PreBind, then `extender_bind` (an extender that binds), else the first Bind plugin that does not skip."""
+        """Runs the PreBind plugins, then binds the Pod through an extender or else the Bind plugins."""
         status = await self.run_pre_bind_plugins(state, pod, node)
         if status is not SUCCESS:
             return status
@@ -119,7 +117,7 @@ class BindingPoints:
         return await self.run_bind_plugins(state, pod, node) if extender_status is None else extender_status
 
     async def run_pre_bind_plugins(self, state: CycleState, pod: PodInfo, node: str) -> Status:
-        """SUCCESS when all is prepared."""
+        """Returns SUCCESS or the first failure."""
         for plugin in self.pre_binds:
             try:
                 status = check_status(plugin.name, "PreBind", await plugin.pre_bind(state, pod, node))
@@ -132,7 +130,7 @@ class BindingPoints:
         return SUCCESS
 
     async def run_bind_plugins(self, state: CycleState, pod: PodInfo, node: str) -> Status:
-        """SUCCESS once one of them bound the Pod."""
+        """Returns the status of the first Bind plugin that does not skip the Pod."""
         for plugin in self.binds:
             try:
                 status = check_status(plugin.name, "Bind", await plugin.bind(state, pod, node))
@@ -163,7 +161,7 @@ class WeightedPlugin(msgspec.Struct, frozen=True):
 
 
 class Scores(msgspec.Struct, frozen=True):
-    """The scores of all feasible nodes: raw as the plugins gave them, and normalised and times the weight."""
+    """The scores of all feasible nodes by plugin: raw, then normalized and weighted, and the totals."""
 
     raw: dict[str, list[int]]
     weighted: dict[str, list[int]]
@@ -179,7 +177,7 @@ class PreFilterOutcome(msgspec.Struct, frozen=True):
 
 
 class Framework(BindingPoints):
-    """The plugins of one profile. `plugins` are (plugin, weight) in the order of asking."""
+    """The plugins of one profile. `plugins` has (plugin, weight) pairs in calling order."""
 
     def __init__(
         self,
@@ -213,7 +211,8 @@ class Framework(BindingPoints):
         self.binds = [plugin for plugin in self.plugins if isinstance(plugin, BindPlugin)]
         self.post_binds = [plugin for plugin in self.plugins if isinstance(plugin, PostBindPlugin)]
         self.waiting: dict[str, WaitingPod] = {}
-        self.has_custom_points = False  # Whether a plugin is left out where it could serve, or asked in another order.
+        # Whether the profile disables or reorders plugins at individual Filter or Score extension points.
+        self.has_custom_points = False
         if points is not None:
             defaults = self._filter_and_score_names()
             self._apply_points(points)
@@ -231,7 +230,7 @@ class Framework(BindingPoints):
         return chosen
 
     def _apply_points(self, points: Mapping[str, Sequence[str]]) -> None:
-        """Leaves at each extension point those that are enabled there, in the order given."""
+        """Keeps only the plugins that are enabled at each extension point, in the configured order."""
 
         def at(point: str, plugins: Sequence[Any]) -> list[Any]:
             by_name = {plugin.name: plugin for plugin in plugins}
@@ -252,7 +251,7 @@ class Framework(BindingPoints):
         self.post_binds = at("postBind", self.post_binds)
 
     def hints(self) -> dict[ClusterEvent, dict[str, list[Hint]]]:
-        """Event → plugin → its hints for it."""
+        """The queueing hints, by cluster event and plugin name."""
         table: dict[ClusterEvent, dict[str, list[Hint]]] = {}
         for plugin in self.plugins:
             for registered in plugin.events():
@@ -273,7 +272,7 @@ class Framework(BindingPoints):
         return SUCCESS
 
     def run_queue_sort(self, pod: PodInfo, timestamp_ns: int) -> tuple[tuple[int, ...], str]:
-        """(the Pod's key, ""); or (the key that PrioritySort would give, what went wrong)."""
+        """Returns the Pod's sort key and "". If the plugin fails, returns PrioritySort's key and the error."""
         plugin = self.queue_sort
         try:
             key: Any = plugin.key(pod, timestamp_ns)
@@ -285,7 +284,7 @@ class Framework(BindingPoints):
         return (-pod.priority, timestamp_ns), str(error)
 
     def run_pre_filter_plugins(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> PreFilterOutcome:
-        """Asks every plugin; intersects the node names they give. What preemption cannot mend ends the search."""
+        """Runs the PreFilter plugins and intersects their node names. Stops at an unresolvable rejection."""
         names: frozenset[str] | None = None
         rejection = SUCCESS
         narrowed_by: list[str] = []
@@ -300,7 +299,7 @@ class Framework(BindingPoints):
             if status.code is Code.SKIP:
                 state.skip_filter.add(plugin.name)
                 continue
-            if status.code is Code.UNSCHEDULABLE:  # Preemption may help, and needs the notes of all plugins.
+            if status.code is Code.UNSCHEDULABLE:  # Preemption may help, and it needs the state of all plugins.
                 rejection = status.by(plugin.name)
                 continue
             if status.code is not Code.SUCCESS:
@@ -329,9 +328,10 @@ class Framework(BindingPoints):
         return SUCCESS
 
     def run_filter_plugins_with_nominated_pods(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """Whether the Pod fits both with and without the nominated Pods of its priority or above.
+        """Filters the node twice: with and without its nominated Pods of equal or higher priority.
 
-        With them, since they may come; without them, since they may not, and the Pod may need one that is there.
+        The first pass protects the resources that those Pods are waiting for. The second is needed because they may
+        never be bound here, so the Pod's affinity must not depend on them.
         """
         nominated_pods = self.nominator.competing_pods(pod, node.name)
         if nominated_pods:
@@ -350,7 +350,7 @@ class Framework(BindingPoints):
         return self.nominator.nominated_pods_for_node(node)
 
     def filters_are_node_local(self, state: CycleState) -> bool:
-        """Whether every filter with something to say about the Pod is `node_local`."""
+        """Whether all Filter plugins that apply to the Pod are `node_local`."""
         return all(plugin.node_local or plugin.name in state.skip_filter for plugin in self.filters)
 
     def run_pre_filter_extension_add_pod(self, state: CycleState, pod: PodInfo, added: PodInfo, node: NodeInfo) -> None:
@@ -376,7 +376,7 @@ class Framework(BindingPoints):
     def run_post_filter_plugins(
         self, state: CycleState, pod: PodInfo, snapshot: Snapshot, diagnosis: Diagnosis
     ) -> tuple[str | None, Status]:
-        """(nominated node, verdict): the first plugin that makes room decides; else all reasons together."""
+        """Returns the nominated node and status of the first plugin that succeeds, or else all reasons combined."""
         node: str | None = None
         reasons: list[str] = []
         code = Code.UNSCHEDULABLE
@@ -397,7 +397,7 @@ class Framework(BindingPoints):
         return node, Status(code, tuple(reasons))
 
     def run_pre_score_plugins(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> None:
-        """Lets plugins prepare, or step aside for this Pod."""
+        """Runs the PreScore plugins, and records which of them skip scoring for this Pod."""
         for plugin in self.pre_scores:
             try:
                 status = check_status(plugin.name, "PreScore", plugin.pre_score(state, pod, nodes))
@@ -411,7 +411,7 @@ class Framework(BindingPoints):
                 raise PluginError(plugin.name, "PreScore", status.message)
 
     def run_score_plugins(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> Scores:
-        """Scores, normalises, weighs and adds up."""
+        """Computes each plugin's raw scores, then normalizes, weights and sums them."""
         raw: dict[str, list[int]] = {}
         weighted: dict[str, list[int]] = {}
         totals = [0] * len(nodes)
@@ -439,7 +439,7 @@ class Framework(BindingPoints):
 
 
 def normalized_scores(plugin: ScorePlugin, state: CycleState, pod: PodInfo, raw: list[int]) -> list[int]:
-    """From 0 to 100 each; PluginError if the plugin gives anything else."""
+    """Normalizes a plugin's raw scores. Raises PluginError if a result is not an integer from 0 to 100."""
     try:
         normalized = plugin.normalize(state, pod, raw)
     except Exception as error:

@@ -1,8 +1,8 @@
-"""What a plugin answers: a code, and reasons in kube-scheduler's words.
+"""The result of a plugin: a code, and reasons in kube-scheduler's wording.
 
-The code decides what happens next: an `UNSCHEDULABLE` node might be helped by deleting Pods from it
-(preemption tries), an `UNSCHEDULABLE_AND_UNRESOLVABLE` one can not, `SKIP` leaves the plugin out of the rest
-of this cycle, `WAIT` (of Permit) holds the Pod back before it is bound.
+`UNSCHEDULABLE` means that preemption may make the node feasible, and `UNSCHEDULABLE_AND_UNRESOLVABLE` that it cannot.
+`SKIP` disables the plugin for the rest of the attempt. `WAIT`, from a Permit plugin, delays the binding.
+
 Upstream: staging/src/k8s.io/kube-scheduler/framework/interface.go.
 """
 
@@ -29,7 +29,7 @@ REJECTIONS = (Code.UNSCHEDULABLE, Code.UNSCHEDULABLE_AND_UNRESOLVABLE, Code.PEND
 
 
 class Status(msgspec.Struct, frozen=True):
-    """A code, its reasons and (once the runtime has filled it in) the plugin that said so."""
+    """A code, its reasons, and the name of the plugin that returned it, which the framework fills in."""
 
     code: Code
     reasons: tuple[str, ...] = ()
@@ -37,16 +37,16 @@ class Status(msgspec.Struct, frozen=True):
 
     @property
     def is_rejection(self) -> bool:
-        """Whether the Pod was refused, as opposed to accepted, skipped or failed."""
+        """Whether the plugin rejected the Pod. An error is not a rejection."""
         return self.code in REJECTIONS
 
     @property
     def message(self) -> str:
-        """The reasons as one text."""
+        """The reasons joined into one string."""
         return ", ".join(self.reasons)
 
     def by(self, plugin: str) -> Status:
-        """The same status with the plugin's name."""
+        """Returns this status with the plugin name set, unless it already has one."""
         return self if self.plugin else Status(self.code, self.reasons, plugin)
 
 
@@ -61,10 +61,10 @@ def unschedulable(*reasons: str) -> Status:
 
 
 def unresolvable(*reasons: str) -> Status:
-    """A rejection that no preemption resolves."""
+    """A rejection that preemption cannot resolve."""
     return Status(Code.UNSCHEDULABLE_AND_UNRESOLVABLE, reasons)
 
 
 def failed(reason: str) -> Status:
-    """An internal error, which is no rejection of the Pod."""
+    """An internal error, as opposed to a rejection of the Pod."""
     return Status(Code.ERROR, (reason,))

@@ -16,7 +16,7 @@ PERMIT_SECONDS_MAX = 15 * 60
 
 
 class WaitingPod:
-    """One Pod, and the plugins that it waits for, each with its time-out in seconds."""
+    """A Pod that waits for Permit plugins, each with its timeout in seconds."""
 
     def __init__(self, pod: PodInfo, timeouts: dict[str, float]) -> None:
         self.pod = pod
@@ -28,11 +28,11 @@ class WaitingPod:
 
     @property
     def pending_plugins(self) -> list[str]:
-        """The plugins that have not answered yet."""
+        """The plugins that have not allowed the Pod yet."""
         return sorted(self._timers)
 
     def allow(self, plugin: str) -> None:
-        """One plugin allows the Pod; once all have, binding goes on."""
+        """Records that one plugin allows the Pod. The binding continues once all have."""
         timer = self._timers.pop(plugin, None)
         if timer is not None:
             timer.cancel()
@@ -40,7 +40,7 @@ class WaitingPod:
             self._decide(SUCCESS)
 
     def reject(self, plugin: str, message: str) -> None:
-        """One plugin rejects the Pod."""
+        """Rejects the Pod on behalf of a plugin."""
         self._decide(unschedulable(message).by(plugin))
 
     async def verdict(self) -> Status:

@@ -1,1 +1,1 @@
-"""The default plugins of kube-scheduler, one file each; `registry.py` lists them with their weights."""
+"""kube-scheduler's default plugins, one per file, and their helpers. `registry.py` lists them with their weights."""

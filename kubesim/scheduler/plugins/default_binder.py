@@ -1,4 +1,4 @@
-"""DefaultBinder: assigns the Pod to its node, by a Binding.
+"""DefaultBinder: assigns the Pod to its node by creating a Binding.
 
 Upstream: pkg/scheduler/framework/plugins/defaultbinder.
 """
@@ -18,7 +18,7 @@ class DefaultBinder(BindPlugin):
     name = "DefaultBinder"
 
     async def bind(self, state: CycleState, pod: PodInfo, node: str) -> Status:
-        """SUCCESS, or the words of the refusal."""
+        """Returns SUCCESS, or the error of the API request."""
         try:
             await self.handle.client.bind(pod.namespace, pod.name, pod.pod.metadata.uid, node)
         except (ApiError, TransportError) as error:

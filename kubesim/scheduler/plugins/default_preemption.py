@@ -1,10 +1,11 @@
-"""DefaultPreemption: finds Pods of lower priority to evict, so that the Pod fits on a node.
+"""DefaultPreemption: finds lower-priority Pods whose eviction would let the Pod fit on a node.
 
-It selects a node and its victims; the scheduling cycle carries the preemption out. Not every node is tried: the
-search begins at a random one and stops after a tenth of them (at least 100). A Pod that may not preempt, or that still
-waits for its victims, is rejected with that reason.
-Upstream: pkg/scheduler/framework/plugins/defaultpreemption, pkg/scheduler/framework/preemption. Left out: groups of
-Pods (behind a feature gate that is off by default).
+The plugin only selects a node and its victims; the scheduling cycle evicts them. The search starts at a random node and
+stops once it has candidates for 10% of the nodes, or 100 candidates if that is more. A Pod is not eligible if its
+`preemptionPolicy` is Never, or if earlier victims are still terminating on its nominated node.
+
+Upstream: pkg/scheduler/framework/plugins/defaultpreemption and pkg/scheduler/framework/preemption. Left out: preemption
+for Pod groups, whose feature gate is disabled by default.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from kubesim.scheduler.snapshot import Snapshot
 PREEMPT_NEVER = "Never"
 MIN_CANDIDATE_NODES_PERCENTAGE = 10
 MIN_CANDIDATE_NODES_ABSOLUTE = 100
-MEMOS_MAX = 16  # Shapes and priorities of Pods whose dry runs are remembered.
+MEMOS_MAX = 16  # The number of (shape, priority) pairs whose dry runs are cached.
 NOT_ELIGIBLE = unschedulable("preemption: not eligible due to preemptionPolicy=Never.")
 VICTIMS_TERMINATING = unschedulable("preemption: not eligible due to a terminating pod on the nominated node.")
 NOT_HELPFUL = unresolvable("Preemption is not helpful for scheduling")
@@ -37,7 +38,7 @@ IS_PREEMPTING = unresolvable("waiting for the preemption for this pod to be fini
 
 
 class DefaultPreemption(PreEnqueuePlugin, PostFilterPlugin):
-    """Looks for the node where deleting Pods of lower priority makes room at the least cost."""
+    """Selects the node where evicting lower-priority Pods is least disruptive."""
 
     name = "DefaultPreemption"
 
@@ -66,7 +67,7 @@ class DefaultPreemption(PreEnqueuePlugin, PostFilterPlugin):
         snapshot: Snapshot,
         diagnosis: Diagnosis,
     ) -> tuple[str | None, Status]:
-        """The node to nominate; None leaves an earlier nomination as it is, "" clears it."""
+        """Returns the node to nominate and a status. None keeps an earlier nomination, and "" clears it."""
         reason = self._why_not_eligible(pod, snapshot, diagnosis)
         if reason is not None:
             return None, reason
@@ -87,15 +88,15 @@ class DefaultPreemption(PreEnqueuePlugin, PostFilterPlugin):
         return chosen.node, SUCCESS
 
     def events(self) -> Sequence[EventWithHint]:
-        """A Pod left: a Pod that waits to be let in again is looked at then. Others decide whether it helps."""
+        """Registers for Pod deletions, so that a Pod gated by `pre_enqueue` is checked again then."""
         return (EventWithHint(ClusterEvent.ASSIGNED_POD_DELETE, self.is_schedulable_after_pod_deleted),)
 
     def is_schedulable_after_pod_deleted(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Always Skip: the plugins that rejected the Pod decide."""
+        """Never retries by itself: the hints of the plugins that rejected the Pod decide."""
         return False
 
     def calculate_num_candidates(self, nodes: int) -> int:
-        """After how many candidates the search among `nodes` stops."""
+        """The number of candidates at which the search among `nodes` nodes stops."""
         return min(max(nodes * self._percentage // 100, self._absolute), nodes)
 
     def _dry_run(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> DryRun:
@@ -113,7 +114,7 @@ class DefaultPreemption(PreEnqueuePlugin, PostFilterPlugin):
             return None
         key = (pod.shape.signature, pod.priority)
         memo = self._memos.pop(key, {})
-        self._memos[key] = memo  # The latest is last.
+        self._memos[key] = memo  # Most recently used last.
         if len(self._memos) > MEMOS_MAX:
             del self._memos[next(iter(self._memos))]
         return memo
@@ -139,7 +140,8 @@ def potential_nodes(snapshot: Snapshot, diagnosis: Diagnosis) -> Sequence[NodeIn
     by_node = diagnosis.node_to_status
     if diagnosis.absent_nodes_status.code is Code.UNSCHEDULABLE:
         return [node for node in snapshot.nodes if diagnosis.status_of(node.name).code is Code.UNSCHEDULABLE]
-    distinct = dict(zip(map(id, by_node.values()), by_node.values(), strict=True))  # Nodes share a few statuses.
+    # Many nodes share a few status objects.
+    distinct = dict(zip(map(id, by_node.values()), by_node.values(), strict=True))
     resolvable = {key for key, status in distinct.items() if status.code is Code.UNSCHEDULABLE}
     if len(resolvable) == len(distinct) and len(by_node) == len(snapshot):
         return snapshot.nodes

@@ -1,9 +1,10 @@
-"""DynamicResources: ResourceClaims for devices. Only its messages and scores exist here; it handles no claims.
+"""DynamicResources: a placeholder for dynamic resource allocation. It does not handle ResourceClaims.
 
-kube-scheduler runs it in every profile: its answer opens the closing part of each FailedScheduling message, and
-it gives every node 0 points. So that part is here. A Pod that an earlier plugin rejects in PreFilter never comes to
-this one, which then finds none of its notes: the message ends with "not found", and preemption is not tried.
-Left out: ResourceClaims. Upstream: .../plugins/dynamicresources.
+kube-scheduler runs this plugin in every profile, so it is visible even without ResourceClaims: its PostFilter message
+is part of each FailedScheduling event, and it gives every node a score of 0. If an earlier PreFilter plugin rejects the
+Pod, this plugin finds no state. The message then ends with "not found", and preemption is not tried.
+
+Upstream: pkg/scheduler/framework/plugins/dynamicresources.
 """
 
 from __future__ import annotations
@@ -23,17 +24,17 @@ from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
 NO_NEW_CLAIMS = unschedulable("no new claims to deallocate")
-NO_NOTES = failed("not found")
+NO_STATE = failed("not found")
 
 
 class DynamicResources(PreFilterPlugin, PostFilterPlugin, ScorePlugin):
-    """Says that no claim can be deallocated to make room."""
+    """Reproduces upstream's results for Pods without ResourceClaims."""
 
     name = "DynamicResources"
     node_local = True
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
-        """Notes that the Pod has no claims."""
+        """Records that PreFilter ran, and skips Filter."""
         state.write(self.name, True)
         return ALL_NODES, SKIP
 
@@ -44,9 +45,9 @@ class DynamicResources(PreFilterPlugin, PostFilterPlugin, ScorePlugin):
         snapshot: Snapshot,
         diagnosis: Diagnosis,
     ) -> tuple[str | None, Status]:
-        """Never of help."""
-        return None, NO_NEW_CLAIMS if state.read(self.name) else NO_NOTES
+        """Never nominates a node, because there are no claims to deallocate."""
+        return None, NO_NEW_CLAIMS if state.read(self.name) else NO_STATE
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
-        """A Pod without claims is equally well off everywhere."""
+        """Returns 0 for every node."""
         return 0

@@ -1,7 +1,8 @@
-"""ImageLocality: prefers nodes that have the Pod's images already.
+"""ImageLocality: prefers nodes that already have the Pod's images.
 
-An image counts by its size, scaled by the share of nodes that have it, so that one node does not draw all
-Pods of a rare image. Below 23 MB nothing counts, above 1000 MB per container nothing counts more.
+Each image counts with its size, scaled by the fraction of nodes that have it, so that the only node with a rare image
+does not attract all its Pods. The sum is clamped between 23 MB and 1000 MB per container.
+
 Upstream: pkg/scheduler/framework/plugins/imagelocality.
 """
 
@@ -21,17 +22,17 @@ LARGEST_PER_CONTAINER = 1000 * MEGABYTE
 
 
 class ImageLocality(ScorePlugin):
-    """Adds up the images that need not be pulled."""
+    """Scores a node by the size of the images that it does not need to pull."""
 
     name = "ImageLocality"
     node_local = True
 
     def depends_on(self, snapshot: Snapshot) -> Hashable:
-        """How widely images are spread is a matter of all nodes."""
+        """The score also depends on how many other nodes have each image."""
         return snapshot.images_version
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
-        """0 for nothing worth mentioning to 100 for 1000 MB per container."""
+        """Returns a score from 0 (at most 23 MB) to 100 (1000 MB per container)."""
         if not node.images:
             return 0
         images = self._images(pod.shape)
@@ -57,5 +58,5 @@ class ImageLocality(ScorePlugin):
 
 
 def with_tag(image: str) -> str:
-    """`nginx` → `nginx:latest`, as nodes name it."""
+    """Adds the default tag, as in a node's status: `nginx` → `nginx:latest`."""
     return image if image.rfind(":") > image.rfind("/") else f"{image}:latest"

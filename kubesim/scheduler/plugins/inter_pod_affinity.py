@@ -1,10 +1,16 @@
 """InterPodAffinity: filters and scores nodes by affinity and anti-affinity to other Pods.
 
-"Near" means in the same topology domain: on nodes that have the same value of a label. Required affinity and
-anti-affinity are filters; so is the required anti-affinity of Pods that are there already (symmetry). Preferred terms
-give points, those of Pods that are there already too, and where such a Pod *requires* to be near to the new one that
-gives a point as well (`hardPodAffinityWeight`, 1 unless said otherwise).
-`kubesim.scheduler.wide_columns` is the quick form. Upstream: pkg/scheduler/framework/plugins/interpodaffinity.
+Each term selects Pods and has a `topologyKey`. Nodes with the same value of that label form a topology domain, such as
+a zone. Affinity places the incoming Pod in a domain with matching Pods, and anti-affinity keeps it out of one.
+
+Filter checks the incoming Pod's required terms, and the required anti-affinity of existing Pods, because that rule is
+symmetric. Score adds the weights of the preferred terms of both the incoming and the existing Pods. An existing Pod's
+required affinity to the incoming Pod adds `hardPodAffinityWeight` (1 by default).
+
+Each node's result depends on all Pods in its domain, so PreFilter and PreScore count them once per attempt.
+`kubesim.scheduler.wide_columns` has the fast path.
+
+Upstream: pkg/scheduler/framework/plugins/interpodaffinity.
 """
 
 from __future__ import annotations
@@ -44,10 +50,10 @@ NO_LABELS: Mapping[str, str] = {}
 
 
 class PairCounts(dict[Pair, int]):
-    """How many Pods (or points) each topology domain has. Domains without any are not in it."""
+    """The number of matching Pods in each topology domain. Domains without any have no entry."""
 
     def count(self, term: AffinityTerm, node: NodeInfo, amount: int) -> None:
-        """Adds to the domain that the node is in, if it has the term's label."""
+        """Adds `amount` to the node's domain, if the node has the term's topology key."""
         key = term.topology_key
         value = node.known.metadata.labels.get(key)
         if value is None:
@@ -59,16 +65,20 @@ class PairCounts(dict[Pair, int]):
             self.pop((key, value), None)
 
     def has_match(self, labels: Mapping[str, str], keys: Iterable[str]) -> bool:
-        """Whether one of the node's domains has any."""
+        """Whether the node's domain for any of `keys` contains a matching Pod."""
         return any(self.get((key, labels[key]), 0) > 0 for key in keys if key in labels)
 
 
 class TopologyScores(dict[str, dict[str, int]]):
-    """Points by topology key and value."""
+    """Scores by topology key and label value."""
 
 
 class PreFilterState:
-    """What PreFilter found: by domain, Pods that keep the new one away, that it needs, and that it avoids."""
+    """The Pod counts by topology domain that PreFilter computes.
+
+    `existing_anti` counts Pods whose anti-affinity matches the incoming Pod. `affinity` and `anti` count Pods that
+    match the incoming Pod's required affinity and anti-affinity.
+    """
 
     def __init__(self, existing_anti: PairCounts, affinity: PairCounts, anti: PairCounts) -> None:
         self.existing_anti = existing_anti
@@ -76,12 +86,12 @@ class PreFilterState:
         self.anti = anti
 
     def clone(self) -> PreFilterState:
-        """A copy to try changes on."""
+        """Returns a copy for a dry run."""
         return PreFilterState(PairCounts(self.existing_anti), PairCounts(self.affinity), PairCounts(self.anti))
 
 
 class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugin):
-    """Looks at the Pods that are there, by topology domain."""
+    """Evaluates inter-Pod affinity and anti-affinity by topology domain."""
 
     name = "InterPodAffinity"
     scale = Scale.OWN
@@ -101,7 +111,7 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
     # -- Filter ---------------------------------------------------------------------------------------
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
-        """SKIP when neither the Pod nor a placed one has required terms that match the other."""
+        """Counts matching Pods by domain. Returns SKIP if no required term concerns the incoming Pod."""
         counts = PreFilterState(PairCounts(), PairCounts(), PairCounts())
         terms = pod.group.terms
         has_required_terms = bool(terms.required or terms.anti_required)
@@ -114,7 +124,7 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
         return ALL_NODES, SUCCESS
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS, or the requirement that is not met: the Pod's own first, then those of placed Pods."""
+        """Checks the incoming Pod's affinity and anti-affinity, then the anti-affinity of existing Pods."""
         counts: PreFilterState = state.read(self.name)
         terms = pod.group.terms
         labels = node.known.metadata.labels
@@ -127,15 +137,15 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
         return SUCCESS
 
     def add_pod(self, state: CycleState, pod: PodInfo, added: PodInfo, node: NodeInfo) -> None:
-        """What if `added` were on `node`, too?"""
+        """Updates the PreFilter state as if `added` were on `node`."""
         self._update_counts(state.read(self.name), pod, added.group, node, 1)
 
     def remove_pod(self, state: CycleState, pod: PodInfo, removed: PodInfo, node: NodeInfo) -> None:
-        """What if `removed` were not on `node`?"""
+        """Updates the PreFilter state as if `removed` were not on `node`."""
         self._update_counts(state.read(self.name), pod, removed.group, node, -1)
 
     def _update_counts(self, counts: PreFilterState, pod: PodInfo, group: PodGroup, node: NodeInfo, count: int) -> None:
-        """Pods of one group on one node. To be of help they must meet all terms; to be in the way, one."""
+        """Counts `count` Pods of one group on one node. Affinity needs all terms to match, anti-affinity any."""
         new = pod.group
         labels_of = self.namespace_labels
         for term in group.terms.anti_required:
@@ -149,7 +159,11 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
                 counts.anti.count(term, node, count)
 
     def _satisfies_pod_affinity(self, counts: PreFilterState, pod: PodInfo, labels: Mapping[str, str]) -> bool:
-        """Whether required affinity holds; the first Pod of a group with affinity to itself may go anywhere."""
+        """Whether the node satisfies the Pod's required affinity.
+
+        If no Pod matches yet but the incoming Pod matches its own terms, any node with the topology keys passes.
+        Otherwise the first replica of such a workload could never be scheduled.
+        """
         required = pod.group.terms.required
         if any(term.topology_key not in labels for term in required):
             return False
@@ -160,7 +174,7 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
     # -- Score ----------------------------------------------------------------------------------------
 
     def pre_score(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> Status:
-        """SKIP if neither this Pod nor a placed one has preferences that match."""
+        """Computes the score of each domain. Returns SKIP if no term contributes a score."""
         snapshot = self.handle.snapshot
         scores = TopologyScores()
         if self.can_skip_scoring(pod):
@@ -175,18 +189,18 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
         return SUCCESS
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
-        """The points of all domains that the node is in."""
+        """Sums the scores of the domains that contain the node."""
         labels = node.known.metadata.labels
         scores: TopologyScores = state.read(PRE_SCORE)
         return sum(by_value.get(labels[key], 0) for key, by_value in scores.items() if key in labels)
 
     def normalize(self, state: CycleState, pod: PodInfo, scores: list[int]) -> list[int]:
-        """The lowest becomes 0 and the highest 100; points may be negative."""
+        """Maps the lowest score to 0 and the highest to 100. Raw scores may be negative."""
         lowest = min(scores)
         highest = max(scores)
         if lowest == highest:
             return [0] * len(scores)
-        # The order of operations is upstream's: rounding shows.
+        # The order of operations is upstream's, because it affects rounding.
         return [int(NODE_SCORE_MAX * ((score - lowest) / (highest - lowest))) for score in scores]
 
     def can_skip_scoring(self, pod: PodInfo) -> bool:
@@ -196,7 +210,7 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
         )
 
     def _add_scores(self, scores: TopologyScores, pod: PodInfo, group: PodGroup, node: NodeInfo, count: int) -> None:
-        """The points that the Pods of one group on one node are worth to the new Pod, and it to them."""
+        """Adds the scores that `count` existing Pods of one group contribute to their node's domains."""
         labels = node.known.metadata.labels
         for term, weight in self.matching_weighted_terms(pod.group, group):
             value = labels.get(term.topology_key)
@@ -205,7 +219,7 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
                 by_value[value] = by_value.get(value, 0) + weight * count
 
     def matching_weighted_terms(self, new: PodGroup, group: PodGroup) -> list[tuple[AffinityTerm, int]]:
-        """(term, points) for every term of one that means the other."""
+        """The scoring terms of either Pod that match the other, with their weights."""
         labels_of = self.namespace_labels
         incoming = self.weighted_terms(new.terms, is_placed=False)
         matching = [(term, weight) for term, weight in incoming if term.matches(group, labels_of)]
@@ -215,15 +229,15 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
         return matching
 
     def weighted_terms(self, terms: PodTerms, *, is_placed: bool) -> list[tuple[AffinityTerm, int]]:
-        """The terms that give points, with these. A Pod that is placed attracts those that it required."""
+        """A Pod's scoring terms with signed weights. For an existing Pod, required affinity counts too."""
         found = [(term, self._hard_weight) for term in terms.required] if is_placed and self._hard_weight else []
         found += [(term, term.weight) for term in terms.preferred]
         return found + [(term, -term.weight) for term in terms.anti_preferred]
 
-    # -- the queue ------------------------------------------------------------------------------------
+    # -- queueing hints --------------------------------------------------------------------------------
 
     def events(self) -> Sequence[EventWithHint]:
-        """Pods came, went or changed their labels; nodes came or changed labels."""
+        """Registers for Pods that are added, deleted or relabelled, and for new or relabelled nodes."""
         on_pod = self.is_schedulable_after_pod_change
         on_node = self.is_schedulable_after_node_change
         return (
@@ -236,7 +250,7 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
         )
 
     def is_schedulable_after_pod_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """A Pod that affinity requires came, or one that anti-affinity avoids left; or the Pod's own labels changed."""
+        """Retries if a Pod now matches the affinity, one no longer blocks it, or the Pod's own labels changed."""
         if isinstance(new, PodInfo) and new.uid == pod.uid:
             return True
         terms = pod.group.terms
@@ -259,7 +273,7 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
         )
 
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """The node joined a domain that may hold wanted Pods, or left one that holds Pods to avoid."""
+        """Retries if the node is new or has changed its domain for one of the required terms."""
         assert isinstance(new, Node)
         terms = pod.group.terms
         after = new.metadata.labels
@@ -276,11 +290,11 @@ class InterPodAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugi
 
     @property
     def namespaces_revision(self) -> int:
-        """Grows when a namespace changes."""
+        """Increases whenever a namespace changes."""
         return self._namespaces.revision
 
     def namespace_labels(self, namespace: str) -> Mapping[str, str]:
-        """The labels of a namespace; none if it is not known."""
+        """The labels of a namespace, or none if it is unknown."""
         stored = self._namespaces.get(namespace)
         return NO_LABELS if stored is None else stored.object["metadata"].get("labels") or NO_LABELS
 
@@ -296,5 +310,5 @@ def _relevant_pods(snapshot: Snapshot, *, has_terms: bool) -> list[tuple[NodeInf
 
 
 def pod_matches_all_affinity_terms(terms: Sequence[AffinityTerm], group: PodGroup, labels_of: NamespaceLabels) -> bool:
-    """Whether the group meets every term, and there is one."""
+    """Whether the group matches all terms. False if there are no terms."""
     return bool(terms) and all(term.matches(group, labels_of) for term in terms)

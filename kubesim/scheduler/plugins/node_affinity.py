@@ -1,8 +1,9 @@
-"""NodeAffinity: filters and scores nodes by spec.nodeSelector and spec.affinity.nodeAffinity.
+"""NodeAffinity: filters and scores nodes by `spec.nodeSelector` and `spec.affinity.nodeAffinity`.
 
-Required terms are a filter (one term must hold, and the nodeSelector too), preferred terms add their weights.
-A required affinity that can only be met by nodes given by name looks at no others. A profile may add an affinity of
-its own to that of each of its Pods (`addedAffinity`).
+A node must match the nodeSelector and at least one required term. Each matching preferred term adds its weight to the
+score. If all required terms select nodes by name, only those nodes are evaluated. A profile can add node affinity to
+all its Pods (`addedAffinity`).
+
 Upstream: pkg/scheduler/framework/plugins/nodeaffinity.
 """
 
@@ -37,7 +38,7 @@ CONFLICTING_TERMS = unresolvable("pod affinity terms conflict")
 
 
 class CompiledAffinity:
-    """The affinity of one shape. `names` is None when the required terms do not name nodes."""
+    """The compiled node affinity of one Pod shape. `names` is None unless the required terms select nodes by name."""
 
     def __init__(self, shape: PodShape) -> None:
         affinity = shape.spec.affinity.node_affinity if shape.spec.affinity else None
@@ -49,7 +50,7 @@ class CompiledAffinity:
         self.preferred = [(compile_term(p.preference), p.weight) for p in preferred if p.weight]
 
     def matches(self, node: Node) -> bool:
-        """Whether nodeSelector and the required terms hold."""
+        """Whether the node matches the nodeSelector and the required terms."""
         labels = node.metadata.labels
         for key, value in self.selector.items():
             if labels.get(key) != value:
@@ -58,7 +59,7 @@ class CompiledAffinity:
 
 
 class NodeAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugin):
-    """Looks at the node's labels and name."""
+    """Matches the Pod's requirements against the node's labels and name."""
 
     name = "NodeAffinity"
     node_local = True
@@ -72,7 +73,7 @@ class NodeAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugin):
         self._added_preferred = [(compile_term(term.preference), term.weight) for term in preferred if term.weight]
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
-        """SKIP without any requirement; else the named nodes, if the terms name any."""
+        """Returns SKIP if there is no requirement. Restricts the search if the terms select nodes by name."""
         affinity = self.compiled(pod)
         if affinity.required is None and not affinity.selector and self._added_required is None:
             return ALL_NODES, SKIP
@@ -83,44 +84,44 @@ class NodeAffinity(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlugin):
         return PreFilterResult(affinity.names), SUCCESS
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS when nodeSelector and required terms hold, and what the profile adds."""
+        """Checks the profile's `addedAffinity`, then the Pod's nodeSelector and required terms."""
         if self._added_required is not None and not self._added_required(node.known):
             return ENFORCED
         return SUCCESS if self.compiled(pod).matches(node.known) else DID_NOT_MATCH
 
     def pre_score(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> Status:
-        """SKIP without preferences."""
+        """Returns SKIP if there are no preferred terms."""
         affinity = pod.pod.spec.affinity
         node_affinity = affinity.node_affinity if affinity else None
         preferred_terms = node_affinity and node_affinity.preferred_during_scheduling_ignored_during_execution
         return SUCCESS if preferred_terms or self._added_preferred else SKIP
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
-        """The weights of the preferred terms that hold."""
+        """Sums the weights of the matching preferred terms."""
         preferred_terms = [*self._added_preferred, *self.compiled(pod).preferred]
         return sum(weight for matches, weight in preferred_terms if matches(node.known))
 
     def events(self) -> Sequence[EventWithHint]:
-        """A node with other labels, or a new one."""
+        """Registers for new and relabelled nodes."""
         return (
             EventWithHint(ClusterEvent.NODE_ADD, self.is_schedulable_after_node_change),
             EventWithHint(ClusterEvent.NODE_LABEL, self.is_schedulable_after_node_change),
         )
 
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """The node matches now and did not before."""
+        """Retries if the node matches now and did not before."""
         if self._added_required is not None and not self._added_required(new):
             return False
         affinity = self.compiled(pod)
         return affinity.matches(new) and (old is None or not affinity.matches(old))
 
     def compiled(self, pod: PodInfo) -> CompiledAffinity:
-        """The affinity of the Pod's shape, compiled at the first call."""
+        """The node affinity of the Pod's shape, compiled on first use."""
         return compiled_affinity(pod)
 
 
 def compiled_affinity(pod: PodInfo) -> CompiledAffinity:
-    """The affinity of the Pod's shape, compiled at the first call: what nodes it can be on, for all who ask."""
+    """The node affinity of the Pod's shape, compiled on first use."""
     compiled = pod.shape.memo.get(NodeAffinity.name)
     if compiled is None:
         compiled = pod.shape.memo[NodeAffinity.name] = CompiledAffinity(pod.shape)
@@ -129,7 +130,7 @@ def compiled_affinity(pod: PodInfo) -> CompiledAffinity:
 
 
 def _named_nodes(selector: NodeSelector) -> frozenset[str] | None:
-    """The nodes that the terms name by metadata.name; None as soon as one term names none."""
+    """The nodes that the terms select by `metadata.name`, or None if any term does not select by name."""
     names: set[str] = set()
     for term in selector.node_selector_terms:
         of_term = _names_of(term)

@@ -1,7 +1,9 @@
-"""NodeName: filters out all nodes but the one that the Pod names.
+"""NodeName: filters out all nodes except the one in the Pod's `spec.nodeName`.
 
-Such a Pod normally never reaches a scheduler: its kubelet runs it directly. The filter matters to programs that run the
-plugins on their own. Upstream: pkg/scheduler/framework/plugins/nodename.
+Such a Pod normally bypasses the scheduler and goes directly to its kubelet. The filter matters to programs that run the
+plugins themselves.
+
+Upstream: pkg/scheduler/framework/plugins/nodename.
 """
 
 from __future__ import annotations
@@ -25,10 +27,10 @@ class NodeName(FilterPlugin):
     node_local = True
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS when no node or this one is named."""
+        """Returns SUCCESS if `spec.nodeName` is empty or names this node."""
         wanted = pod.pod.spec.node_name
         return SUCCESS if not wanted or wanted == node.name else DID_NOT_MATCH
 
     def events(self) -> Sequence[EventWithHint]:
-        """Only a new node can help."""
+        """Registers for new nodes."""
         return (EventWithHint(ClusterEvent.NODE_ADD),)

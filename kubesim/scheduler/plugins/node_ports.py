@@ -20,29 +20,29 @@ NO_FREE_PORTS = unschedulable("node(s) didn't have free ports for the requested 
 
 
 class NodePorts(PreFilterPlugin, FilterPlugin):
-    """Looks at hostPorts."""
+    """Checks for hostPort conflicts."""
 
     name = "NodePorts"
     node_local = True
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
-        """SKIP without host ports."""
+        """Returns SKIP if the Pod has no host ports."""
         return ALL_NODES, SUCCESS if pod.shape.host_ports else SKIP
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS when all wanted ports are free."""
+        """Returns SUCCESS if all of the Pod's host ports are free."""
         taken = any(node.has_port_conflict(port) for port in pod.shape.host_ports)
         return NO_FREE_PORTS if taken else SUCCESS
 
     def events(self) -> Sequence[EventWithHint]:
-        """A Pod left a node and freed a port, or a node was added."""
+        """Registers for deleted Pods and new nodes."""
         return (
             EventWithHint(ClusterEvent.ASSIGNED_POD_DELETE, self.is_schedulable_after_pod_deleted),
             EventWithHint(ClusterEvent.NODE_ADD),
         )
 
     def is_schedulable_after_pod_deleted(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """The Pod that left used one of the wanted ports."""
+        """Retries if the deleted Pod used one of this Pod's host ports."""
         assert isinstance(old, PodInfo)
         return any(
             freed[1:] == wanted[1:] and (freed[0] == wanted[0] or ANY_IP in (freed[0], wanted[0]))

@@ -1,7 +1,8 @@
-"""NodeResourcesBalancedAllocation: prefers nodes on which cpu and memory would be used to the same degree.
+"""NodeResourcesBalancedAllocation: prefers nodes on which CPU and memory would be used in equal proportion.
 
-The balance of a node is 100 less the standard deviation of the used fractions. Since v1.36 the score is not
-that balance itself but how the Pod changes it: 75 when it does not, more when it improves.
+A node's balance is 100 minus the standard deviation of its requested fractions, in percent. Since v1.36 the score
+measures how the Pod changes the balance: it is 75 for no change, and higher for an improvement.
+
 Upstream: pkg/scheduler/framework/plugins/noderesources/balanced_allocation.go.
 """
 
@@ -32,12 +33,12 @@ class NodeResourcesBalancedAllocation(PreScorePlugin, ScorePlugin):
         self._is_default = self.resources == CPU_AND_MEMORY
 
     def pre_score(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> Status:
-        """SKIP for a Pod that asks for none of the resources: it changes no balance."""
+        """Returns SKIP if the Pod requests none of the resources, because it cannot change the balance."""
         requests = pod.shape.requests
         return SUCCESS if any(requests.get(name) for name in self.resources) else SKIP
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
-        """75 plus half the change of balance."""
+        """Returns 75 plus half the change in balance."""
         used = node.requested
         request = pod.shape.requests
         if self._is_default:
@@ -54,7 +55,7 @@ class NodeResourcesBalancedAllocation(PreScorePlugin, ScorePlugin):
 
 
 def balance(node: NodeInfo, cpu: int, memory: int) -> int:
-    """100 when cpu and memory are used to the same degree, 50 when one is full and the other empty."""
+    """100 if the same fractions of CPU and memory are requested, and 50 if one is full and the other unused."""
     cpu_capacity = node.allocatable.get(CPU, 0)
     memory_capacity = node.allocatable.get(MEMORY, 0)
     if not cpu_capacity or not memory_capacity:
@@ -64,7 +65,7 @@ def balance(node: NodeInfo, cpu: int, memory: int) -> int:
 
 
 def balance_of(used: Sequence[float]) -> int:
-    """The same for any number of resources: 100 less the standard deviation of what is used of them."""
+    """The balance of any number of resources, from their requested fractions."""
     fractions = [min(each, 1.0) for each in used]
     deviation = 0.0
     if len(fractions) == 2:
@@ -76,7 +77,7 @@ def balance_of(used: Sequence[float]) -> int:
 
 
 def total(numbers: Iterable[float]) -> float:
-    """The sum from left to right, as Go adds up; Python's `sum` compensates for rounding since 3.12."""
+    """Sums from left to right, as Go does. Python's `sum` compensates for rounding errors since 3.12."""
     result = 0.0
     for number in numbers:
         result += number

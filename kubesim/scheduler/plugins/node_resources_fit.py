@@ -1,9 +1,12 @@
-"""NodeResourcesFit: filters out nodes without enough resources, and scores the others by what would be left.
+"""NodeResourcesFit: filters out nodes with insufficient resources, and scores the others by their free resources.
 
-Filter compares requests with what is not promised yet. What a node could not offer even if it were empty is
-unresolvable: no preemption helps. Score prefers the node with the most left, cpu and memory counting alike, unless
-another strategy is configured (`kubesim.scheduler.plugins.resource_strategies`); Pods that ask for nothing count with
-small defaults, so that they spread too. Extended resources can be left to an extender (`ignoredResources`).
+Filter compares the Pod's requests with the node's allocatable resources minus the requests of its Pods. Extended
+resources can be left to an extender (`ignoredResources`).
+
+By default, Score prefers the node with the most unrequested CPU and memory (LeastAllocated). Other strategies are in
+`kubesim.scheduler.plugins.resource_strategies`. For scoring, containers without requests count with small defaults, so
+that their Pods are spread too.
+
 Upstream: pkg/scheduler/framework/plugins/noderesources/fit.go.
 """
 
@@ -30,7 +33,7 @@ TOO_MANY_PODS = "Too many pods"
 
 
 class NodeResourcesFit(FilterPlugin, ScorePlugin):
-    """Compares what is asked for with what is left."""
+    """Compares a Pod's resource requests with a node's free resources."""
 
     name = "NodeResourcesFit"
     node_local = True
@@ -51,7 +54,7 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
         self.ignores_some = bool(self._ignored_resources or self._ignored_groups)
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS, or every resource that is short."""
+        """Returns SUCCESS, or a rejection that lists each insufficient resource."""
         reasons: list[str] = []
         code = Code.UNSCHEDULABLE
         if len(node.pods) + 1 > node.allowed_pods:
@@ -69,7 +72,7 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
         return Status(code, tuple(reasons)) if reasons else SUCCESS
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
-        """The share of cpu and of memory that would be left, in percent, averaged; or what the strategy says."""
+        """By default, the average percentage of CPU and memory that would remain free."""
         if self._score is not None:
             return self._score(pod.shape, node)
         total = weights = 0
@@ -90,7 +93,7 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
         return resource in self._ignored_resources or resource.split("/")[0] in self._ignored_groups
 
     def events(self) -> Sequence[EventWithHint]:
-        """A Pod left or asks for less now, a node was added or offers more."""
+        """Registers for Pods that are deleted or scaled down, and for nodes that are added or resized."""
         return (
             EventWithHint(ClusterEvent.ASSIGNED_POD_DELETE),
             EventWithHint(ClusterEvent.ASSIGNED_POD_SCALE_DOWN, self.is_schedulable_after_scale_down),
@@ -100,7 +103,7 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
         )
 
     def is_schedulable_after_scale_down(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """The Pod itself asks for less, or another one released something that this one wants."""
+        """Retries if this Pod was scaled down, or another Pod released a resource that this one requests."""
         assert isinstance(old, PodInfo)
         assert isinstance(new, PodInfo)
         if new.uid == pod.uid:
@@ -110,7 +113,7 @@ class NodeResourcesFit(FilterPlugin, ScorePlugin):
         return any(before.get(name, 0) > after.get(name, 0) for name, request in pod.shape.requests.items() if request)
 
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """The node, were it empty, would do, and it offers more of something wanted than before."""
+        """Retries if the Pod would fit on the empty node, and the node is new or has more of a needed resource."""
         assert isinstance(new, Node)
         allocatable = amounts(new.status.allocatable)
         requests = {

@@ -22,17 +22,17 @@ UNSCHEDULABLE = unresolvable("node(s) were unschedulable")
 
 
 class NodeUnschedulable(FilterPlugin):
-    """Looks at spec.unschedulable."""
+    """Checks the node's `spec.unschedulable`."""
 
     name = "NodeUnschedulable"
     node_local = True
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS unless the node is cordoned and the Pod does not bear that."""
+        """Rejects a cordoned node unless the Pod tolerates the unschedulable taint."""
         return SUCCESS if _is_schedulable(pod, node.known) else UNSCHEDULABLE
 
     def events(self) -> Sequence[EventWithHint]:
-        """A new node, an uncordoned one, or a toleration added to the Pod."""
+        """Registers for new and uncordoned nodes, and for changes of the Pod's tolerations."""
         return (
             EventWithHint(ClusterEvent.NODE_ADD, self.is_schedulable_after_node_change),
             EventWithHint(ClusterEvent.NODE_TAINT, self.is_schedulable_after_node_change),
@@ -40,12 +40,12 @@ class NodeUnschedulable(FilterPlugin):
         )
 
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """The node is open to the Pod now and was not before."""
+        """Retries if the node is schedulable for the Pod now and was not before."""
         assert isinstance(new, Node)
         return _is_schedulable(pod, new) and (old is None or not _is_schedulable(pod, old))
 
     def is_schedulable_after_toleration(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """The Pod itself bears a cordon now."""
+        """Retries if this Pod now tolerates the unschedulable taint."""
         return (
             isinstance(new, PodInfo)
             and new.uid == pod.uid

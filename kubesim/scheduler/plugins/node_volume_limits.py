@@ -1,8 +1,9 @@
 """NodeVolumeLimits: filters out nodes that cannot attach more volumes of a CSI driver.
 
-The driver reports the limit in the node's CSINode. Every volume counts once per node, however many Pods use it; one
-that is still attached counts even when its last Pod is gone.
-Upstream: pkg/scheduler/framework/plugins/nodevolumelimits. Left out: in-tree volumes that are migrated to CSI.
+The driver reports its limit in the node's CSINode. Each volume counts once per node, however many Pods use it. A volume
+that is still attached counts even after its last Pod is deleted.
+
+Upstream: pkg/scheduler/framework/plugins/nodevolumelimits. Left out: in-tree volumes migrated to CSI.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ class NodeVolumeLimits(PreFilterPlugin, FilterPlugin):
     """Counts volumes by driver."""
 
     name = "NodeVolumeLimits"
-    node_local = True  # Pods with claims are never scheduled by shape (see columns.py).
+    node_local = True  # Pods with PVCs never use the fast path, so their results are not cached.
 
     def __init__(self, handle: Handle) -> None:
         super().__init__(handle)
@@ -49,16 +50,16 @@ class NodeVolumeLimits(PreFilterPlugin, FilterPlugin):
             self._attachments.add_index(BY_NODE, lambda stored: (stored.object["spec"]["nodeName"],))
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
-        """SKIP without claims."""
+        """Returns SKIP if the Pod has no PVCs."""
         return ALL_NODES, SUCCESS if claims_of(pod) else SKIP
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS while there is room for all that is not attached yet."""
+        """Returns SUCCESS if the Pod's new volumes stay within each driver's limit."""
         over = any(more and attached + more > limit for _, limit, attached, more in self.counts(pod, node))
         return TOO_MANY_VOLUMES if over else SUCCESS
 
     def counts(self, pod: PodInfo, node: NodeInfo) -> Iterator[tuple[str, int, int, int]]:
-        """(driver, how many volumes the node may attach, how many it has, how many more the Pod brings)."""
+        """Yields for each driver: its name, its limit, the attached volumes, and the Pod's additional volumes."""
         limits = self._limits(node.name)
         if not limits:
             return
@@ -71,7 +72,7 @@ class NodeVolumeLimits(PreFilterPlugin, FilterPlugin):
             yield driver, limit, there.count(driver), new.count(driver)
 
     def events(self) -> Sequence[EventWithHint]:
-        """A Pod with claims left, a claim of the Pod came, a volume was detached, a node can attach more."""
+        """Registers for deleted Pods, new PVCs, detached volumes and changed CSINodes."""
         return (
             EventWithHint(ClusterEvent.ASSIGNED_POD_DELETE, self.is_schedulable_after_pod_deleted),
             EventWithHint(ClusterEvent.CLAIM_CHANGE, self.is_schedulable_after_claim),
@@ -80,21 +81,21 @@ class NodeVolumeLimits(PreFilterPlugin, FilterPlugin):
         )
 
     def is_schedulable_after_pod_deleted(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """The deleted Pod had attached volumes."""
+        """Retries if the deleted Pod had PVCs."""
         assert isinstance(old, PodInfo)
         return bool(claims_of(old))
 
     def is_schedulable_after_claim(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """A claim that the Pod mounts is there now; what becomes of it later changes no count."""
+        """Retries if one of the Pod's PVCs was created. Later updates of a PVC do not change the counts."""
         mounted = (claim.name for claim in claims_of(pod))
         return old is None and new.namespace == pod.namespace and new.name in mounted
 
     def is_schedulable_after_detachment(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Only a Pod with claims has waited for that."""
+        """Retries if the Pod has PVCs."""
         return any(volume.persistent_volume_claim for volume in pod.pod.spec.volumes)
 
     def is_schedulable_after_csi_node(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """A driver can attach more volumes to the node than before."""
+        """Retries if the CSINode is new or a driver's limit has increased."""
         if old is None:
             return True
         before = counts_of(old)
@@ -105,7 +106,7 @@ class NodeVolumeLimits(PreFilterPlugin, FilterPlugin):
         return {} if stored is None else counts_of(stored)
 
     def _attached_to(self, node: str) -> Iterator[tuple[str, str]]:
-        """(volume, driver) of what is attached to the node, for any Pod."""
+        """Yields (volume, driver) for each VolumeAttachment of the node."""
         for attachment in self._attachments.by_index(BY_NODE, node):
             spec = attachment.object["spec"]
             volume = self._volumes.get(spec["source"].get("persistentVolumeName") or "")
@@ -113,7 +114,7 @@ class NodeVolumeLimits(PreFilterPlugin, FilterPlugin):
                 yield f"{spec['attacher']}/{csi['volumeHandle']}", spec["attacher"]
 
     def _volumes_of(self, pod: PodInfo) -> Iterator[tuple[str, str]]:
-        """(volume, driver) of every claim whose driver is known; a claim without a volume counts by its own name."""
+        """Yields (volume, driver) for each PVC with a known driver. An unbound PVC counts under its own name."""
         for mounted in claims_of(pod):
             claim = self._claims.get(f"{pod.namespace}/{mounted.name}")
             if claim is None:
@@ -132,7 +133,7 @@ class NodeVolumeLimits(PreFilterPlugin, FilterPlugin):
 
 
 def counts_of(csi_node: Stored) -> dict[str, int]:
-    """How many volumes each driver can attach to the node; a driver without a number is not limited."""
+    """The attach limit of each driver on the node. Drivers without a limit are omitted."""
     drivers = csi_node.object["spec"].get("drivers") or ()
     counts = {driver["name"]: (driver.get("allocatable") or {}).get("count") for driver in drivers}
     return {name: count for name, count in counts.items() if count is not None}

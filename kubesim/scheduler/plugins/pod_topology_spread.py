@@ -1,9 +1,11 @@
-"""PodTopologySpread: spreads Pods evenly over nodes, zones or other domains.
+"""PodTopologySpread: spreads Pods evenly over nodes, zones or other topology domains.
 
-A constraint with DoNotSchedule is a filter: the domain may not have `maxSkew` more than the emptiest one. One with
-ScheduleAnyway gives points: the fewer Pods in the node's domains, the better, domains of which there are many
-weighing more. A Pod without constraints has those of the system, or of the profile (`defaultConstraints`).
-`kubesim.scheduler.wide_columns` is the quick form. Upstream: pkg/scheduler/framework/plugins/podtopologyspread.
+A DoNotSchedule (hard) constraint is a filter: with the incoming Pod, the node's domain may have at most `maxSkew` more
+matching Pods than the domain with the fewest. A ScheduleAnyway (soft) constraint is a score: domains with fewer
+matching Pods score higher, and topologies with more domains weigh more. Pods without constraints get the system
+defaults or the profile's `defaultConstraints`.
+
+`kubesim.scheduler.wide_columns` has the fast path. Upstream: pkg/scheduler/framework/plugins/podtopologyspread.
 """
 
 from __future__ import annotations
@@ -42,22 +44,20 @@ from kubesim.scheduler.plugins.spread_constraints import (
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
-# -- pod topology spread -------------------------------------------------------------------------------
-
 DID_NOT_MATCH = unschedulable("node(s) didn't match pod topology spread constraints")
 MISSING_LABEL = unresolvable("node(s) didn't match pod topology spread constraints (missing required label)")
 PRE_SCORE = "PreScorePodTopologySpread"
 
 
 class PreFilterState:
-    """What PreFilter counted: for each constraint the Pods by domain, and the fewest."""
+    """For each hard constraint, the number of matching Pods in each domain."""
 
     def __init__(self, counts: list[dict[str, int]]) -> None:
         self.counts = counts
         self._fewest: list[int] | None = None
 
     def fewest(self, number: int, constraint: Constraint) -> int:
-        """The Pods in the emptiest domain; 0 as long as there are fewer domains than asked for."""
+        """The global minimum: the lowest count of any domain, or 0 if there are fewer than `minDomains` domains."""
         if len(self.counts[number]) < constraint.min_domains:
             return 0
         if self._fewest is None:
@@ -65,24 +65,24 @@ class PreFilterState:
         return self._fewest[number]
 
     def add(self, number: int, domain: str, amount: int) -> None:
-        """Pods came or left."""
+        """Adds `amount`, which may be negative, to a domain's count."""
         counts = self.counts[number]
         counts[domain] = counts.get(domain, 0) + amount
         self._fewest = None
 
     def clone(self) -> PreFilterState:
-        """A copy to try changes on."""
+        """Returns a copy for a dry run."""
         return PreFilterState([dict(counts) for counts in self.counts])
 
 
 class PreScoreState:
-    """What PreScore counted. `counts` holds the domains of feasible nodes; those of nodes are counted in Score."""
+    """The counts for the soft constraints. Hostname constraints are not in `counts`: Score counts them per node."""
 
     def __init__(self, constraints: Sequence[Constraint], needs_all_keys: bool) -> None:
         self.constraints = constraints
         self.needs_all_keys = needs_all_keys
-        self.ignored: set[str] = set()  # Nodes that lack a label. Only asked for membership.
-        self.order: list[str] = []  # The feasible nodes, as they will be scored.
+        self.ignored: set[str] = set()  # Nodes that lack a topology key. Never iterated.
+        self.order: list[str] = []  # The names of the feasible nodes, in scoring order.
         self.counts: list[dict[str, int]] = [{} for _ in constraints]
         self.weights: list[float] = []
 
@@ -107,13 +107,13 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
     # -- Filter ---------------------------------------------------------------------------------------
 
     def hard_constraints(self, pod: PodInfo) -> Sequence[Constraint]:
-        """The Pod's own, or the profile's if it states none of either kind; the system's are all soft."""
+        """The Pod's hard constraints, or the profile's if the Pod has no constraints. System defaults are soft."""
         if self._system_defaulted or pod.shape.spec.topology_spread_constraints:
             return constraints_of(pod, DO_NOT_SCHEDULE)
         return self.defaults.of(pod, DO_NOT_SCHEDULE)
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
-        """SKIP without hard constraints."""
+        """Counts the matching Pods by domain. Returns SKIP if there are no hard constraints."""
         constraints = self.hard_constraints(pod)
         if not constraints:
             return ALL_NODES, SKIP
@@ -129,7 +129,7 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
         return ALL_NODES, SUCCESS
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS when no constraint would be violated."""
+        """Returns SUCCESS if placing the Pod here keeps the skew of every constraint within `maxSkew`."""
         data: PreFilterState = state.read(self.name)
         labels = node.known.metadata.labels
         for number, constraint in enumerate(self.hard_constraints(pod)):
@@ -143,11 +143,11 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
         return SUCCESS
 
     def add_pod(self, state: CycleState, pod: PodInfo, added: PodInfo, node: NodeInfo) -> None:
-        """What if `added` were on `node`, too?"""
+        """Updates the PreFilter state as if `added` were on `node`."""
         self._update_with_pod(state.read(self.name), pod, added, node, 1)
 
     def remove_pod(self, state: CycleState, pod: PodInfo, removed: PodInfo, node: NodeInfo) -> None:
-        """What if `removed` were not on `node`?"""
+        """Updates the PreFilter state as if `removed` were not on `node`."""
         self._update_with_pod(state.read(self.name), pod, removed, node, -1)
 
     def _update_with_pod(self, data: PreFilterState, pod: PodInfo, other: PodInfo, node: NodeInfo, amount: int) -> None:
@@ -162,17 +162,17 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
     # -- Score ----------------------------------------------------------------------------------------
 
     def soft_constraints(self, pod: PodInfo) -> Sequence[Constraint]:
-        """The Pod's own, or the default ones if it states none of either kind."""
+        """The Pod's soft constraints, or the defaults if the Pod has no constraints."""
         if pod.shape.spec.topology_spread_constraints:
             return constraints_of(pod, SCHEDULE_ANYWAY)
         return self.defaults.of(pod)
 
     def needs_all_keys(self, pod: PodInfo) -> bool:
-        """By the system's constraints a node without a zone is still spread over by its name; not by others."""
+        """Whether nodes must have all topology keys. The system defaults also spread over nodes without a zone."""
         return not self._system_defaulted or bool(pod.shape.spec.topology_spread_constraints)
 
     def pre_score(self, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> Status:
-        """SKIP without soft constraints."""
+        """Counts the matching Pods by domain. Returns SKIP if there are no soft constraints."""
         constraints = self.soft_constraints(pod)
         if not constraints:
             return SKIP
@@ -186,7 +186,7 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
         return SUCCESS
 
     def _find_domains(self, data: PreScoreState, nodes: Sequence[NodeInfo]) -> None:
-        """The domains that feasible nodes are in, and what a Pod in them weighs: more, the more there are."""
+        """Collects the domains of the feasible nodes, and weights each constraint by its number of domains."""
         for node in nodes:
             labels = node.known.metadata.labels
             if data.needs_all_keys and not has_all_keys(labels, data.constraints):
@@ -200,7 +200,7 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
             data.weights.append(math.log((len(nodes) - len(data.ignored) if by_node else len(counts)) + 2))
 
     def _count(self, data: PreScoreState, pod: PodInfo) -> None:
-        """The Pods in these domains, on all nodes that count."""
+        """Counts the matching Pods in those domains, on all eligible nodes."""
         for node in self.handle.snapshot.nodes:
             labels = node.known.metadata.labels
             if data.needs_all_keys and not has_all_keys(labels, data.constraints):
@@ -211,7 +211,7 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
                     counts[domain] += constraint.count(node, pod.namespace)
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
-        """The weighted number of Pods in the node's domains. `maxSkew` waters differences down."""
+        """The weighted number of matching Pods in the node's domains. A larger `maxSkew` reduces the differences."""
         data: PreScoreState = state.read(PRE_SCORE)
         if node.name in data.ignored:
             return 0
@@ -227,7 +227,7 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
         return round_half_away(total)
 
     def normalize(self, state: CycleState, pod: PodInfo, scores: list[int]) -> list[int]:
-        """The fewest become 100; a node that lacks a label gets 0."""
+        """Gives 100 to the nodes with the fewest matching Pods, and 0 to nodes that lack a topology key."""
         data: PreScoreState = state.read(PRE_SCORE)
         is_ignored = [name in data.ignored for name in data.order]
         eligible = [score for score, ignored in zip(scores, is_ignored, strict=True) if not ignored]
@@ -239,10 +239,10 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
 
         return [0 if ignored else scaled(score) for score, ignored in zip(scores, is_ignored, strict=True)]
 
-    # -- the queue ------------------------------------------------------------------------------------
+    # -- queueing hints --------------------------------------------------------------------------------
 
     def events(self) -> Sequence[EventWithHint]:
-        """Pods that are counted came, went or changed; nodes came, went or changed labels or taints."""
+        """Registers for added, deleted and relabelled Pods and nodes, and for changed taints and tolerations."""
         on_pod = self.is_schedulable_after_pod_change
         on_node = self.is_schedulable_after_node_change
         return (
@@ -258,7 +258,7 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
         )
 
     def is_schedulable_after_pod_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """A Pod that is counted came or went, or became or ceased to be one; or the Pod itself is not any more."""
+        """Retries if the set of matching Pods changed, or this Pod was relabelled (unless it keeps matching)."""
         other: PodInfo = old if new is None else new
         constraints = self.hard_constraints(pod)
 
@@ -272,7 +272,7 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
         return is_counted(other) if old is None or new is None else is_counted(old) != is_counted(new)
 
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """A node that counts came or went, or moved to another domain."""
+        """Retries if a node with all topology keys was added or deleted, changed its domain, or changed its taints."""
         constraints = self.hard_constraints(pod)
 
         def counts(node: Node | None) -> bool:
@@ -285,12 +285,12 @@ class PodTopologySpread(PreFilterPlugin, FilterPlugin, PreScorePlugin, ScorePlug
         return counts(old) or counts(new)
 
     def is_schedulable_after_toleration(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """The Pod bears more taints now, so that more nodes may count."""
+        """Retries if this Pod's tolerations changed and a constraint honors node taints."""
         honors = any(constraint.honors_taints for constraint in self.hard_constraints(pod))
         return isinstance(new, PodInfo) and new.uid == pod.uid and honors
 
 
 def round_half_away(number: float) -> int:
-    """As Go's math.Round: halves away from zero. The number is not negative."""
+    """Rounds a non-negative number like Go's math.Round: halves are rounded up."""
     whole = math.floor(number)
     return whole + 1 if number - whole >= 0.5 else whole

@@ -1,6 +1,6 @@
-"""What a Pod's volumes are, for the plugins that look at them: claims, and disks named in the Pod itself.
+"""Helpers for the volume plugins: a Pod's PersistentVolumeClaims (PVCs) and inline disks.
 
-Upstream: k8s.io/component-helpers/storage/ephemeral, pkg/scheduler/framework/plugins/volumerestrictions.
+Upstream: k8s.io/component-helpers/storage/ephemeral and pkg/scheduler/framework/plugins/volumerestrictions.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ from kubesim.scheduler.pod_info import PodInfo
 
 
 class MountedClaim(msgspec.Struct, frozen=True):
-    """A claim by name; one of an ephemeral volume is made for this Pod alone and must belong to it."""
+    """The name of a PVC. The PVC of a generic ephemeral volume must be owned by the Pod."""
 
     name: str
     is_ephemeral: bool
 
 
 def claims_of(pod: PodInfo) -> list[MountedClaim]:
-    """The claims that the Pod mounts; that of an ephemeral volume is called "POD-VOLUME"."""
+    """The PVCs that the Pod uses. The PVC of a generic ephemeral volume is named POD-VOLUME."""
     claims = []
     for volume in pod.pod.spec.volumes:
         if volume.persistent_volume_claim:
@@ -32,10 +32,10 @@ def claims_of(pod: PodInfo) -> list[MountedClaim]:
 
 
 def disk_of(volume: Volume) -> dict[str, Any] | None:
-    """The disk that a volume names, if it is of a sort that two Pods cannot share."""
+    """The volume's inline disk source, if it is of a type with restrictions on sharing."""
     return volume.gce_persistent_disk or volume.aws_elastic_block_store or volume.iscsi or volume.rbd
 
 
 def has_restricted_volumes(pod: PodInfo) -> bool:
-    """Whether the Pod has volumes that placement depends on, which are not part of its shape."""
+    """Whether the Pod has volumes that affect scheduling. Volumes are not part of a Pod's shape."""
     return any(volume.persistent_volume_claim or volume.ephemeral or disk_of(volume) for volume in pod.pod.spec.volumes)

@@ -15,5 +15,5 @@ class PrioritySort(QueueSortPlugin):
     name = "PrioritySort"
 
     def key(self, pod: PodInfo, timestamp_ns: int) -> tuple[int, ...]:
-        """Smaller comes first; the queue itself breaks ties by order of arrival."""
+        """Higher priority first, then longer waiting time. The queue breaks ties by order of arrival."""
         return (-pod.priority, timestamp_ns)

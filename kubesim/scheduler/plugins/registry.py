@@ -1,6 +1,6 @@
-"""The list of plugins: name, how it is made, and its default weight. The order is the order of asking.
+"""The default plugins in calling order, each with its name, constructor and default weight.
 
-Upstream: pkg/scheduler/framework/plugins/registry.go and apis/config/v1/default_plugins.go.
+Upstream: pkg/scheduler/framework/plugins/registry.go and pkg/scheduler/apis/config/v1/default_plugins.go.
 """
 
 from __future__ import annotations

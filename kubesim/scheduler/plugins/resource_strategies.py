@@ -1,10 +1,11 @@
-"""How full should a node be? The scoring strategies of NodeResourcesFit, and what they score.
+"""The scoring strategies of NodeResourcesFit.
 
-LeastAllocated spreads, MostAllocated packs, RequestedToCapacityRatio follows a line that the user draws: points of
-(utilization from 0 to 100, score from 0 to 10). Each resource of the strategy gets points, and the weighted mean of
-those that the node has is the score. An extended resource counts only for Pods that ask for it.
-Upstream: pkg/scheduler/framework/plugins/noderesources/resource_allocation.go, least_allocated.go, most_allocated.go,
-requested_to_capacity_ratio.go. Left out: devices that stand for extended resources (DRA).
+LeastAllocated spreads Pods, and MostAllocated bin-packs them. RequestedToCapacityRatio uses a piecewise linear function
+that the user defines by points of (utilization from 0 to 100, score from 0 to 10). A node's score is the weighted mean
+over the strategy's resources that the node has. An extended resource counts only if the Pod requests it.
+
+Upstream: resource_allocation.go, least_allocated.go, most_allocated.go and requested_to_capacity_ratio.go in
+pkg/scheduler/framework/plugins/noderesources. Left out: extended resources backed by DRA devices.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ CPU_AND_MEMORY = ((CPU, 1), (MEMORY, 1))
 
 
 class ScoringStrategy(msgspec.Struct, frozen=True):
-    """The argument `scoringStrategy`: resources with weights, and the points of the line, if there is one."""
+    """The `scoringStrategy` argument: its type, weighted resources, and the points for RequestedToCapacityRatio."""
 
     type: str = LEAST_ALLOCATED
     resources: tuple[tuple[str, int], ...] = CPU_AND_MEMORY
@@ -38,7 +39,7 @@ Used = tuple[int, int]  # (requested, allocatable); (0, 0) for a resource that d
 
 
 def strategy_scorer(strategy: ScoringStrategy) -> Callable[[PodShape, NodeInfo], int]:
-    """The score of a node for Pods of a shape, from 0 to 100."""
+    """Returns a function that scores a node for a Pod shape, from 0 to 100."""
     names = tuple(name for name, _ in strategy.resources)
     weights = tuple(weight for _, weight in strategy.resources)
 
@@ -58,7 +59,7 @@ def strategy_scorer(strategy: ScoringStrategy) -> Callable[[PodShape, NodeInfo],
 
 
 def non_zero_use(shape: PodShape, node: NodeInfo, names: Sequence[str]) -> Iterator[Used]:
-    """What would be used with the Pod; missing cpu and memory requests count with upstream's defaults."""
+    """The node's requests including the Pod. Missing CPU and memory requests count with upstream's defaults."""
     for name in names:
         if name == CPU:
             yield node.non_zero_cpu + shape.non_zero_cpu, node.allocatable.get(CPU, 0)
@@ -69,7 +70,7 @@ def non_zero_use(shape: PodShape, node: NodeInfo, names: Sequence[str]) -> Itera
 
 
 def use_with(node: NodeInfo, name: str, request: int) -> Used:
-    """What would be used of one resource, as it was asked for."""
+    """The node's requests of one resource including `request`, without defaults."""
     capacity = node.allocatable.get(name, 0)
     if not capacity or (not request and name not in NATIVE):
         return 0, 0
@@ -77,17 +78,17 @@ def use_with(node: NodeInfo, name: str, request: int) -> Used:
 
 
 def least_requested(requested: int, capacity: int) -> int:
-    """The share left, in percent, rounded down."""
+    """The unrequested percentage, rounded down."""
     return 0 if requested > capacity else (capacity - requested) * NODE_SCORE_MAX // capacity
 
 
 def most_requested(requested: int, capacity: int) -> int:
-    """The share used, in percent, rounded down. Pods that ask for nothing may count for more than there is."""
+    """The requested percentage, rounded down. It is capped, because default requests can exceed the capacity."""
     return min(requested, capacity) * NODE_SCORE_MAX // capacity
 
 
 def ratio_score(uses: Sequence[Used], weights: Sequence[int], shape: Sequence[tuple[int, int]]) -> int:
-    """The weighted mean of the line's values; a resource of value 0 has no say at all."""
+    """The weighted mean of the function's values. Resources that score 0 are left out, as upstream."""
     total = weight_sum = 0
     for (requested, capacity), weight in zip(uses, weights, strict=True):
         if capacity:
@@ -96,12 +97,12 @@ def ratio_score(uses: Sequence[Used], weights: Sequence[int], shape: Sequence[tu
             if score > 0:
                 total += score * weight
                 weight_sum += weight
-    # Rounded half up; both are positive, so that whole numbers do.
+    # Rounds half up in integer arithmetic, which works because both values are positive.
     return (2 * total + weight_sum) // (2 * weight_sum) if weight_sum else 0
 
 
 def interpolate_score(shape: Sequence[tuple[int, int]], utilization: int) -> int:
-    """The value of the line through the points, level before the first and after the last; scores become percents."""
+    """Evaluates the piecewise linear function, scaled to 0 to 100. It is constant outside the given points."""
     percent = NODE_SCORE_MAX // SHAPE_SCORE_MAX
     before: tuple[int, int] | None = None
     for at, score in shape:

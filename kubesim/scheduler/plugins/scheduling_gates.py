@@ -21,16 +21,16 @@ class SchedulingGates(PreEnqueuePlugin):
     name = "SchedulingGates"
 
     def pre_enqueue(self, pod: PodInfo) -> Status:
-        """SUCCESS without gates, else their names."""
+        """Returns SUCCESS, or a rejection that lists the gates."""
         gates = pod.pod.spec.scheduling_gates
         if not gates:
             return SUCCESS
         return unresolvable(f"waiting for scheduling gates: [{' '.join(gate.name for gate in gates)}]")
 
     def events(self) -> Sequence[EventWithHint]:
-        """The last gate went."""
+        """Registers for the removal of a Pod's last gate."""
         return (EventWithHint(ClusterEvent.POD_GATES_ELIMINATED, self.is_schedulable_after_update),)
 
     def is_schedulable_after_update(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Only the Pod's own update counts."""
+        """Retries only if the updated Pod is this one."""
         return isinstance(new, PodInfo) and new.uid == pod.uid

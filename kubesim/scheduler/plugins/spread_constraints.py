@@ -36,7 +36,7 @@ CACHE_SIZE_MAX = 1024
 
 
 class Constraint(msgspec.Struct, frozen=True):
-    """One constraint: which Pods are counted, by which label of nodes, on which nodes, and how uneven they may be."""
+    """A compiled topology spread constraint."""
 
     topology_key: str
     selector: Selector
@@ -46,11 +46,11 @@ class Constraint(msgspec.Struct, frozen=True):
     honors_taints: bool = False
 
     def counts(self, group: PodGroup, namespace: str) -> bool:
-        """Whether Pods of the group count; those that are about to go do not."""
+        """Whether the group's Pods match the constraint. Terminating Pods do not."""
         return not group.terminating and group.namespace == namespace and group.is_selected_by(self.selector)
 
     def count(self, node: NodeInfo, namespace: str) -> int:
-        """How many Pods on the node count. A selector without requirements counts none, as upstream's does."""
+        """The number of matching Pods on the node. As upstream, an empty selector matches none."""
         if not self.selector.requirements:
             return 0
         counted = 0
@@ -61,7 +61,7 @@ class Constraint(msgspec.Struct, frozen=True):
         return counted
 
     def includes(self, pod: PodInfo, node: Node) -> bool:
-        """Whether the node is one that the Pod's policies want to be counted."""
+        """Whether the node is eligible under `nodeAffinityPolicy` and `nodeTaintsPolicy`."""
         if self.honors_affinity and not compiled_affinity(pod).matches(node):
             return False
         return (
@@ -77,7 +77,7 @@ SYSTEM_DEFAULTS = (
 
 
 def constraints_of(pod: PodInfo, action: str) -> Sequence[Constraint]:
-    """The Pod's own constraints of one kind, made once per shape (and values of its label keys)."""
+    """The Pod's constraints for one `whenUnsatisfiable` action, cached by shape and `matchLabelKeys` values."""
     cache: dict[Hashable, Sequence[Constraint]] = pod.shape.memo.setdefault("PodTopologySpread", {})
     wanted = pod.shape.spec.topology_spread_constraints
     labels = pod.pod.metadata.labels
@@ -89,12 +89,12 @@ def constraints_of(pod: PodInfo, action: str) -> Sequence[Constraint]:
 
 
 def has_all_keys(labels: Mapping[str, str], constraints: Iterable[Constraint]) -> bool:
-    """Whether the node has the labels of all constraints; other nodes are not counted."""
+    """Whether the node has the topology keys of all constraints. Other nodes are not counted."""
     return all(constraint.topology_key in labels for constraint in constraints)
 
 
 class DefaultConstraints:
-    """The constraints for Pods that state none: the system's, unless others are given."""
+    """The constraints for Pods that have none: the system defaults, unless others are configured."""
 
     def __init__(self, handle: Handle, constraints: Sequence[TopologySpreadConstraint] | None = None) -> None:
         sources = SYSTEM_DEFAULTS if constraints is None else constraints
@@ -108,7 +108,7 @@ class DefaultConstraints:
         self._owners = {(row.api_version, row.kind): handle.informer(row) for row in owners}
 
     def of(self, pod: PodInfo, action: str = SCHEDULE_ANYWAY) -> Sequence[Constraint]:
-        """Those of one kind; none for a Pod that belongs to nothing. Pods of one set share what was found."""
+        """The default constraints for one action. A Pod without a Service or a controller gets none."""
         if not self._templates[action]:
             return ()
         owner = self._owner(pod)
@@ -128,7 +128,7 @@ class DefaultConstraints:
         return known[2]
 
     def _owner(self, pod: PodInfo) -> Stored | None:
-        """The controller that the Pod belongs to, if it is of a kind that counts."""
+        """The Pod's controller, if it is a ReplicationController, ReplicaSet or StatefulSet."""
         for reference in pod.pod.metadata.owner_references:
             if reference.controller:
                 informer = self._owners.get((reference.api_version, reference.kind))
@@ -136,7 +136,7 @@ class DefaultConstraints:
         return None
 
     def _build_default_constraints(self, pod: PodInfo, owner: Stored | None, action: str) -> Sequence[Constraint]:
-        """Spreads the Pods that belong together: selected by the same Services and the same controller."""
+        """Builds constraints that select the Pods of the same Services and the same controller."""
         labels: dict[str, str] = {}
         for service in self._services.selecting(pod.namespace, pod.group.labels):
             labels |= service.object["spec"]["selector"]
@@ -153,7 +153,7 @@ def _selected_by(owner: Stored) -> Selector:
 
 
 def _compile(source: TopologySpreadConstraint, labels: Mapping[str, str]) -> Constraint:
-    """Label keys are in the selector already if the server knows them; to add them again changes nothing."""
+    """Compiles a constraint. The API server may have merged `matchLabelKeys` already; merging twice is harmless."""
     selector = label_selector(source.label_selector)
     own = {key: labels[key] for key in source.match_label_keys if key in labels}
     if own and not selector.nothing:

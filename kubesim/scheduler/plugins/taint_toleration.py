@@ -1,6 +1,7 @@
-"""TaintToleration: filters out nodes with taints that the Pod does not tolerate, and scores PreferNoSchedule taints.
+"""TaintToleration: filters out nodes with taints that the Pod does not tolerate.
 
-The score counts PreferNoSchedule taints that the Pod does not bear: fewer is better.
+NoSchedule and NoExecute taints are filters. Untolerated PreferNoSchedule taints lower the score.
+
 Upstream: pkg/scheduler/framework/plugins/tainttoleration.
 """
 
@@ -34,7 +35,7 @@ class TaintToleration(FilterPlugin, ScorePlugin):
     scale = Scale.BY_MAXIMUM_REVERSED
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS when the Pod bears every taint that keeps Pods out."""
+        """Returns SUCCESS if the Pod tolerates all NoSchedule and NoExecute taints."""
         taints = node.known.spec.taints
         if not taints:
             return SUCCESS
@@ -45,7 +46,7 @@ class TaintToleration(FilterPlugin, ScorePlugin):
         )
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
-        """How many soft taints the Pod does not bear."""
+        """Counts the PreferNoSchedule taints that the Pod does not tolerate."""
         taints = node.known.spec.taints
         if not taints:
             return 0
@@ -53,7 +54,7 @@ class TaintToleration(FilterPlugin, ScorePlugin):
         return sum(taint.effect == PREFER_NO_SCHEDULE and not tolerates_any(soft, taint) for taint in taints)
 
     def events(self) -> Sequence[EventWithHint]:
-        """A new node, other taints, or a toleration added to the Pod."""
+        """Registers for new nodes, changed taints and changed tolerations."""
         return (
             EventWithHint(ClusterEvent.NODE_ADD, self.is_schedulable_after_node_change),
             EventWithHint(ClusterEvent.NODE_TAINT, self.is_schedulable_after_node_change),
@@ -61,12 +62,12 @@ class TaintToleration(FilterPlugin, ScorePlugin):
         )
 
     def is_schedulable_after_node_change(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """The Pod bears the node's taints now and did not before."""
+        """Retries if the Pod tolerates the node's taints now and did not before."""
         assert isinstance(new, Node)
         return _is_tolerated(pod, new) and (old is None or not _is_tolerated(pod, old))
 
     def is_schedulable_after_toleration(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Tolerations can only be added, so the Pod's own change is reason enough."""
+        """Retries if the updated Pod is this one. Tolerations can only be added, so any change may help."""
         return isinstance(new, PodInfo) and new.uid == pod.uid
 
 

@@ -1,7 +1,7 @@
-"""Whether a toleration bears a taint: shared by the plugins that look at taints.
+"""Matches tolerations against taints, for several plugins.
 
-Upstream: k8s.io/component-helpers/scheduling/corev1. Left out: the operators Lt and Gt, which are behind a
-feature gate that is off by default.
+Upstream: k8s.io/component-helpers/scheduling/corev1. Left out: the operators Lt and Gt, whose feature gate is disabled
+by default.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ UNSCHEDULABLE_TAINT = Taint(key="node.kubernetes.io/unschedulable", effect=NO_SC
 
 
 def tolerates(toleration: Toleration, taint: Taint) -> bool:
-    """An empty effect bears every effect; an empty key with Exists every key."""
+    """Whether the toleration matches. An empty effect matches all effects, and an empty key with Exists all keys."""
     if toleration.effect and toleration.effect != taint.effect:
         return False
     if toleration.key and toleration.key != taint.key:
@@ -28,14 +28,14 @@ def tolerates(toleration: Toleration, taint: Taint) -> bool:
 
 
 def tolerates_any(tolerations: Iterable[Toleration], taint: Taint) -> bool:
-    """Whether one of the tolerations bears the taint."""
+    """Whether any of the tolerations matches the taint."""
     return any(tolerates(toleration, taint) for toleration in tolerations)
 
 
 def find_matching_untolerated_taint(
     taints: Iterable[Taint], tolerations: Iterable[Toleration], effects: Callable[[str], bool]
 ) -> Taint | None:
-    """The first taint with one of `effects` that no toleration bears."""
+    """The first untolerated taint whose effect passes `effects`."""
     for taint in taints:
         if effects(taint.effect) and not tolerates_any(tolerations, taint):
             return taint
@@ -43,5 +43,5 @@ def find_matching_untolerated_taint(
 
 
 def is_hard_effect(effect: str) -> bool:
-    """Whether a taint of this effect keeps new Pods away."""
+    """Whether a taint with this effect prevents scheduling."""
     return effect in (NO_SCHEDULE, NO_EXECUTE)

@@ -1,11 +1,12 @@
-"""VolumeBinding: filters out nodes that cannot reach the Pod's volumes, and binds its claims.
+"""VolumeBinding: filters out nodes that cannot access the Pod's volumes, and binds its PersistentVolumeClaims (PVCs).
 
-Claims of an immediate class must be bound before the Pod is tried, and their volumes must be within the node's reach.
-Those of a class with WaitForFirstConsumer are bound once a node is chosen: to a volume that is there and can be
-reached, or (the claim gets the node's name) to one that the class' provisioner makes. The Pod waits up to 10 minutes.
-A driver that reports capacity (CSIDriver `storageCapacity`) gets only claims that a CSIStorageCapacity has room for.
-Upstream: pkg/scheduler/framework/plugins/volumebinding. Left out: scores by capacity (a gate that is off in v1.36),
-and the CSIDriver that stops reporting its capacity as an event that wakes Pods with inline volumes.
+A PVC with Immediate binding must be bound already, and its PersistentVolume's node affinity must match the node. A PVC
+with WaitForFirstConsumer is bound after a node is selected: either to an existing volume that the node can access, or
+by annotating it with the selected node so that the provisioner creates one. PreBind waits up to 10 minutes for this. If
+a CSIDriver sets `storageCapacity`, a CSIStorageCapacity must have room for the PVC.
+
+Upstream: pkg/scheduler/framework/plugins/volumebinding. Left out: scoring by capacity (its feature gate is disabled in
+v1.36), and the queueing hint for CSIDriver updates.
 """
 
 from __future__ import annotations
@@ -59,9 +60,9 @@ TIMED_OUT = failed("binding volumes: context deadline exceeded")
 
 
 class Plan(msgspec.Struct, frozen=True):
-    """What has to be bound on one node: claims with their volumes, and claims that a provisioner serves.
+    """The bindings for one node: PVCs matched with existing volumes, and PVCs to provision.
 
-    `reason` is why that cannot be.
+    If `reason` is set, the PVCs cannot be bound on that node.
     """
 
     static: tuple[tuple[Stored, Stored], ...] = ()
@@ -70,18 +71,18 @@ class Plan(msgspec.Struct, frozen=True):
 
 
 class PreFilterState(msgspec.Struct):
-    """The Pod's claims, and what Filter planned for each node."""
+    """The Pod's bound and unbound PVCs, and the plan that Filter computed for each node."""
 
     bound: tuple[Stored, ...]
-    waiting: tuple[tuple[Stored, Sequence[Stored]], ...]  # Each with the volumes that would do on some node.
+    waiting: tuple[tuple[Stored, Sequence[Stored]], ...]  # Each with its matching volumes, on any node.
     plans: dict[str, Plan] = {}
 
 
 class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin):
-    """Looks at the Pod's claims and their volumes."""
+    """Matches the Pod's PVCs with PersistentVolumes that the node can access."""
 
     name = "VolumeBinding"
-    node_local = True  # Without claims; Pods with claims are never scheduled by shape (see columns.py).
+    node_local = True  # Pods with PVCs never use the fast path, so their results are not cached.
 
     def __init__(self, handle: Handle, *, bind_timeout_seconds: int = BIND_SECONDS_MAX) -> None:
         super().__init__(handle)
@@ -91,12 +92,12 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         self._classes = handle.informer(STORAGE_CLASSES)
         self._drivers = handle.informer(CSI_DRIVERS)
         self._capacities = handle.informer(CSI_STORAGE_CAPACITIES)
-        self._reserved: dict[str, str] = {}  # Volume → claim, while the binding is under way.
+        self._reserved: dict[str, str] = {}  # Volume name → PVC key, while the binding is in progress.
 
-    # -- the decision ---------------------------------------------------------------------------------
+    # -- PreFilter and Filter --------------------------------------------------------------------------
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
-        """SKIP without claims; SUCCESS when all that must be bound are."""
+        """Returns SKIP if the Pod has no PVCs, and a rejection if one is missing or should be bound already."""
         mounted = claims_of(pod)
         if not mounted:
             return ALL_NODES, SKIP
@@ -106,14 +107,14 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
             claim = self._claims.get(f"{pod.namespace}/{one.name}")
             if (problem := _check_claim(pod, one, claim)) is not None:
                 return ALL_NODES, problem
-            assert claim is not None, "a claim that is not there is a problem"
+            assert claim is not None, "_check_claim rejects a missing PVC"
             if is_bound(claim):
                 bound.append(claim)
             elif self._is_delay_binding_mode(claim) and not claim.object["spec"].get("volumeName"):
                 waiting.append(claim)
             else:
                 return ALL_NODES, UNBOUND
-        # The smallest first, so that it does not take a volume that only it could leave to others.
+        # Match the smallest PVC first, as upstream does.
         waiting.sort(key=lambda claim: wanted_size(claim.object))
         state.write(
             self.name,
@@ -122,12 +123,12 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         return ALL_NODES, SUCCESS
 
     def _find_matching_volumes(self, claim: Stored) -> Sequence[Stored]:
-        """The volumes that suit a claim and are not reserved for another, the best first."""
+        """The volumes that match a PVC and are not reserved for another one, best match first."""
         free = [one for one in self._volumes.open_to(claim) if self._reserved.get(one.name, claim.key) == claim.key]
         return matches(claim.object, free)
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS when all volumes can be reached from the node, or provisioned for it."""
+        """Returns SUCCESS if every volume is accessible from the node or can be provisioned for it."""
         data: PreFilterState = state.read(self.name)
         reasons = []
         volumes = [self._volumes.get(claim.object["spec"]["volumeName"]) for claim in data.bound]
@@ -144,7 +145,7 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         return unresolvable(*reasons) if reasons else SUCCESS
 
     def _find_pod_volumes(self, waiting: Sequence[tuple[Stored, Sequence[Stored]]], node: Node) -> Plan:
-        """How all claims could be bound, or why one could not."""
+        """Plans how to bind all unbound PVCs on this node."""
         static: list[tuple[Stored, Stored]] = []
         provisioned = []
         for claim, volumes in waiting:
@@ -191,7 +192,7 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
                 return True
         return False
 
-    # -- making it true -------------------------------------------------------------------------------
+    # -- Reserve and PreBind ---------------------------------------------------------------------------
 
     def reserve(self, state: CycleState, pod: PodInfo, node: str) -> Status:
         """Assumes the chosen volumes as bound, so that the next Pod does not take them."""
@@ -205,9 +206,9 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
             self._reserved.pop(volume.name, None)
 
     async def pre_bind(self, state: CycleState, pod: PodInfo, node: str) -> Status:
-        """Binds claims to their volumes, or annotates them with the selected node; then waits until all are bound."""
+        """Binds PVCs to their volumes or annotates them with the selected node, then waits until all are bound."""
         if state.read(self.name) is None:
-            return SUCCESS  # No claims: nearly always.
+            return SUCCESS  # The Pod has no PVCs.
         plan = self._planned(state, node)
         client = self.handle.client
         namespace = pod.namespace
@@ -225,13 +226,13 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
             if problem:
                 return failed(f"binding volumes: {problem}")
             if is_done:
-                self.unreserve(state, pod, node)  # The claims hold them now.
+                self.unreserve(state, pod, node)  # The volumes are bound, so the reservation is no longer needed.
                 return SUCCESS
             await asyncio.sleep(POLL_SECONDS)
         return TIMED_OUT
 
     def _check_bindings(self, pod: PodInfo, plan: Plan, node: str) -> tuple[str, bool]:
-        """(why the binding has to be given up, whether all claims are bound)."""
+        """Returns an error message or "", and whether all PVCs are bound."""
         if plan.static or plan.provisioned:
             find_pod = self.handle.find_pod
             stored = pod.stored if find_pod is None else find_pod(pod.key)
@@ -258,10 +259,10 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         data = state.read(self.name)
         return data.plans.get(node, Plan()) if isinstance(data, PreFilterState) else Plan()
 
-    # -- the queue ------------------------------------------------------------------------------------
+    # -- queueing hints --------------------------------------------------------------------------------
 
     def events(self) -> Sequence[EventWithHint]:
-        """A claim of the Pod came or was bound; a class or a volume came; a node came or moved."""
+        """Registers for changes of PVCs, PersistentVolumes, StorageClasses, nodes and CSI objects."""
         return (
             EventWithHint(ClusterEvent.CLAIM_CHANGE, self.is_schedulable_after_claim),
             EventWithHint(ClusterEvent.STORAGE_CLASS_ADD),
@@ -274,15 +275,15 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         )
 
     def is_schedulable_after_class_update(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Volumes of the class can be made elsewhere now."""
+        """Retries if the StorageClass's `allowedTopologies` changed."""
         return bool(old.object.get("allowedTopologies") != new.object.get("allowedTopologies"))
 
     def is_schedulable_after_csi_node(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """A node's drivers came, or other in-tree volumes are theirs now."""
+        """Retries if the CSINode is new or its migrated in-tree plugins changed."""
         return old is None or _annotation(old, MIGRATED_PLUGINS) != _annotation(new, MIGRATED_PLUGINS)
 
     def is_schedulable_after_capacity(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """A CSIStorageCapacity reports more capacity than before."""
+        """Retries if a CSIStorageCapacity is new or reports more capacity."""
         assert isinstance(new, Stored)
 
         def limit(stored: Stored) -> int | None:
@@ -296,7 +297,7 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
         return after is not None and (before is None or after > before)
 
     def is_schedulable_after_claim(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Only claims that the Pod mounts count."""
+        """Retries if the Pod uses this PVC."""
         assert isinstance(new, Stored)
         return new.namespace == pod.namespace and any(one.name == new.name for one in claims_of(pod))
 
@@ -307,12 +308,12 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
 
 
 def is_bound(claim: Stored) -> bool:
-    """Whether both halves of its binding are written."""
+    """Whether the PVC names its volume and is marked as bind-completed."""
     return bool(claim.object["spec"].get("volumeName")) and bool(_annotation(claim, BIND_COMPLETED))
 
 
 def reaches(volume: Stored, node: Node) -> bool:
-    """Whether the volume can be used on the node."""
+    """Whether the volume's node affinity matches the node."""
     return volume.derived(_node_affinity_predicate)(node)
 
 
@@ -328,7 +329,7 @@ def _annotation(stored: Stored, name: str) -> str:
 
 
 def _claimed_by(claim: Stored) -> dict[str, Any]:
-    """A patch that gives a volume to a claim; the volume controller does the rest."""
+    """A patch that sets a volume's `claimRef`. The PersistentVolume controller completes the binding."""
     reference = {
         "kind": "PersistentVolumeClaim",
         "namespace": claim.namespace,
@@ -341,7 +342,7 @@ def _claimed_by(claim: Stored) -> dict[str, Any]:
 
 
 def _check_claim(pod: PodInfo, mounted: MountedClaim, claim: Stored | None) -> Status | None:
-    """Why the Pod cannot be placed anywhere."""
+    """Returns a rejection if the PVC makes the Pod unschedulable on every node."""
     name = mounted.name
     if claim is None:
         waiting = "waiting for ephemeral volume controller to create the " if mounted.is_ephemeral else ""

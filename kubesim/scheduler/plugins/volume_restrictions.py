@@ -1,7 +1,8 @@
 """VolumeRestrictions: filters out nodes on which another Pod uses a disk that cannot be shared.
 
-A disk named in the Pod itself (GCE, EBS, iSCSI, RBD) can be on a node once, or many times if all only read it. A claim
-with ReadWriteOncePod can be used by one Pod in the whole cluster.
+An inline disk (GCE, EBS, iSCSI, RBD) can be used once per node. Except for EBS, Pods can share it if all mount it
+read-only. A ReadWriteOncePod PVC can be used by only one Pod in the cluster.
+
 Upstream: pkg/scheduler/framework/plugins/volumerestrictions.
 """
 
@@ -37,22 +38,22 @@ class PreFilterState:
         self.users = users
 
     def clone(self) -> PreFilterState:
-        """A copy to try changes on."""
+        """Returns a copy for a dry run."""
         return PreFilterState(self.claims, self.users)
 
 
 class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
-    """Compares the Pod's volumes with those of Pods that are there."""
+    """Compares the Pod's volumes with those of existing Pods."""
 
     name = "VolumeRestrictions"
-    node_local = True  # Pods with such volumes are never scheduled by shape (see columns.py).
+    node_local = True  # Pods with such volumes never use the fast path, so their results are not cached.
 
     def __init__(self, handle: Handle) -> None:
         super().__init__(handle)
         self._claims = handle.informer(PERSISTENT_VOLUME_CLAIMS)
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
-        """SKIP unless the Pod names disks, or a claim of its own that another Pod uses."""
+        """Returns SKIP unless the Pod has inline disks, or a ReadWriteOncePod PVC that another Pod uses."""
         exclusive = set()
         for claim in claims_of(pod):
             if claim.is_ephemeral:
@@ -72,7 +73,7 @@ class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
         return ALL_NODES, SUCCESS
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
-        """SUCCESS if no other Pod uses a ReadWriteOncePod claim of this one."""
+        """Returns SUCCESS if no inline disk conflicts on this node and no ReadWriteOncePod PVC is in use."""
         for volume in pod.pod.spec.volumes:
             if disk_of(volume) and any(
                 conflict(volume, other) for there in node.pods.values() for other in there.pod.spec.volumes
@@ -82,17 +83,17 @@ class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
         return CLAIM_CONFLICT if data.users > 0 else SUCCESS
 
     def add_pod(self, state: CycleState, pod: PodInfo, added: PodInfo, node: NodeInfo) -> None:
-        """What if `added` were on `node`, too?"""
+        """Updates the PreFilter state as if `added` were on `node`."""
         data: PreFilterState = state.read(self.name)
         data.users += uses(added, pod.namespace, data.claims)
 
     def remove_pod(self, state: CycleState, pod: PodInfo, removed: PodInfo, node: NodeInfo) -> None:
-        """What if `removed` were not on `node`?"""
+        """Updates the PreFilter state as if `removed` were not on `node`."""
         data: PreFilterState = state.read(self.name)
         data.users -= uses(removed, pod.namespace, data.claims)
 
     def events(self) -> Sequence[EventWithHint]:
-        """A Pod with the same disk or claim left, a node was added, a claim came."""
+        """Registers for deleted Pods, new nodes and changed PVCs."""
         return (
             EventWithHint(ClusterEvent.ASSIGNED_POD_DELETE, self.is_schedulable_after_pod_deleted),
             EventWithHint(ClusterEvent.NODE_ADD),
@@ -100,7 +101,7 @@ class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
         )
 
     def is_schedulable_after_pod_deleted(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """The deleted Pod used a disk or claim that this Pod needs."""
+        """Retries if the deleted Pod used a disk or PVC that this Pod needs."""
         assert isinstance(old, PodInfo)
         claims = frozenset(claim.name for claim in claims_of(pod))
         own = pod.pod.spec.volumes
@@ -108,7 +109,7 @@ class VolumeRestrictions(PreFilterPlugin, FilterPlugin):
         return bool(uses(old, pod.namespace, claims)) or any(conflict(a, b) for a in own for b in theirs)
 
     def is_schedulable_after_claim(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Only claims that the Pod mounts count."""
+        """Retries if the Pod uses this PVC."""
         assert isinstance(new, Stored)
         return new.namespace == pod.namespace and any(claim.name == new.name for claim in claims_of(pod))
 

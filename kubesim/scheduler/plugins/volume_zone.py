@@ -1,7 +1,9 @@
-"""VolumeZone: filters out nodes outside of the zone or region of the Pod's volumes.
+"""VolumeZone: filters out nodes outside the zone or region of the Pod's volumes.
 
-It reads the labels of bound PersistentVolumes, the old way; newer volumes have a nodeAffinity, which is
-VolumeBinding's. Upstream: pkg/scheduler/framework/plugins/volumezone.
+It reads the topology labels of bound PersistentVolumes. Newer volumes use `nodeAffinity` instead, which VolumeBinding
+checks.
+
+Upstream: pkg/scheduler/framework/plugins/volumezone.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
 CONFLICT = unresolvable("node(s) had no available volume zone")
-# The old name of a label stands for the new one.
+# Maps the deprecated beta labels to the current ones.
 LABELS = {
     "failure-domain.beta.kubernetes.io/zone": ZONE,
     "failure-domain.beta.kubernetes.io/region": REGION,
@@ -37,7 +39,7 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
     """Compares labels of volumes with labels of nodes."""
 
     name = "VolumeZone"
-    node_local = True  # Pods with claims are never scheduled by shape (see columns.py).
+    node_local = True  # Pods with PVCs never use the fast path, so their results are not cached.
 
     def __init__(self, handle: Handle) -> None:
         super().__init__(handle)
@@ -46,7 +48,7 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
         self._classes = handle.informer(STORAGE_CLASSES)
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
-        """SKIP unless a volume says where it is."""
+        """Returns SKIP unless one of the Pod's volumes has a zone or region label."""
         topologies: Topologies = []
         for claim in claims_of(pod):
             if not claim.is_ephemeral and (problem := self._add_topologies(topologies, pod, claim.name)) is not None:
@@ -65,7 +67,7 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
         return SUCCESS if all(labels.get(key) in values for key, values in topologies) else CONFLICT
 
     def events(self) -> Sequence[EventWithHint]:
-        """A claim was bound, a volume or a class came, a node came or moved."""
+        """Registers for changes of PVCs and PersistentVolumes, new StorageClasses, and new or relabelled nodes."""
         return (
             EventWithHint(ClusterEvent.CLAIM_CHANGE, self.is_schedulable_after_claim),
             EventWithHint(ClusterEvent.VOLUME_CHANGE, self.is_schedulable_after_volume),
@@ -75,16 +77,16 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
         )
 
     def is_schedulable_after_claim(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Only claims that the Pod names count."""
+        """Retries if the Pod uses this PVC."""
         named = (claim.name for claim in claims_of(pod) if not claim.is_ephemeral)
         return new.namespace == pod.namespace and new.name in named
 
     def is_schedulable_after_volume(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """A volume came, or says now that it is somewhere else."""
+        """Retries if the volume is new or its topology labels changed."""
         return old is None or _zone_labels(old) != _zone_labels(new)
 
     def is_schedulable_after_class(self, pod: PodInfo, old: Any, new: Any) -> bool:
-        """Claims of a class that waits for its first Pod are nowhere yet."""
+        """Retries if the new StorageClass uses WaitForFirstConsumer, because its unbound PVCs pass this filter."""
         assert isinstance(new, Stored)
         return bool(new.object.get("volumeBindingMode") == "WaitForFirstConsumer")
 
@@ -104,7 +106,7 @@ class VolumeZone(PreFilterPlugin, FilterPlugin):
         return None
 
     def _why_unbound(self, class_name: str) -> Status | None:
-        """None when the claim waits for the Pod, and so has no place yet."""
+        """The rejection for an unbound PVC, or None if its StorageClass uses WaitForFirstConsumer."""
         if not class_name:
             return unresolvable("PersistentVolumeClaim had no pv name and storageClass name")
         class_ = self._classes.get(class_name)

@@ -14,7 +14,7 @@ from kubesim.scheduler.pod_info import PodInfo
 
 
 class Budget:
-    """A PodDisruptionBudget as far as preemption reads it."""
+    """The fields of a PodDisruptionBudget that preemption reads."""
 
     __slots__ = ("allowed", "disrupted", "namespace", "selector")
 
@@ -22,7 +22,7 @@ class Budget:
         self.namespace = budget.metadata.namespace
         self.selector = selector
         self.allowed = budget.status.disruptions_allowed
-        self.disrupted = budget.status.disrupted_pods  # `status.disruptedPods`: terminating already, and counted.
+        self.disrupted = budget.status.disrupted_pods  # Evictions that the PDB has already counted.
 
     def covers(self, pod: PodInfo) -> bool:
         """Whether evicting the Pod counts against this budget."""
@@ -34,7 +34,7 @@ class Budget:
 
 
 def read_budgets(stored: Iterable[Stored]) -> list[Budget]:
-    """Budgets that select something; one with an invalid selector selects nothing."""
+    """Reads the PDBs, except those with an empty or invalid selector."""
     budgets = []
     for each in stored:
         view = each.view(PodDisruptionBudget)
@@ -50,7 +50,7 @@ def read_budgets(stored: Iterable[Stored]) -> list[Budget]:
 def filter_pods_with_pdb_violation(
     pods: Sequence[PodInfo], budgets: Sequence[Budget]
 ) -> tuple[list[PodInfo], list[PodInfo]]:
-    """(those whose budget is overdrawn when they leave in this order, the others), each in the order given."""
+    """Splits Pods into those whose eviction, in this order, would violate a PDB, and the others."""
     left = [budget.allowed for budget in budgets]
     violating: list[PodInfo] = []
     others: list[PodInfo] = []

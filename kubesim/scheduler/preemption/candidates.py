@@ -1,9 +1,10 @@
-"""The dry run: finds the victims on each node where preemption may help, and chooses one of these nodes.
+"""The preemption dry run: finds the victims on each node where preemption may help.
 
-All Pods of lower priority are taken off a copy of the node. If the Pod fits then, they are put back one after
-another, the most important first and those before all whose disruption budget would be overdrawn; a Pod that can stay
-while the preemptor still fits is spared, the rest are the victims.
-Upstream: `SelectVictimsOnNode` in pkg/scheduler/framework/plugins/defaultpreemption, `DryRunPreemption` in
+All lower-priority Pods are removed from a copy of the node. If the preemptor then fits, they are added back one at a
+time: first those whose eviction would violate a PodDisruptionBudget, then the others, each in order of importance. A
+Pod is reprieved (spared) if the preemptor still fits with it. The rest are the victims.
+
+Upstream: `SelectVictimsOnNode` in pkg/scheduler/framework/plugins/defaultpreemption, and `DryRunPreemption` in
 pkg/scheduler/framework/preemption.
 """
 
@@ -28,10 +29,10 @@ NO_VICTIMS = unresolvable("No preemption victims found for incoming pod")
 
 
 class Candidate(msgspec.Struct, frozen=True):
-    """A node on which the Pod fits once `victims` (the most important first) have left.
+    """A node on which the Pod fits once `victims` (most important first) are evicted.
 
-    `spared` were of lower priority too, but may stay; `violations` counts victims whose budget is overdrawn. Those
-    whose budget would be, were all of lower priority to leave, are `protected`: they are put back before others.
+    `spared` are the reprieved lower-priority Pods. `violations` counts the victims whose eviction violates a
+    PodDisruptionBudget. `protected` are the Pods that would violate one if all lower-priority Pods were evicted.
     """
 
     node: str
@@ -42,9 +43,10 @@ class Candidate(msgspec.Struct, frozen=True):
 
 
 class DryRun(msgspec.Struct):
-    """What was found: candidates (those that violate no budget first) and, for other nodes, why not.
+    """The result of the dry run: the candidates, those without PDB violations first, and the other nodes' statuses.
 
-    It is left in the cycle's state under `KEY`, for explanations: of `potential_nodes` nodes, from the `offset`th on.
+    It is stored in the cycle state under `KEY`, for explanations. The search started at index `offset` among
+    `potential_nodes` nodes.
     """
 
     KEY: ClassVar[str] = "dry run"
@@ -65,13 +67,13 @@ class CachedResult(msgspec.Struct, frozen=True):
     result: Candidate | Status
 
 
-Memo = dict[str, CachedResult]  # By node, for one shape of Pod and one priority.
+Memo = dict[str, CachedResult]  # By node name, for one Pod shape and priority.
 
 
 class VictimSearch:
-    """Tries Pods off and on copies of nodes, for one Pod that wants room.
+    """Runs the dry run for one preemptor, on copies of the nodes.
 
-    `memo` holds what was found for Pods like this one; None where a node alone does not decide.
+    `memo` caches results for Pods of the same shape and priority. It is None if results depend on other nodes.
     """
 
     def __init__(
@@ -84,7 +86,7 @@ class VictimSearch:
         self._budgets = budgets
 
     def run(self, nodes: Sequence[NodeInfo], offset: int, wanted: int) -> DryRun:
-        """Looks at `nodes` from `offset` on, until there are `wanted` candidates and one of them violates nothing."""
+        """Evaluates `nodes` from `offset` until it has `wanted` candidates, at least one without PDB violations."""
         non_violating: list[Candidate] = []
         violating: list[Candidate] = []
         statuses: dict[str, Status] = {}
@@ -103,7 +105,7 @@ class VictimSearch:
         return DryRun(non_violating[:wanted] + violating[:wanted], statuses, len(nodes), offset)
 
     def _try_node(self, node: NodeInfo) -> Candidate | Status:
-        """`select_victims_on_node`, or what it said of the same node before; a plugin that fails spoils its node only."""
+        """Calls `select_victims_on_node`, with caching. A plugin error affects only this node."""
         memo = self._memo
         nominated = self._filters.nominated_pods_for_node(node.name)
         if self._pod in nominated:
@@ -119,7 +121,7 @@ class VictimSearch:
             return failed(str(error))
 
     def select_victims_on_node(self, node: NodeInfo) -> Candidate | Status:
-        """The victims on one node, or why it cannot be helped."""
+        """Selects the victims on one node, or returns why preemption cannot help there."""
         priority = self._pod.priority
         lower = [pod for pod in node.pods.values() if pod.priority < priority]
         if not lower:

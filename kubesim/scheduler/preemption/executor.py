@@ -1,8 +1,9 @@
-"""Carries out a preemption: deletes the victims, beside the next scheduling cycles.
+"""Executes a preemption: evicts the victims in the background while scheduling continues.
 
-First Pods of lower priority lose their nomination to the same node, so that they are tried again at once. Then every
-victim gets the condition DisruptionTarget and is deleted, with the time to end that it asks for; the last one after
-all others, so that the Pod that waits for it is woken by its going and not before.
+First, lower-priority Pods lose their nomination to the same node, so that they are retried. Then each victim gets the
+DisruptionTarget condition and is deleted with its own grace period. One victim is deleted after all others, so that its
+deletion is the event that requeues the preemptor.
+
 Upstream: `prepareCandidateAsync` in pkg/scheduler/framework/preemption/executor.go (SchedulerAsyncPreemption).
 """
 
@@ -24,7 +25,7 @@ from kubesim.sim import Simulation, Tasks
 
 
 class PreemptionExecutor:
-    """Carries out what was decided. `activate` puts a Pod whose preemption failed back into the active queue."""
+    """Evicts victims. If that fails, `activate` moves the preemptor back to the active queue."""
 
     def __init__(
         self,
@@ -44,7 +45,7 @@ class PreemptionExecutor:
         self._activate = activate
 
     def begin(self, pod: PodInfo, preemption: Preemption) -> Callable[[], Any] | None:
-        """The work that evicts the victims; None if all of them are terminating already."""
+        """Returns the job that evicts the victims, or None if all of them are already terminating."""
         victims = [victim for victim in preemption.victims if not victim.pod.metadata.deletion_timestamp]
         if not victims:
             return None
@@ -79,7 +80,7 @@ class PreemptionExecutor:
             return all([await each for each in evictions])
 
     async def _preempt_pod(self, pod: PodInfo, node: str, victim: PodInfo) -> bool:
-        """Evicts one victim: condition, deletion, event. A victim that is already gone is no error."""
+        """Sets the victim's DisruptionTarget condition, deletes it and records an event. NotFound is not an error."""
         patch = disruption_patch(victim, profile_of(pod.pod), self._sim.clock.timestamp())
         try:
             if patch is not None:

@@ -13,8 +13,8 @@ from collections.abc import Iterable, Sequence
 
 from kubesim.scheduler.pod_info import PodInfo
 
-INSERTION_MAX = 12  # Up to here Go's sort inserts one after another.
-NOT_STARTED = "9"  # After every date.
+INSERTION_MAX = 12  # Go uses insertion sort up to this length.
+NOT_STARTED = "9"  # Sorts after every timestamp.
 
 
 def more_important_pod(pod: PodInfo, other: PodInfo) -> bool:
@@ -29,7 +29,7 @@ def more_important_pod(pod: PodInfo, other: PodInfo) -> bool:
 
 
 def sort_by_importance(pods: Iterable[PodInfo]) -> list[PodInfo]:
-    """The most important first; equals as Go's sort leaves them."""
+    """Sorts the most important Pod first. Ties are ordered as Go's sort orders them."""
     ordered = list(pods)
     if len(ordered) > INSERTION_MAX:
         ordered.reverse()
@@ -43,6 +43,6 @@ def sort_by_importance(pods: Iterable[PodInfo]) -> list[PodInfo]:
 
 
 def get_earliest_pod_start_time(victims: Sequence[PodInfo]) -> str:
-    """When the first of the victims of the highest priority started."""
+    """The earliest start time among the victims with the highest priority."""
     highest = max(pod.priority for pod in victims)
     return min(pod.pod.status.start_time or NOT_STARTED for pod in victims if pod.priority == highest)

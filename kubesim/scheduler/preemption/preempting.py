@@ -1,4 +1,4 @@
-"""The Pods whose preemption is under way: they are not tried again until the last victim is being deleted.
+"""Tracks preemptors whose victims are still being evicted. They are not retried until the last one is terminating.
 
 Upstream: `IsPodRunningPreemption` in pkg/scheduler/framework/preemption/executor.go.
 """
@@ -11,26 +11,26 @@ from kubesim.api.stored import Stored
 
 
 class Preempting:
-    """Pods by uid, each with the key of the last victim still to be deleted ("" while there are several)."""
+    """Preemptors by UID, each with the key of its last remaining victim, or "" while there are several."""
 
     def __init__(self, find_pod: Callable[[str], Stored | None]) -> None:
         self._find_pod = find_pod
         self._last_victim: dict[str, str] = {}
 
     def begin(self, uid: str) -> None:
-        """The deletion of the Pod's victims begins."""
+        """Records that the eviction of the Pod's victims has started."""
         self._last_victim[uid] = ""
 
     def wait_for(self, uid: str, victim: str) -> None:
-        """All victims but this one are deleted."""
+        """Records that only this victim remains to be deleted."""
         self._last_victim[uid] = victim
 
     def end(self, uid: str) -> None:
-        """All deletions are sent, or the preemption was given up."""
+        """Records that all deletions were sent, or that the preemption failed."""
         self._last_victim.pop(uid, None)
 
     def is_running(self, uid: str) -> bool:
-        """Whether the Pod has to wait. News of the last victim's end may be here before the answer to the request."""
+        """Whether the Pod must wait. The last victim's watch event may arrive before the response to its deletion."""
         key = self._last_victim.get(uid)
         if not key:
             return key is not None

@@ -16,7 +16,7 @@ from kubesim.scheduler.preemption.importance import (
     get_earliest_pod_start_time,
 )
 
-ABOVE_ANY_NEGATIVE = 1 << 31  # Added to every priority, so that one more victim never makes a sum smaller.
+ABOVE_ANY_NEGATIVE = 1 << 31  # Added to each priority, so that a negative priority never lowers the sum.
 
 # The criteria in order, each with its explanation for the user. Smaller is better.
 CRITERIA: tuple[tuple[str, Callable[[Candidate], Any]], ...] = (
@@ -35,7 +35,7 @@ LATEST_START: tuple[str, Callable[[Candidate], Any]] = (
 
 
 def elimination_rounds(candidates: Sequence[Candidate]) -> Iterator[tuple[str, list[Candidate], list[Candidate]]]:
-    """(criterion, candidates left, candidates ruled out) for every criterion that ruled some out."""
+    """Yields (criterion, remaining, eliminated) for each criterion that eliminates candidates."""
     left = list(candidates)
     for criterion, measure in (*CRITERIA, LATEST_START):
         if len(left) < 2:
@@ -50,7 +50,7 @@ def elimination_rounds(candidates: Sequence[Candidate]) -> Iterator[tuple[str, l
 
 
 def best_candidates(candidates: Sequence[Candidate]) -> list[Candidate]:
-    """The best, and all that are as good; which of those is taken is chance upstream, the first one here."""
+    """The candidates that tie for best. Upstream picks an arbitrary one of them; callers here pick the first."""
     left = list(candidates)
     for _, measure in CRITERIA:
         if len(left) < 2:

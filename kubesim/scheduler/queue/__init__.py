@@ -1,1 +1,1 @@
-"""The scheduling queue: Pods without a node, by the order of attempts. Upstream: pkg/scheduler/backend/queue."""
+"""The scheduling queue, which holds unscheduled Pods. Upstream: pkg/scheduler/backend/queue."""

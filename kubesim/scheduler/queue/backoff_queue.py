@@ -20,7 +20,7 @@ ORDERING_WINDOW_NS = 1 * NANOSECONDS_PER_SECOND
 
 
 class BackoffQueue:
-    """`now_ns` is the date in nanoseconds since 1970: windows are whole seconds of the clock on the wall."""
+    """Holds Pods until their backoff ends. `now_ns` is Unix time, because windows are whole wall-clock seconds."""
 
     def __init__(
         self,
@@ -40,19 +40,19 @@ class BackoffQueue:
         return len(self._rejected) + len(self._failed)
 
     def push(self, queued: QueuedPod) -> None:
-        """Starts (or goes on with) waiting."""
+        """Adds a Pod."""
         (self._rejected if queued.was_rejected else self._failed).push(queued)
 
     def remove(self, queued: QueuedPod) -> None:
-        """The Pod need not wait any more, or is gone."""
+        """Removes a Pod."""
         (self._rejected if queued.place is Place.BACKOFF else self._failed).remove(queued)
 
     def pop_early(self) -> QueuedPod | None:
-        """The first of the rejected Pods, although its time has not come."""
+        """Pops the first rejected Pod, even if its backoff has not ended."""
         return self._rejected.pop()
 
     def pop_completed(self) -> list[QueuedPod]:
-        """Takes out all whose time has come."""
+        """Pops all Pods whose backoff has ended."""
         completed = []
         for heap in (self._rejected, self._failed):
             while (queued := heap.peek()) is not None and not self.is_backing_off(queued):
@@ -66,11 +66,11 @@ class BackoffQueue:
         return min((self.ends_ns(queued) + ORDERING_WINDOW_NS for queued in heads), default=None)
 
     def is_backing_off(self, queued: QueuedPod) -> bool:
-        """Whether the Pod still has to wait; the second in which its time ends belongs to it."""
+        """Whether the Pod must still wait. Backoff lasts through the whole second in which it expires."""
         return self.ends_ns(queued) >= _align_to_window(self._now_ns())
 
     def ends_ns(self, queued: QueuedPod) -> int:
-        """When its back-off ends, computed once per failure."""
+        """The time at which the Pod's backoff expires, computed once per failure."""
         if not (queued.unschedulable_count or queued.consecutive_errors):
             return 0
         if not queued.backoff_until_ns:

@@ -15,7 +15,7 @@ from kubesim.scheduler.framework.cluster_event import ClusterEvent
 
 
 class InFlightEvent(NamedTuple):
-    """An event that came while Pods were in flight, with the object before and after."""
+    """A cluster event that occurred while Pods were in flight, with the old and the new object."""
 
     event: ClusterEvent
     old: Any
@@ -23,10 +23,10 @@ class InFlightEvent(NamedTuple):
 
 
 class InFlight:
-    """The Pods under way and the log of events since the first of them left."""
+    """The Pods in flight, and the events since the first of them was popped."""
 
     def __init__(self) -> None:
-        self._starts: dict[str, int] = {}  # uid → the number of events that came before it left.
+        self._starts: dict[str, int] = {}  # Pod UID → the number of events before it was popped.
         self._events: list[InFlightEvent] = []
         self._dropped = 0
 
@@ -37,26 +37,26 @@ class InFlight:
         return uid in self._starts
 
     def start(self, uid: str) -> None:
-        """A Pod's scheduling begins."""
+        """Records that a Pod was popped from the queue."""
         self._starts[uid] = self._dropped + len(self._events)
 
     def record(self, event: ClusterEvent, old: Any, new: Any) -> None:
-        """Logs an event."""
+        """Records an event, if any Pod is in flight."""
         if self._starts:
             self._events.append(InFlightEvent(event, old, new))
 
     def missed(self, uid: str) -> Iterable[InFlightEvent]:
-        """What happened since the Pod left."""
+        """The events since the Pod was popped."""
         start = self._starts.get(uid)
         return () if start is None else self._events[start - self._dropped :]
 
     def finish(self, uid: str) -> None:
-        """The Pod is done, or back in the queue."""
+        """Records that the Pod is no longer in flight, and drops the events that no Pod needs."""
         self._starts.pop(uid, None)
         if not self._starts:
             self._dropped += len(self._events)
             self._events = []
         elif self._events:
-            first = next(iter(self._starts.values()))  # Starts grow in the order of insertion.
+            first = next(iter(self._starts.values()))  # The oldest entry has the lowest position.
             del self._events[: first - self._dropped]
             self._dropped = first

@@ -1,7 +1,8 @@
-"""Nominated Pods: the node that each preemptor waits for while its victims terminate.
+"""Tracks nominated Pods: preemptors that wait for their victims on a node to terminate.
 
-A Pod that preempted others is not bound yet: it waits, with `status.nominatedNodeName`. Until then its share must
-not go to a Pod of lower (or the same) priority, so filters count nominated Pods in.
+Such a Pod has `status.nominatedNodeName`, but is not bound yet. The freed resources must not go to a Pod of lower or
+equal priority in the meantime, so Filter takes nominated Pods into account.
+
 Upstream: pkg/scheduler/backend/queue/nominator.go.
 """
 
@@ -16,16 +17,13 @@ LOG_MAX = 4096
 
 
 class Nominator:
-    """Nominated Pods by node. An empty one costs nothing to ask.
-
-    `with_anti_affinity` are those that keep others away by required anti-affinity.
-    """
+    """Nominated Pods by node. `with_anti_affinity` has those with required anti-affinity, by UID."""
 
     def __init__(self) -> None:
-        self.by_node: dict[str, dict[str, PodInfo]] = {}  # Node → uid → Pod.
+        self.by_node: dict[str, dict[str, PodInfo]] = {}  # Node name → UID → Pod.
         self.with_anti_affinity: dict[str, PodInfo] = {}
         self._node_of: dict[str, str] = {}
-        self._tuples_by_node: dict[str, tuple[PodInfo, ...]] = {}  # `by_node` as it is handed out.
+        self._tuples_by_node: dict[str, tuple[PodInfo, ...]] = {}  # Immutable copies of `by_node`, for callers.
         self.changes = ChangeLog[str](LOG_MAX)  # Nodes whose nominated Pods changed.
 
     def __len__(self) -> int:
@@ -46,12 +44,12 @@ class Nominator:
             self._record_change(node)
 
     def add_from_status(self, pod: PodInfo) -> None:
-        """The informer shows the Pod for the first time: what its status says holds."""
+        """Records the nominated node in the status of a newly observed Pod."""
         if self._node_of or pod.nominated_node_name:
             self.nominate(pod, pod.nominated_node_name)
 
     def update(self, old: PodInfo, new: PodInfo) -> None:
-        """The Pod changed. Keeps a nomination that its status does not show yet, because the patch is under way."""
+        """Handles a Pod update. Keeps a nomination whose status patch has not been observed yet."""
         node = new.nominated_node_name
         if not node and not old.nominated_node_name:
             node = self.node_of(new.uid)
@@ -59,7 +57,7 @@ class Nominator:
             self.nominate(new, node)
 
     def forget(self, uid: str) -> None:
-        """The Pod got its node, or is gone."""
+        """Removes the nomination of a Pod that was assumed, bound or deleted."""
         node = self._node_of.pop(uid, None)
         if node is not None:
             pods = self.by_node[node]
@@ -70,11 +68,11 @@ class Nominator:
             self._record_change(node)
 
     def nominated_pods_for_node(self, node: str) -> Sequence[PodInfo]:
-        """The Pods nominated to `node`: the same tuple until that changes."""
+        """The Pods nominated to `node`. The same tuple is returned until they change."""
         return self._tuples_by_node.get(node, ())
 
     def competing_pods(self, pod: PodInfo, node: str) -> list[PodInfo]:
-        """Nominated Pods on `node` that go before `pod`: those of its priority or above."""
+        """The other Pods nominated to `node` whose priority is at least that of `pod`."""
         pods = self.by_node.get(node)
         if not pods:
             return []

@@ -16,7 +16,7 @@ Key = tuple[int, ...]
 
 
 class Place(Enum):
-    """Where a Pod waits."""
+    """The part of the scheduling queue that holds a Pod."""
 
     NOWHERE = "nowhere"
     ACTIVE = "active"
@@ -27,7 +27,7 @@ class Place(Enum):
 
 
 class QueuedPod:
-    """One Pod on its way through the queue. `unschedulable_plugins` keeps the order of the rejections."""
+    """A Pod with its queueing state. `unschedulable_plugins` is an ordered set of the plugins that rejected it."""
 
     __slots__ = (
         "attempts", "backoff_until_ns", "causes", "consecutive_errors", "gating_plugin", "info", "pending_plugins",
@@ -36,22 +36,22 @@ class QueuedPod:
 
     def __init__(self, info: PodInfo, timestamp_ns: int) -> None:
         self.info = info
-        self.timestamp_ns = timestamp_ns  # When it (last) came into the queue: the longest wait goes first.
+        self.timestamp_ns = timestamp_ns  # When it last entered the queue. Older Pods go first.
         self.place = Place.NOWHERE
         self.attempts = 0
-        self.unschedulable_count = 0  # Attempts that ended with a plugin's rejection.
-        self.consecutive_errors = 0  # Attempts in a row that ended with an error.
-        self.backoff_until_ns = 0  # 0: to be computed.
+        self.unschedulable_count = 0  # Attempts that ended in a rejection.
+        self.consecutive_errors = 0  # Consecutive attempts that ended in an error.
+        self.backoff_until_ns = 0  # 0: not computed yet.
         self.unschedulable_plugins: dict[str, None] = {}
         self.pending_plugins: dict[str, None] = {}
         self.gating_plugin = ""
         self.causes: tuple[Cause, ...] = ()
         self.ticket = 0
-        self.sort_error = ""  # What went wrong when the Pod was given its place in the queue.
+        self.sort_error = ""  # The error of the QueueSort plugin, if it failed.
 
     @property
     def uid(self) -> str:
-        """The Pod's uid."""
+        """The Pod's UID."""
         return self.info.uid
 
     @property
@@ -64,7 +64,7 @@ class QueuedPod:
 
 
 class PodHeap:
-    """Pods by `key`, equals in the order in which they came. Removal is lazy: a stale ticket is skipped."""
+    """A heap of Pods, ordered by `key` and then by insertion. Removal is lazy: stale entries are skipped."""
 
     def __init__(self, place: Place, key: Callable[[QueuedPod], Key]) -> None:
         self.place = place
@@ -77,8 +77,8 @@ class PodHeap:
         return self._alive
 
     def push(self, queued: QueuedPod) -> None:
-        """Adds a Pod that waits nowhere else."""
-        assert queued.place in (Place.NOWHERE, Place.IN_FLIGHT), f"{queued} waits already"
+        """Adds a Pod that is in no other part of the queue."""
+        assert queued.place in (Place.NOWHERE, Place.IN_FLIGHT), f"{queued} is already queued"
         self._serial += 1
         queued.place = self.place
         queued.ticket = self._serial
@@ -86,13 +86,13 @@ class PodHeap:
         heapq.heappush(self._heap, (self._key(queued), self._serial, queued))
 
     def remove(self, queued: QueuedPod) -> None:
-        """Takes a Pod out, wherever it stands."""
-        assert queued.place is self.place, f"{queued} is not here"
+        """Removes a Pod from any position."""
+        assert queued.place is self.place, f"{queued} is not in this heap"
         queued.place = Place.NOWHERE
         self._alive -= 1
 
     def peek(self) -> QueuedPod | None:
-        """The first."""
+        """Returns the first Pod without removing it."""
         heap = self._heap
         while heap:
             _, ticket, queued = heap[0]
@@ -102,7 +102,7 @@ class PodHeap:
         return None
 
     def pop(self) -> QueuedPod | None:
-        """Takes the first out."""
+        """Removes and returns the first Pod."""
         queued = self.peek()
         if queued is not None:
             self.remove(queued)

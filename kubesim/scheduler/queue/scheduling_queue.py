@@ -1,11 +1,12 @@
-"""Pods that wait for a node: active, backing off, unschedulable.
+"""The scheduling queue, with its three parts: the active queue, the backoff queue and the unschedulable Pods.
 
-    new ─► active ─► (a cycle) ─► bound
-             ▲            └─► unschedulable ──event that may help──► back-off ─► active
-             └────────────────── 5 minutes at most ◄──┘
+    new ─► active ─► (attempt) ─► bound
+             ▲            └─► unschedulable ──cluster event──► backoff ─► active
+             └────────────────── after 5 minutes ◄──┘
 
-Gated Pods wait among the unschedulable until their gates are gone. Plugins decide which events wake which Pods:
-each registers the cluster events that could change its verdict, with a hint function that looks closer.
+An unschedulable Pod is retried only after a cluster event for which a plugin that rejected it has a matching queueing
+hint, or after 5 minutes. Gated Pods stay with the unschedulable Pods until their gates are removed.
+
 Upstream: pkg/scheduler/backend/queue/scheduling_queue.go. Left out: metrics.
 """
 
@@ -32,8 +33,9 @@ from kubesim.sim import CAUSES, NANOSECONDS_PER_SECOND, Simulation, because, mer
 
 FLUSH_PERIOD_NS = 30 * NANOSECONDS_PER_SECOND
 UNSCHEDULABLE_MAX_NS = 300 * NANOSECONDS_PER_SECOND
-# Each new volume wakes all Pods that wait for one. A real scheduler has tried few of them when the next comes; one that
-# takes no time would try them all: Pods times Pods. So while a crowd backs off, an early attempt takes time.
+# Each new volume requeues all Pods that wait for one. A real scheduler retries only a few of them before the next
+# volume arrives. In virtual time attempts are instant, so it would retry all of them, which is quadratic. While the
+# backoff queue is large, popping from it early therefore takes a little time.
 LARGE_BACKOFF_QUEUE = 100
 EARLY_ATTEMPT_SECONDS = 0.001
 
@@ -62,12 +64,12 @@ class SchedulingQueue:
             for event in ClusterEvent
             if (listeners := [table[event] for table in self._hints.values() if event in table])
         }
-        self._pods: dict[str, QueuedPod] = {}  # Every Pod that waits or is in flight, by uid.
+        self._pods: dict[str, QueuedPod] = {}  # All queued and in-flight Pods, by UID.
         self._active = PodHeap(Place.ACTIVE, self._sort_key)
         self._backoff = BackoffQueue(
             sim.clock.unix_ns, self._sort_key, initial_ns=initial_backoff_ns, max_ns=max_backoff_ns
         )
-        self._has_extenders = has_extenders  # With extenders: any event may change their answer.
+        self._has_extenders = has_extenders  # Any event may change an extender's result.
         self._unschedulable: dict[str, QueuedPod] = {}
         self._in_flight = InFlight()
         self._waiter: asyncio.Future[None] | None = None
@@ -78,7 +80,7 @@ class SchedulingQueue:
     # -- the scheduling loop --------------------------------------------------------------------------
 
     async def pop(self) -> QueuedPod:
-        """Waits for the next Pod; idle, it takes a rejected one whose back-off has not ended."""
+        """Waits for the next Pod. If the active queue is empty, it pops a rejected Pod from the backoff queue."""
         if len(self._backoff) > LARGE_BACKOFF_QUEUE and not len(self._active):
             await asyncio.sleep(EARLY_ATTEMPT_SECONDS)
         while (queued := self._active.pop() or self._backoff.pop_early()) is None:
@@ -92,14 +94,14 @@ class SchedulingQueue:
         return queued
 
     def done(self, uid: str) -> None:
-        """The Pod is on its way to a node, or gone: nothing to wait for."""
+        """Marks an in-flight Pod as finished: it is being bound, or no longer needs a node."""
         self._in_flight.finish(uid)
         queued = self._pods.get(uid)
         if queued is not None and queued.place is Place.IN_FLIGHT:
             del self._pods[uid]
 
     def add_unschedulable_if_not_present(self, queued: QueuedPod) -> None:
-        """A Pod comes back from a failed attempt; its plugins (none: an error) decide where it waits."""
+        """Requeues a Pod after a failed attempt: to backoff after an error or a missed event, else as unschedulable."""
         missed = list(self._in_flight.missed(queued.uid))
         self._in_flight.finish(queued.uid)
         if queued.was_rejected:
@@ -116,17 +118,17 @@ class SchedulingQueue:
         else:
             self._move_to_unschedulable(queued)
 
-    # -- what the informers say -----------------------------------------------------------------------
+    # -- informer events -------------------------------------------------------------------------------
 
     def add(self, info: PodInfo) -> None:
-        """A new Pod without a node."""
+        """Adds a new unscheduled Pod."""
         queued = self._pods[info.uid] = QueuedPod(info, self._sim.clock.unix_ns())
         queued.causes = CAUSES.get()
         self.nominator.add_from_status(info)
         self._move_to_active_queue(queued)
 
     def update(self, old: PodInfo, new: PodInfo, events: Iterable[ClusterEvent]) -> None:
-        """A waiting Pod changed; `events` says how, as far as plugins care."""
+        """Updates a queued Pod. `events` are the cluster events that describe the change."""
         queued = self._pods.get(new.uid)
         if queued is None:
             self.add(new)
@@ -149,7 +151,7 @@ class SchedulingQueue:
             self._in_flight.finish(uid)
 
     def activate(self, uid: str) -> None:
-        """Brings a Pod to the active queue at once, whatever it waits for but a gate."""
+        """Moves a Pod to the active queue immediately, unless it is gated."""
         queued = self._pods.get(uid)
         if queued is not None and queued.place not in (Place.ACTIVE, Place.IN_FLIGHT):
             self._move_to_active_queue(queued)
@@ -157,7 +159,7 @@ class SchedulingQueue:
     def move_all_to_active_or_backoff_queue(
         self, event: ClusterEvent, old: Any, new: Any, *, priority_max: int | None = None
     ) -> None:
-        """Handles a cluster event: wakes the Pods (up to a priority) whose queueing hints say that it may help."""
+        """Requeues the unschedulable Pods, up to `priority_max`, that this cluster event may make schedulable."""
         listeners = self._listeners.get(event)
         if listeners is None:
             return
@@ -171,23 +173,23 @@ class SchedulingQueue:
                 self._add_causes(queued)
                 self._requeue(queued)
 
-    # -- looking --------------------------------------------------------------------------------------
+    # -- inspection ------------------------------------------------------------------------------------
 
     def get(self, uid: str) -> QueuedPod | None:
-        """The Pod, if it waits here or is in flight."""
+        """The queued or in-flight Pod with this UID, if any."""
         return self._pods.get(uid)
 
     def __len__(self) -> int:
         return len(self._pods)
 
     def count(self, place: Place) -> int:
-        """How many Pods wait in one place."""
+        """The number of Pods in one part of the queue."""
         return sum(queued.place is place for queued in self._pods.values())
 
     # -- moving Pods ----------------------------------------------------------------------------------
 
     def _is_pod_worth_requeuing(self, queued: QueuedPod, event: ClusterEvent, old: Any, new: Any) -> bool:
-        """Whether a plugin that rejected the Pod thinks that it should be tried again."""
+        """Whether a queueing hint of a plugin that rejected the Pod asks for a retry."""
         if not queued.was_rejected or (self._has_extenders and EXTENDER in queued.unschedulable_plugins):
             return True
         plugins = self._hints[profile_of(queued.info.pod)].get(event)
@@ -200,7 +202,7 @@ class SchedulingQueue:
         )
 
     def _requeue(self, queued: QueuedPod) -> None:
-        """To the active queue, or to back-off while its time has not come."""
+        """Moves the Pod to the backoff queue, or to the active queue if its backoff has ended."""
         if self._backoff.is_backing_off(queued):
             self._move_to_backoff_queue(queued)
         else:
@@ -220,7 +222,7 @@ class SchedulingQueue:
             self._wake()
 
     def _run_pre_enqueue_plugins(self, queued: QueuedPod) -> bool:
-        """Asks the PreEnqueue plugins; a gated Pod is put aside."""
+        """Returns whether the PreEnqueue plugins admit the Pod. A gated Pod is moved to the unschedulable Pods."""
         status = self._framework(queued).run_pre_enqueue_plugins(queued.info)
         if status is SUCCESS:
             queued.gating_plugin = ""
@@ -253,7 +255,7 @@ class SchedulingQueue:
         return self._frameworks[profile_of(queued.info.pod)]
 
     def _sort_key(self, queued: QueuedPod) -> Key:
-        """Where the Pod stands. If the plugin fails, PrioritySort's key is used, and the next attempt reports it."""
+        """The Pod's sort key. If the plugin fails, PrioritySort's key is used and the next attempt reports it."""
         key, problem = self._framework(queued).run_queue_sort(queued.info, queued.timestamp_ns)
         queued.sort_error = problem
         return key
@@ -276,7 +278,7 @@ class SchedulingQueue:
         self._sim.loop.call_at_ns(clock.now_ns() + max(0, when_ns - clock.unix_ns()), self._flush_backoff_completed)
 
     def _flush_backoff_completed(self) -> None:
-        """Back-off of some Pods has ended."""
+        """Moves the Pods whose backoff has ended to the active queue."""
         self._backoff_timer_ns = 0
         with because("timer scheduler/back-off"):
             for queued in self._backoff.pop_completed():
@@ -291,7 +293,7 @@ class SchedulingQueue:
             self._flush_timer = self._sim.loop.call_at_ns(when_ns, self._flush_unschedulable_pods_leftover)
 
     def _flush_unschedulable_pods_leftover(self) -> None:
-        """Every 30 s: Pods that have waited for more than 5 minutes are tried again, whatever the hints say."""
+        """Runs every 30 s, and requeues the Pods that have been unschedulable for more than 5 minutes."""
         self._flush_timer = None
         now_ns = self._sim.clock.unix_ns()
         with because("timer scheduler/unschedulable-flush"):
@@ -304,7 +306,7 @@ class SchedulingQueue:
 
 
 def _run_hint(hint: Hint, pod: PodInfo, old: Any, new: Any) -> bool:
-    """Calls a queueing hint. If it fails, the Pod is tried, so as not to miss the event."""
+    """Calls a queueing hint. If it raises, the Pod is retried so that the event is not lost."""
     try:
         return hint(pod, old, new)
     except Exception:

@@ -1,0 +1,113 @@
+"""Image garbage collection: removes unused images when the node's disk fills up.
+
+The kubelet checks the disk every five minutes. Above the high threshold (85%) it removes unused images, least recently
+used first, until usage is at the low threshold (80%). It keeps the pause image and images pulled in the last two
+minutes. If that frees too little, it records the event FreeDiskSpaceFailed, and also ImageGCFailed if the previous run
+failed too.
+
+Upstream: pkg/kubelet/images/image_gc_manager.go. Left out: imageMaximumGCAge.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+
+from kubesim.kubelet.node_config import NodeConfig
+from kubesim.runtime import ContainerRuntime
+from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
+
+PERIOD_NS = 300 * NANOSECONDS_PER_SECOND
+AGE_MIN_NS = 120 * NANOSECONDS_PER_SECOND
+
+
+class ImageGarbageCollector:
+    """Removes one node's unused images. `warn(reason, message)` records a Warning event for the node."""
+
+    def __init__(
+        self, sim: Simulation, runtime: ContainerRuntime, node: NodeConfig, warn: Callable[[str, str], None]
+    ) -> None:
+        self._sim = sim
+        self._runtime = runtime
+        self._node = node
+        self._warn = warn
+        self._started_ns = sim.clock.now_ns()
+        self._failed = False  # Whether the previous run freed too little.
+        self._timer: asyncio.TimerHandle | None = None
+
+    def start(self) -> None:
+        """Schedules the first run, five minutes from now."""
+        self._timer = self._sim.loop.call_at_ns(self._next_ns(), self._run_periodically)
+
+    def stop(self) -> None:
+        """Cancels the timer."""
+        if self._timer is not None:
+            self._timer.cancel()
+
+    def _next_ns(self) -> int:
+        now_ns = self._sim.clock.now_ns()
+        return now_ns + PERIOD_NS - (now_ns - self._started_ns) % PERIOD_NS
+
+    def _run_periodically(self) -> None:
+        self._timer = self._sim.loop.call_at_ns(self._next_ns(), self._run_periodically)
+        if self._runtime.is_up:
+            self.garbage_collect()
+
+    def used_percent(self) -> int:
+        """The disk usage in percent, rounded as upstream rounds it."""
+        disk = self._runtime.disk
+        return 100 - disk.available_bytes() * 100 // disk.capacity_bytes if disk.capacity_bytes else 0
+
+    def garbage_collect(self) -> None:
+        """Checks the disk once, and removes images if it is too full."""
+        used = self.used_percent()
+        if used < self._node.image_gc_high_percent:
+            self._failed = False
+            return
+        disk = self._runtime.disk
+        wanted = disk.capacity_bytes * (100 - self._node.image_gc_low_percent) // 100 - disk.available_bytes()
+        freed = self.free_space(wanted)
+        if freed >= wanted:
+            self._failed = False
+            return
+        capacity = format_size(disk.capacity_bytes)
+        message = (
+            f"Insufficient free disk space on the node's image filesystem ({used}% of {capacity} "
+            f"used). Failed to free sufficient space by deleting unused images (freed {freed} bytes). Investigate disk "
+            "usage, as it could be used by active images, logs, volumes, or other data."
+        )
+        self._warn("FreeDiskSpaceFailed", message)
+        if self._failed:
+            self._warn("ImageGCFailed", message)
+        self._failed = True
+
+    def free_space(self, wanted: int) -> int:
+        """Removes unused images until `wanted` bytes are freed, and returns the number of bytes freed."""
+        now_ns = self._sim.clock.now_ns()
+        kept = dict.fromkeys(self._images_in_use())
+        arrivals = self._runtime.image_arrivals()
+        unused = [name for name in arrivals if name not in kept and now_ns - arrivals[name] >= AGE_MIN_NS]
+        freed = 0
+        used = self._runtime.image_uses()
+        for name in sorted(unused, key=lambda each: (used.get(each, 0), arrivals[each])):
+            if freed >= wanted:
+                break
+            before = self._runtime.image_fs_info()
+            self._runtime.remove_image(name)
+            freed += self._runtime.disk.unpacked(before - self._runtime.image_fs_info())
+        return freed
+
+    def _images_in_use(self) -> list[str]:
+        """The full names of the sandbox image and the images of all containers, including exited ones."""
+        found = [self._runtime.pause_image]
+        for uid in self._runtime.pods():
+            containers = self._runtime.pod_status(uid).containers
+            found += [self._runtime.full_name(each.spec.image) for each in containers if each.spec is not None]
+        return found
+
+
+def format_size(amount: int) -> str:
+    """Formats bytes for the event message, such as `58.4 GiB`."""
+    units = ("B", "KiB", "MiB", "GiB", "TiB")
+    power = min(max(amount.bit_length() - 1, 0) // 10, len(units) - 1)
+    return f"{amount / (1 << 10 * power):.1f} {units[power]}" if power else f"{amount} B"

@@ -1,0 +1,72 @@
+"""Tracks which version of a ConfigMap or Secret is visible in a Pod's volume.
+
+The kubelet syncs each Pod once a minute, and changes reach the files only then. A file mounted with `subPath` keeps the
+content that it had when its container was created. kubesim writes nothing in advance: on each read it works out what
+the last sync would have written, from the time of the object's last change.
+
+Upstream: pkg/kubelet/util/manager. Left out: the jitter of up to 30 s.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from kubesim.api.stored import Object
+from kubesim.sim import Clock
+
+Values = Mapping[str, bytes]
+SYNC_SECONDS = 60.0
+Key = tuple[str, str, str]  # Pod UID, kind and name.
+
+
+class MountedFiles:
+    """The ConfigMap and Secret data that the Pods of one node have mounted."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self._known: dict[Key, tuple[Values, float]] = {}  # The current data, and the time of the first mount.
+        self._kept: dict[tuple[str, str], dict[Key, Values]] = {}  # The data of `subPath` mounts, by Pod and container.
+
+    def record_initial(self, key: Key, values: Values) -> None:
+        """Records that an object's files were written for the first time, now."""
+        self._known.setdefault(key, (values, self._clock.now()))
+
+    def keep(self, pod_uid: str, container: str) -> None:
+        """Freezes the data that a new container sees through `subPath` mounts."""
+        self._kept[pod_uid, container] = {key: found[0] for key, found in self._known.items() if key[0] == pod_uid}
+
+    def current(self, key: Key, obj: Object | None, values: Values, sub_path_user: str = "") -> Values:
+        """The data as of the last sync. `sub_path_user` is the container, if it mounts it with `subPath`."""
+        found = self._known.get(key)
+        if found is None:
+            return values
+        old, mounted = found
+        if sub_path_user:
+            # After a kubelet restart there is no record of the container's creation.
+            return self._kept.setdefault((key[0], sub_path_user), {}).setdefault(key, old)
+        if obj is None:
+            return old
+        since_sync = (self._clock.now() - mounted) % SYNC_SECONDS
+        if self._clock.now() - mounted < SYNC_SECONDS or changed_seconds_ago(self._clock, obj) < since_sync:
+            return old
+        self._known[key] = (values, mounted)
+        return values
+
+    def remove(self, key: Key) -> None:
+        """Handles the deletion of an optional object: the next sync removes its files."""
+        if (found := self._known.get(key)) is not None and self._clock.now() - found[1] >= SYNC_SECONDS:
+            self._known[key] = ({}, found[1])
+
+    def forget(self, pod_uid: str) -> None:
+        """Drops the data of a deleted Pod."""
+        for key in [key for key in self._known if key[0] == pod_uid]:
+            del self._known[key]
+        for pod_and_container in [each for each in self._kept if each[0] == pod_uid]:
+            del self._kept[pod_and_container]
+
+
+def changed_seconds_ago(clock: Clock, obj: Object) -> float:
+    """Seconds since an object was last changed."""
+    metadata = obj["metadata"]
+    dates = [each["time"] for each in metadata.get("managedFields") or () if each.get("time")]
+    return min((clock.since(date) for date in (*dates, metadata["creationTimestamp"])), default=0.0)

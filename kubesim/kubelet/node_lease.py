@@ -1,0 +1,124 @@
+"""The node's heartbeat: the kubelet renews a Lease in the namespace `kube-node-lease` every 10 s.
+
+If neither the Lease nor the Node's status is updated for 50 s, the node lifecycle controller marks the node
+`Ready=Unknown`. A Lease is much smaller than a Node, which is why heartbeats use it.
+
+Renewals are the most frequent write in an idle cluster. Each is a single PUT of the last response with a new
+`renewTime`; the Lease is read again only after an error.
+
+Upstream: k8s.io/component-helpers/apimachinery/lease/controller.go.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from random import Random
+
+from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
+from kubesim.api.meta import with_fields
+from kubesim.api.resources import LEASES
+from kubesim.api.services import NODE_LEASE_NAMESPACE
+from kubesim.api.stored import Object, Stored
+from kubesim.client.client import Client
+from kubesim.sim import CAUSES, Simulation
+
+LEASE_DURATION_SECONDS = 40  # nodeLeaseDurationSeconds
+RENEW_SECONDS = LEASE_DURATION_SECONDS * 0.25
+JITTER = 0.04
+UPDATE_TRIES_MAX = 5  # maxUpdateRetries
+RETRY_SECONDS_FIRST = 0.2
+RETRY_SECONDS_MAX = 7.0
+
+
+class NodeLease:
+    """Renews one node's Lease. `node` is the Lease's owner, so the Lease is deleted with the Node."""
+
+    def __init__(self, sim: Simulation, client: Client, name: str, random: Random) -> None:
+        self._clock = sim.clock
+        self._client = client
+        self._name = name
+        self._random = random
+        self._lease: Stored | None = None
+        self.node: Stored | None = None
+
+    async def run(self) -> None:
+        """Renews the Lease every 10 s until cancelled."""
+        CAUSES.set((f"timer kubelet/lease {self._name}",))
+        # The random offset keeps nodes that start together from sending their heartbeats at the same time.
+        await self._sync()
+        await asyncio.sleep(RENEW_SECONDS * self._random.random())
+        while True:
+            await self._sync()
+            await asyncio.sleep(RENEW_SECONDS * (1 + JITTER * self._random.random()))
+
+    async def _sync(self) -> None:
+        """Sends one heartbeat: updates the cached Lease, or fetches or creates the Lease if there is none."""
+        for _ in range(UPDATE_TRIES_MAX):
+            lease = self._lease
+            if lease is None:
+                break
+            try:
+                renewed = with_fields(lease.object, {"renewTime": self._clock.micro_timestamp()}, "spec")
+                self._lease = await self._client.update(LEASES, renewed)
+            except NotFoundError:
+                self._lease = None
+            except (ApiError, TransportError):
+                self._lease = await self._read() or lease
+            else:
+                return
+        if self._lease is None:
+            await self._backoff_ensure_lease()
+
+    async def _read(self) -> Stored | None:
+        try:
+            return await self._client.get(LEASES, self._name, NODE_LEASE_NAMESPACE)
+        except (ApiError, TransportError):
+            return None
+
+    async def _backoff_ensure_lease(self) -> None:
+        """Renews or creates the Lease, and retries with backoff until that succeeds."""
+        delay_seconds = RETRY_SECONDS_FIRST
+        while True:
+            try:
+                self._lease = await self._ensure_lease()
+                return
+            except (ApiError, TransportError):
+                await asyncio.sleep(delay_seconds)
+                delay_seconds = min(delay_seconds * 2, RETRY_SECONDS_MAX)
+
+    async def _ensure_lease(self) -> Stored:
+        try:
+            lease = await self._client.get(LEASES, self._name, NODE_LEASE_NAMESPACE)
+        except NotFoundError:
+            try:
+                return await self._client.create(LEASES, self._new_lease())
+            except AlreadyExistsError:
+                lease = await self._client.get(LEASES, self._name, NODE_LEASE_NAMESPACE)
+        renewed = with_fields(
+            lease.object,
+            {"holderIdentity": self._name, "renewTime": self._clock.micro_timestamp()},
+            "spec",
+        )
+        if self.node is not None:
+            renewed = with_fields(renewed, {"ownerReferences": [owner_reference(self.node)]}, "metadata")
+        return await self._client.update(LEASES, renewed)
+
+    def _new_lease(self) -> Object:
+        metadata: Object = {"name": self._name, "namespace": NODE_LEASE_NAMESPACE}
+        if self.node is not None:
+            metadata["ownerReferences"] = [owner_reference(self.node)]
+        return {
+            "apiVersion": "coordination.k8s.io/v1",
+            "kind": "Lease",
+            "metadata": metadata,
+            "spec": {
+                "holderIdentity": self._name,
+                "leaseDurationSeconds": LEASE_DURATION_SECONDS,
+                "renewTime": self._clock.micro_timestamp(),
+            },
+        }
+
+
+def owner_reference(node: Stored) -> Object:
+    """The owner reference from a Lease to its Node. It is not a controller reference and does not block deletion."""
+    return {"apiVersion": "v1", "kind": "Node", "name": node.name, "uid": node.uid}

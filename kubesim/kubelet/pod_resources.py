@@ -1,0 +1,89 @@
+"""Computes a Pod's total requests and limits, and its QoS class.
+
+Pod-level resources (`spec.resources`) take precedence over the sum of the containers. The Pod's limit applies to each
+container without a limit of its own, and to all containers together.
+
+Upstream: `convertToAPIPodLevelResourcesStatus` in pkg/kubelet/kubelet_pods.go, `GetLimits` in pkg/kubelet/util, and
+pkg/apis/core/helper/qos.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from kubesim.api.quantity import milli, value
+from kubesim.api.quota.amounts import pod_limits, pod_requests, texts
+from kubesim.api.views import Container, PodSpec
+
+QOS_RESOURCES = ("cpu", "memory")
+Quantities = Mapping[str, str | float]
+
+
+def allocated_status(spec: PodSpec) -> dict[str, Any]:
+    """`allocatedResources` and `resources` of a Pod's status."""
+    everything = (*spec.containers, *spec.init_containers)
+    if not spec.resources and not spec.overhead and not any(each.resources for each in everything):
+        return {"resources": {}}
+    pod = {
+        "spec": {
+            "containers": [_plain(each) for each in spec.containers],
+            "initContainers": [_plain(each) for each in spec.init_containers],
+            "overhead": spec.overhead,
+            **_plain(spec),
+        }
+    }
+    requests = texts(pod_requests(pod))
+    limits = texts(pod_limits(pod))
+    # The Pod's cgroup has a limit only if there is one for each of its containers.
+    bound = [
+        name for name in QOS_RESOURCES if name in limits and all(name in limits_of(spec, each) for each in everything)
+    ]
+    parts = {"limits": {name: limits[name] for name in bound}}
+    parts["requests"] = {name: requests[name] for name in QOS_RESOURCES if name in requests}
+    status: dict[str, Any] = {"resources": {name: amounts for name, amounts in parts.items() if amounts}}
+    return {"allocatedResources": requests, **status} if requests else status
+
+
+def _plain(holder: Container | PodSpec) -> dict[str, Any]:
+    resources = holder.resources
+    parts = {} if resources is None else {"requests": resources.requests, "limits": resources.limits}
+    return {"resources": parts, "restartPolicy": holder.restart_policy}
+
+
+def pod_level_limits(spec: PodSpec) -> Quantities:
+    """The limits of the Pod as a whole."""
+    return spec.resources.limits if spec.resources is not None else {}
+
+
+def cgroup_memory_bytes(spec: PodSpec) -> int:
+    """The memory limit of the Pod's cgroup: the Pod-level limit, else the containers' sum if all have one, else 0."""
+    if limit := pod_level_limits(spec).get("memory"):
+        return value(limit)
+    total = 0
+    for each in (*spec.containers, *spec.init_containers):
+        if each.resources is None or not (limit_bytes := value(each.resources.limits.get("memory", 0))):
+            return 0
+        total += limit_bytes  # Upstream counts only the largest of the regular init containers.
+    return total
+
+
+def limits_of(spec: PodSpec, container: Container) -> Quantities:
+    """A container's effective limits: its own, with the Pod-level limits as defaults."""
+    return {**pod_level_limits(spec), **(container.resources.limits if container.resources else {})}
+
+
+def qos_class(spec: PodSpec) -> str:
+    """The Pod's QoS class, from its Pod-level resources if it has any, or else from those of its containers."""
+    holders = (spec,) if spec.resources is not None else (*spec.containers, *spec.init_containers)
+    has_resources = False
+    is_guaranteed = True
+    for holder in holders:
+        requests = {} if holder.resources is None else holder.resources.requests
+        limits = {} if holder.resources is None else holder.resources.limits
+        for name in QOS_RESOURCES:
+            has_resources |= name in requests or name in limits
+            is_guaranteed &= name in limits and milli(requests.get(name, limits[name])) == milli(limits[name])
+    if not has_resources:
+        return "BestEffort"
+    return "Guaranteed" if is_guaranteed else "Burstable"
