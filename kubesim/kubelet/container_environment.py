@@ -273,11 +273,15 @@ def tmpfs_bytes(volume: Object) -> int:
 
 def atomic_writer_layout(content: Mapping[str, File], date: str) -> dict[str, File]:
     """Lays out files as the kubelet does: in a directory behind the symlink `..data`, to replace them atomically."""
-    folder = f"..{re.sub(r'[-T:]', '_', date.rstrip('Z'))}.{crc32(b''.join(each.data for each in content.values()))}"
-    found = {"/": content["/"], f"{folder}/": content["/"]._replace(mode=0o755), "..data": File(folder.encode(), LINK)}
+    directory = f"..{re.sub(r'[-T:]', '_', date.rstrip('Z'))}.{crc32(b''.join(each.data for each in content.values()))}"
+    found = {
+        "/": content["/"],
+        f"{directory}/": content["/"]._replace(mode=0o755),
+        "..data": File(directory.encode(), LINK),
+    }
     for path, file in content.items():
         if first := path.partition("/")[0]:
-            found |= {f"{folder}/{path}": file, first: File(f"..data/{first}".encode(), LINK)}
+            found |= {f"{directory}/{path}": file, first: File(f"..data/{first}".encode(), LINK)}
     return found
 
 

@@ -22,11 +22,11 @@ class EnvFileError(Exception):
     """The variable cannot be read from the file."""
 
 
-def value_from_file(reference: Object, folder: Mapping[str, File | None], pod_uid: str) -> str | None:
-    """The value of a key, or None if it is optional and missing or empty. `folder` has the volume's files."""
+def value_from_file(reference: Object, files: Mapping[str, File | None], pod_uid: str) -> str | None:
+    """The value of a key, or None if it is optional and missing or empty. `files` has the volume's files."""
     path = str(reference.get("path", ""))
     key = str(reference.get("key", ""))
-    file = folder.get(path)
+    file = files.get(path)
     if file is None and not reference.get("optional"):
         raise EnvFileError(UNREADABLE)
     value = value_in(file.data.decode(errors="replace").replace("\r\n", "\n"), key) if file is not None else ""

@@ -59,8 +59,8 @@ def written_manifests(runtime: ContainerRuntime) -> dict[str, bytes | None]:
     return {
         name: None if file is None else file.data
         for path, file in runtime.written_files.items()
-        for folder, _, name in [f"/{path}".rpartition("/")]
-        if folder == MANIFESTS and name[:1] not in ("", ".")
+        for directory, _, name in [f"/{path}".rpartition("/")]
+        if directory == MANIFESTS and name[:1] not in ("", ".")
     }
 
 

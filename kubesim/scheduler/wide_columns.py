@@ -142,7 +142,7 @@ class AffinityColumns:
         new = pod.group
         found = self._memoize(
             table,
-            ("kept away", new),
+            ("existing anti-affinity", new),
             lambda: [
                 (term, terms) for terms in table.terms for term in terms.anti_required if term.matches(new, labels_of)
             ],
@@ -156,7 +156,7 @@ class AffinityColumns:
         new = pod.group
         theirs = self._memoize(
             table,
-            ("wishes", new),
+            ("preferred terms", new),
             lambda: [
                 (term, weight, terms)
                 for terms in table.terms

@@ -87,9 +87,9 @@ def _tls(config: ExtenderConfig) -> ssl.SSLContext | bool:
     elif tls.get("caFile"):
         context.load_verify_locations(tls["caFile"])
     if tls.get("certData") and tls.get("keyData"):
-        with tempfile.TemporaryDirectory() as folder:  # Python loads a key from files only.
-            certificate = Path(folder, "tls.crt")
-            key = Path(folder, "tls.key")
+        with tempfile.TemporaryDirectory() as directory:  # Python loads a key from files only.
+            certificate = Path(directory, "tls.crt")
+            key = Path(directory, "tls.key")
             certificate.write_bytes(base64.b64decode(tls["certData"]))
             key.write_bytes(base64.b64decode(tls["keyData"]))
             context.load_cert_chain(certificate, key)
