@@ -92,6 +92,7 @@ reference: $(VENV)/.dev  ## Renew the generated pages in docs/reference
 	$(BIN)/python -m kubesim_fidelity.kubectl.reference > docs/reference/kubectl.md
 	$(BIN)/python -m kubesim.lessons.scenario.reference > docs/reference/scenarios.md
 	$(BIN)/python -m kubesim.lessons.exercise.reference > docs/reference/exercises.md
+	$(BIN)/python -m kubesim.lessons.glossary > docs/glossary.md
 	$(BIN)/python -m tools.first_class
 	$(BIN)/python -m kubesim.cli.coverage.reference > docs/reference/coverage.md
 

@@ -57,15 +57,16 @@ def exercise() -> None:
 
 @exercise.command("list")
 @list_options
-def list_(topic: str, home: Path, output: str) -> None:
+def list_(topic: str, search: str, home: Path, output: str) -> None:
     """List the exercises by topic, with their level and a tick for those that you have solved.
 
     \b
     Example:
       kubesim exercise list
       kubesim exercise list --topic storage
+      kubesim exercise list --search CrashLoopBackOff
     """
-    print_library("exercise", topic, home, output)
+    print_library("exercise", topic, search, home, output)
 
 
 @exercise.command()

@@ -13,14 +13,18 @@ from kubesim.serve.service.home import steps_done
 
 
 def list_options(command: Command) -> Command:
-    """Adds --topic, --data-dir and --output."""
+    """Adds --topic, --search, --data-dir and --output."""
     topic = click.option("--topic", metavar="TOPIC", default="", help="Only this topic, such as storage.")
-    return topic(data_dir_option(output_option(command)))
+    search = click.option(
+        "--search", metavar="WORDS", default="", help="Only those with these words in their tags, title or name."
+    )
+    return topic(search(data_dir_option(output_option(command))))
 
 
 def print_library(
     kind: str,
     topic: str,
+    search: str,
     home: Path,
     output: str,
     more: Callable[[str], Mapping[str, Any]] = lambda _: {},
@@ -31,16 +35,24 @@ def print_library(
     `told`: the one of these that stands in place of the title.
     """
     from kubesim.kubectl.command import unknown
-    from kubesim.lessons.exercise.course import Learned, files, overview
+    from kubesim.lessons.exercise.course import Learned, files, matches_search, overview
 
     topics = {each["name"]: each for each in overview(Learned(steps_done(home)))["topics"]}
     if topic and topic not in topics:
         raise click.UsageError(unknown(f'topic "{topic}"', topic, list(topics)))
     chosen = [topic] if topic else list(topics)
     items = {item["id"]: item for name in chosen for item in topics[name]["items"] if item["kind"] == kind}
+    items = {step: item for step, item in items.items() if matches_search(item, search)}
     if output == "json":
         print_json([{**items[step], **more(items[step]["name"])} for step in files() if step in items])
         return
+    if search and not items:
+        click.echo(f'No {kind} matches "{search}". Try a Kubernetes term, such as RBAC, PDB or CrashLoopBackOff.')
+        return
+    if search:  # Otherwise tags are hidden, because those of an exercise can reveal its cause.
+        items = {
+            step: {**item, "title": f"{item['title']} [{', '.join(item['tags'])}]"} for step, item in items.items()
+        }
     if told:
         items = {step: {**item, "title": more(item["name"])[told]} for step, item in items.items()}
     width = max((len(item["name"]) for item in items.values()), default=0)

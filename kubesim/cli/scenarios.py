@@ -28,20 +28,21 @@ def scenarios() -> None:
 @scenarios.command("list")
 @list_options
 @click.option("--real", is_flag=True, help="Say of each whether a real cluster can play it, or why not.")
-def list_(topic: str, home: Path, output: str, *, real: bool) -> None:
+def list_(topic: str, search: str, home: Path, output: str, *, real: bool) -> None:
     """List the lessons by topic, with their level and a tick for those that you have seen.
 
     \b
     Example:
       kubesim scenarios list --topic storage
+      kubesim scenarios list --search Raft
       kubesim scenarios list --real
       kubesim scenarios list --output json
     """
     if real:
-        print_library("lesson", topic, home, output, on_a_real_cluster, told="onRealCluster")
+        print_library("lesson", topic, search, home, output, on_a_real_cluster, told="onRealCluster")
         return
     specs = {name: scenario.spec for name, scenario in load_library()} if output == "json" else {}
-    print_library("lesson", topic, home, output, lambda name: {"replayable": specs[name].replayable})
+    print_library("lesson", topic, search, home, output, lambda name: {"replayable": specs[name].replayable})
 
 
 def on_a_real_cluster(name: str) -> dict[str, object]:

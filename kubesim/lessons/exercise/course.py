@@ -8,19 +8,21 @@ has done is a `Learned`, which the command line keeps in files and a browser in 
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 import msgspec
-import yaml
 
+from kubesim.api import go_yaml
 from kubesim.kubectl.command import unknown
 from kubesim.lessons.exercise.library import exercises
+from kubesim.lessons.glossary import read_glossary
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.library import files_in, library, library_folder
 
 LEVELS = {1: "easy", 2: "medium", 3: "hard"}
-TITLE = re.compile(r"^  title: .*$", re.MULTILINE)
+HEADER_LINE = re.compile(r"^  (?:title|tags): .*$", re.MULTILINE)
 
 
 class Topic(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -130,10 +132,21 @@ def step_in(file: Path) -> str:
     return next((step for step, path in files().items() if path == resolved), "")
 
 
+def read_header(path: Path) -> dict[str, Any]:
+    """The title and tags of a step. Only these two lines are parsed, because a list has more than a hundred steps."""
+    lines = HEADER_LINE.findall(path.read_text(encoding="utf-8"))
+    return {"title": "", "tags": []} | (go_yaml.load("\n".join(lines), go_yaml.StrictLoader) or {})
+
+
 def title_in(path: Path) -> str:
-    """Reads only that line: a list has more than a hundred titles."""
-    line = TITLE.search(path.read_text(encoding="utf-8"))
-    return str(yaml.safe_load(line[0])["title"]) if line else ""
+    """The title of a step."""
+    return str(read_header(path)["title"])
+
+
+def matches_search(item: Mapping[str, Any], search: str) -> bool:
+    """Whether every word of `search` occurs in the item's name, title or tags, in any letter case."""
+    text = " ".join([item["name"], item["title"], *item["tags"]]).casefold()
+    return all(word in text for word in search.casefold().split())
 
 
 def overview(learned: Learned) -> dict[str, Any]:
@@ -144,7 +157,7 @@ def overview(learned: Learned) -> dict[str, Any]:
         topic = next((each for each in all_topics if step in each.levels), OTHERS)
         kind, _, name = step.partition("/")
         items[step] = {
-            "id": step, "kind": kind, "name": name, "title": title_in(path), "topic": topic.name,
+            "id": step, "kind": kind, "name": name, **read_header(path), "topic": topic.name,
             "level": topic.levels.get(step, 1), "done": step in learned.done,
         }  # fmt: skip
     by_level = sorted(items.values(), key=lambda item: item["level"])
@@ -155,6 +168,7 @@ def overview(learned: Learned) -> dict[str, Any]:
     return {
         "courses": [outline(name, items) for name in courses()],
         "topics": [topic for topic in grouped if topic["items"]],
+        "glossary": read_glossary(),
         "course": learned.course,
         "at": items.get(learned.at),
         "next": items.get(learned.next_step()),
