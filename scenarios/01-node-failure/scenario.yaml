@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: node-failure
 spec:
-  title: A node dies and its Pods move
+  title: "Node failure: Pods are evicted and replaced"
+  tags: [Node, NotReady, heartbeat, taint, toleration, eviction]
   about: |
-    Nobody reports that a machine has lost its power. The control plane only notices that its heartbeats are
-    missing, waits, marks the node, taints it, waits again, and then gives its Pods up and makes new ones.
+    A node that loses power cannot report the failure. The control plane only detects that its heartbeats have stopped.
+    It marks the node as unreachable, waits five more minutes, evicts the Pods and creates replacements.
   replayable: true
   seed: 1
   cluster:
@@ -15,62 +16,62 @@ spec:
   unfold: [replicaset-controller, scheduler]
   steps:
     - at: 0s
-      say: Six replicas of a web server, spread over three nodes by the scheduler.
+      say: A Deployment runs six replicas of a web server. The scheduler spreads them over three nodes.
       kubectl: apply -f manifests/web.yaml
     - at: 1m
-      say: The power of node-2 fails. Watch how long nothing happens.
+      say: node-2 is powered off. Watch how long the control plane takes to react.
       fault:
         crash: node-2
       ask:
-        - question: When will its two Pods run on other nodes?
+        - question: When will its two Pods be replaced on other nodes?
           choices:
-            - text: After almost six minutes
+            - text: After almost 6 minutes
               right: true
-              say: 50 s until the node counts as lost, and 300 s for which its Pods tolerate that.
-            - text: Within seconds
-              say: A machine without power cannot report anything.
-            - text: After about a minute
-              say: By then the node is only marked.
-        - question: node-2 is dead, and still counts as Ready. What do the users of the Service see?
+              say: The node is marked Ready=Unknown after 50 s, and its Pods tolerate the taint for another 300 s.
+            - text: Within a few seconds
+              say: A node without power cannot report its failure. The control plane has to wait for a timeout.
+            - text: After about one minute
+              say: By then the node is marked Ready=Unknown and tainted, but no Pod has been evicted.
+        - question: node-2 is down but still shows as Ready. What do clients of the Service see?
           after: 20s
           choices:
-            - text: No request is answered
-              say: The four other Pods work as before.
-            - text: Nothing unusual
-              say: Readiness probes are run by the kubelet, which died, too.
-            - text: A third of their requests get no answer
+            - text: All of their requests time out
+              say: The other four Pods still serve requests.
+            - text: All of their requests still succeed
+              say: The failed Pods are still endpoints. Readiness probes are run by the kubelet, which is also down.
+            - text: A third of their requests time out
               right: true
               say: Two of the six endpoints are on node-2.
-        - question: The replacements run. What does kubectl show for the two old Pods?
+        - question: The replacements are running. What does kubectl show for the two old Pods?
           after: 6m30s
           choices:
             - text: Terminating
               right: true
-              say: Only their kubelet could confirm that they have ended.
+              say: Only their kubelet can confirm that the containers have stopped.
             - text: Failed
-              say: A kubelet would have to report that.
-            - text: Nothing, they are gone
-              say: They are only marked for deletion.
+              say: The kubelet would have to report that phase, and it is down.
+            - text: Nothing, they were removed
+              say: They are marked for deletion, but the objects still exist.
   expect:
     - eventually:
         get: deployment/web
         where:
           status.readyReplicas: 6
       by: 1m
-      say: all six replicas are ready before the node dies
+      say: all six replicas are ready before the node fails
     - always:
         get: node/node-2
         where:
           status.conditions[Ready].status: "True"
       by: 1m30s
-      say: half a minute after the crash the control plane still believes in node-2
+      say: 30 s after the failure, node-2 still shows as Ready
     - stays:
         get: node/node-2
         where:
           status.conditions[Ready].status: Unknown
           status.conditions[Ready].reason: NodeStatusUnknown
       by: 1m56s
-      say: Ready becomes Unknown once the lease is 50 s old (the monitor looks every 5 s)
+      say: Ready becomes Unknown once the Lease is 50 s old (the node controller checks every 5 s)
     - stays:
         get: node/node-2
         where:
@@ -83,7 +84,7 @@ spec:
         where:
           metadata.deletionTimestamp: {exists: true}
       by: 6m40s
-      say: no Pod is given up before it tolerated the taint for 300 s
+      say: no Pod is evicted before it has tolerated the taint for 300 s
     - eventually:
         get: pods
         selector: app=web
@@ -93,7 +94,7 @@ spec:
         count: 6
       from: 1m
       by: 7m10s
-      say: six ready replicas run on the nodes that are left
+      say: six ready replicas run on the remaining nodes
     - stays:
         get: pods
         selector: app=web
@@ -103,4 +104,4 @@ spec:
         count: 0
       from: 1m
       by: 7m
-      say: every Pod of node-2 stays marked for deletion, since no kubelet confirms its end
+      say: the Pods on node-2 stay Terminating, because no kubelet confirms that they have stopped

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: scale-up-and-down
 spec:
-  title: A service scales from 3 to 10 and down to 2
+  title: Scaling a Deployment up and down
+  tags: [Deployment, ReplicaSet, scaling, desired state, reconcile, control loop]
   about: |
-    Scaling writes one number. Everything else is controllers closing the gap between what is wanted and what is.
-    On the way down, which Pods go first is no accident.
+    Scaling changes one number in the desired state of a Deployment. Controllers then reconcile: they create or delete
+    Pods until the actual state matches. When scaling down, fixed rules decide which Pods are deleted first.
   replayable: true
   seed: 1
   cluster:
@@ -15,32 +16,32 @@ spec:
   unfold: [replicaset-controller, scheduler]
   steps:
     - at: 0s
-      say: Three replicas.
+      say: The Deployment starts with three replicas.
       kubectl: apply -f manifests/web.yaml
     - at: 30s
-      say: Visitors come. One number changes.
+      say: Traffic grows, so you scale to ten replicas. Only spec.replicas changes.
       kubectl: scale deployment/web --replicas=10
       ask:
-        - question: Does scaling make a new ReplicaSet?
+        - question: Does scaling create a new ReplicaSet?
           choices:
             - text: "No"
               right: true
-              say: A ReplicaSet stands for one template of Pods, and that stays the same.
+              say: There is one ReplicaSet per Pod template, and the template has not changed.
             - text: "Yes"
-              say: Only a change of the template does.
+              say: Only a change to the Pod template creates a new ReplicaSet.
     - at: 1m15s
-      say: They leave again. Watch which two Pods stay.
+      say: Traffic drops, so you scale to two replicas. Watch which Pods remain.
       kubectl: scale deployment/web --replicas=2
       ask:
-        - question: Who chooses the eight Pods that end?
+        - question: Which component chooses the eight Pods to delete?
           choices:
-            - text: The kubelets
-              say: They end what they are told to end.
+            - text: The kubelet on each node
+              say: A kubelet stops Pods that were deleted. It does not choose them.
             - text: The scheduler
-              say: It chooses nodes for new Pods.
+              say: The scheduler only chooses nodes for new Pods.
             - text: The ReplicaSet controller
               right: true
-              say: It prefers Pods that are not ready, then those on crowded nodes, then young ones.
+              say: It deletes unready Pods first, then Pods on nodes with more replicas, then newer Pods.
   expect:
     - eventually:
         get: deployment/web
@@ -61,12 +62,12 @@ spec:
         count: 2
       from: 1m15s
       by: 2m
-      say: two Pods are left, once the others have ended gracefully
+      say: two Pods remain after the others have terminated gracefully
     - always:
         get: replicasets
         count: 1
       from: 10s
-      say: scaling makes no new ReplicaSet, since the template stays the same
+      say: scaling creates no new ReplicaSet, because the Pod template is unchanged
     - eventually:
         get: endpointslices
         where:
@@ -74,4 +75,4 @@ spec:
           endpoints[2].addresses: {exists: false}
       from: 1m16s
       by: 2m
-      say: the Service sends traffic to the two that are left
+      say: the Service sends traffic to the two remaining Pods

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: pending-for-lack-of-cpu
 spec:
-  title: A Pod that fits nowhere
+  title: "Pending Pod: insufficient CPU"
+  tags: [Pending, FailedScheduling, Unschedulable, resource requests, scheduler]
   about: |
-    Five Pods ask for 800m CPU each. Two nodes with two CPUs each have room for four. The fifth waits, and the
-    scheduler says why, until somebody makes room.
+    Five Pods request 800m CPU each. Two nodes with two CPUs each can fit four of them. The fifth stays Pending until
+    resources are freed, and the scheduler reports the reason.
   replayable: true
   seed: 1
   cluster:
@@ -15,33 +16,33 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f manifests/batch.yaml
-      say: Five Pods of 800m CPU on two nodes of 2 CPUs.
+      say: Five Pods request 800m CPU each. The cluster has two nodes with 2 CPUs each.
       ask:
-        - question: 800m are free in the cluster, and the fifth Pod wants 800m. Why does it wait?
+        - question: The cluster has 800m CPU free, and the fifth Pod requests 800m. Why is it Pending?
           after: 30s
           choices:
             - text: The other Pods use more than they requested
-              say: The scheduler counts requests, not use.
+              say: The scheduler counts requests, not actual usage.
             - text: No single node has 800m free
               right: true
-              say: It is 400m on each, and a Pod runs on one node.
-            - text: The scheduler has given up
-              say: It tries again whenever room is made.
+              say: Each node has 400m free, and a Pod runs on a single node.
+            - text: The scheduler has stopped retrying
+              say: It retries whenever resources are freed.
     - at: 1m30s
-      say: Somebody takes a replica away. Which Pod goes, and does it matter?
+      say: You scale down to four replicas.
       kubectl: scale deployment/batch --replicas=4
       ask:
-        - question: Which of the five is deleted?
+        - question: Which of the five Pods is deleted?
           choices:
-            - text: The oldest
-              say: Old Pods that work are the last to go.
-            - text: Any of them
-              say: The ReplicaSet controller ranks them.
+            - text: The oldest one
+              say: Old, healthy Pods are deleted last.
+            - text: One chosen at random
+              say: The ReplicaSet controller ranks the Pods.
             - text: The Pending one
               right: true
-              say: A ReplicaSet first gives up Pods without a node.
+              say: The ReplicaSet controller deletes unscheduled Pods first.
     - at: 2m
-      say: And wants it back, asking for less. The workers ignore SIGTERM, so their end takes 30 s.
+      say: You return to five replicas, with lower requests. The workers ignore SIGTERM and take 30 s to stop.
       kubectl:
         - patch deployment batch -p '{"spec":{"replicas":5,"template":{"spec":{"containers":[{"name":"worker","resources":{"requests":{"cpu":"600m"}}}]}}}}'
   expect:
@@ -52,7 +53,7 @@ spec:
           status.phase: Running
         count: 4
       by: 1m
-      say: four Pods run
+      say: four Pods are running
     - eventually:
         get: pods
         selector: app=batch
@@ -62,14 +63,14 @@ spec:
           status.conditions[PodScheduled].message: {matches: "^0/2 nodes are available: 2 Insufficient cpu"}
         count: 1
       by: 1m
-      say: the fifth is Pending, and its condition says why
+      say: the fifth is Pending, and its PodScheduled condition gives the reason
     - eventually:
         get: events
         where:
           reason: FailedScheduling
           type: Warning
       by: 1m
-      say: an event says the same to whoever asks kubectl describe
+      say: kubectl describe shows the same reason in a FailedScheduling event
     - eventually:
         get: pods
         selector: app=batch
@@ -78,7 +79,7 @@ spec:
         count: 0
       from: 1m30s
       by: 1m59s
-      say: the Pending Pod is the one that goes when the set shrinks
+      say: scaling down deletes the Pending Pod
     - stays:
         get: pods
         selector: app=batch

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: drain
 spec:
-  title: A node is emptied for maintenance
+  title: Draining a node with a PodDisruptionBudget
+  tags: [drain, cordon, eviction, PodDisruptionBudget, PDB, DaemonSet]
   about: |
-    Before a machine is switched off its Pods are asked to leave. A PodDisruptionBudget says how many of them may be
-    missing at a time, so the users of the service notice nothing.
+    Before node maintenance, you drain the node to evict its Pods. A PodDisruptionBudget (PDB) limits how many replicas
+    may be unavailable at the same time, so the application keeps serving.
   replayable: true
   seed: 1
   cluster:
@@ -14,36 +15,36 @@ spec:
   until: 3m
   steps:
     - at: 0s
-      say: Six replicas, and an agent on every node.
+      say: A Deployment runs six replicas, and a DaemonSet runs an agent on every node.
       kubectl: apply -f manifests/web.yaml
     - at: 20s
-      say: At most one of the six may be missing, by anybody's wish.
+      say: The PDB allows an eviction only if at most one of the six replicas is then unavailable.
       kubectl: apply -f manifests/budget.yaml
     - at: 30s
-      say: node-2 is to be repaired. One Pod leaves, its replacement gets ready, then the next one may go.
+      say: You drain node-2. After the first eviction, the next one has to wait until the replacement is ready.
       kubectl: drain node-2 --ignore-daemonsets
       ask:
-        - question: What becomes of the DaemonSet's agent on node-2?
+        - question: What happens to the DaemonSet Pod on node-2?
           choices:
-            - text: It stays
+            - text: It keeps running there
               right: true
-              say: Its controller would bring it back at once, so drain leaves it alone.
+              say: The DaemonSet controller would recreate it immediately, so drain skips it.
             - text: It moves to another node
-              say: The others have their agents already.
+              say: The other nodes already run one agent each.
             - text: It is evicted last
-              say: --ignore-daemonsets means that it is left out.
-        - question: Had node-2 crashed instead, what would the budget have done?
+              say: With --ignore-daemonsets, drain skips it.
+        - question: If node-2 had crashed instead, what would the PDB have done?
           after: 1m
           choices:
             - text: Started replacements sooner
-              say: A budget creates no Pods.
-            - text: Nothing
+              say: A PDB does not create Pods.
+            - text: Nothing, it does not apply
               right: true
-              say: A budget is asked before an eviction. A crash does not ask.
+              say: A PDB only limits voluntary disruptions, such as a drain. A crash is involuntary.
             - text: Kept five Pods available
-              say: It can refuse evictions, but it cannot keep a Pod alive.
+              say: A PDB can block evictions, but it cannot prevent failures.
     - at: 2m
-      say: The machine is back. New Pods may come; the old ones stay where they are.
+      say: Maintenance is finished. node-2 accepts new Pods again, but running Pods do not move back.
       kubectl: uncordon node-2
   expect:
     - eventually:
@@ -58,13 +59,13 @@ spec:
           spec.unschedulable: true
       from: 30s
       by: 40s
-      say: node-2 is cordoned first, so that nothing new comes
+      say: node-2 is cordoned first, so no new Pods are scheduled to it
     - always:
         get: deployment/web
         where:
           status.availableReplicas: {atLeast: 5}
       from: 29s
-      say: never more than one replica is missing
+      say: at most one replica is unavailable at any time
     - stays:
         get: pods
         selector: app=web
@@ -73,7 +74,7 @@ spec:
         count: 0
       from: 30s
       by: 1m50s
-      say: no replica is left on node-2, and none comes back by itself
+      say: no replica remains on node-2, and none moves back
     - eventually:
         get: pods
         selector: app=web
@@ -90,11 +91,11 @@ spec:
           spec.nodeName: node-2
         count: 1
       from: 29s
-      say: the agent stays, since a DaemonSet would bring it back at once
+      say: the DaemonSet Pod stays on node-2
     - stays:
         get: node/node-2
         where:
           spec.unschedulable: {exists: false}
       from: 2m
       by: 2m10s
-      say: in the end node-2 takes Pods again
+      say: in the end, node-2 is schedulable again

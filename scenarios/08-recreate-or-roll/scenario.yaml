@@ -3,11 +3,12 @@ kind: Scenario
 metadata:
   name: recreate-or-roll
 spec:
-  title: What a new version costs, in requests
+  title: Recreate, RollingUpdate and zero-downtime deployments
+  tags: [Deployment, Recreate, RollingUpdate, preStop, kube-proxy, EndpointSlice]
   about: |
-    Three shops, three Pods each, get a new image at the same moment. Two replace their Pods one at a time, and one of
-    these lets a Pod wait five seconds before it ends; the third ends all of its Pods first. Ten requests a second go to
-    each, from another Pod, by the name of its Service.
+    Three Deployments with three replicas each get a new image at the same time. One uses the Recreate strategy, one
+    uses RollingUpdate, and one uses RollingUpdate with a preStop hook that waits five seconds. A client Pod sends ten
+    requests per second to the Service of each.
   seed: 1
   cluster:
     nodes: 3
@@ -34,34 +35,34 @@ spec:
       failed: {min: 16}
   steps:
     - at: 0s
-      say: Three Deployments, their Services, and a Pod that sends requests.
+      say: You create three Deployments, their Services, and a client Pod.
       kubectl: apply -f manifests/
     - at: 40s
-      say: The new version, for all at once.
+      say: All three Deployments get the new image.
       kubectl:
         - set image deployment/graceful web=nginx:1.27
         - set image deployment/rolling web=nginx:1.27
         - set image deployment/recreated web=nginx:1.27
       ask:
-        - question: Which shop loses no request?
+        - question: Which Deployments are updated without any failed request?
           choices:
-            - text: The rolling one whose Pods wait before they end
+            - text: Only the one with the preStop hook
               right: true
-              say: That gives every kube-proxy time to forget the Pod.
-            - text: Both rolling ones
-              say: A Pod that ends at once is gone before the rules that lead to it.
+              say: The hook gives every kube-proxy time to remove the Pod from its rules.
+            - text: Both rolling updates
+              say: Without the hook, a Pod stops before kube-proxy has removed it from its rules.
             - text: All three
-              say: Recreate leaves a gap without any Pod.
-        - question: The plain rolling update lost requests, although ready Pods were there. Where did these go?
+              say: With Recreate, there is a period with no Pods at all.
+        - question: Requests failed during the plain rolling update, although Pods were ready. Where were they sent?
           after: 30s
           choices:
             - text: To a wrong address from DNS
-              say: The address of a Service does not change.
-            - text: To old Pods that had ended
+              say: The cluster IP of a Service does not change.
+            - text: To old Pods that had stopped
               right: true
-              say: kube-proxy had not written its new rules yet.
+              say: kube-proxy had not updated its rules yet.
             - text: To new Pods that were not ready
-              say: Those get no requests.
+              say: Unready Pods receive no traffic.
   expect:
     - eventually:
         get: deployment/rolling
@@ -70,7 +71,7 @@ spec:
           status.availableReplicas: 3
       from: 41s
       by: 60s
-      say: the rolling one is complete
+      say: the rolling update completes
     - eventually:
         get: deployment/recreated
         where:
@@ -78,7 +79,7 @@ spec:
           status.availableReplicas: 3
       from: 41s
       by: 60s
-      say: the recreated one is complete, and sooner
+      say: the Recreate rollout completes, and sooner
     - eventually:
         get: endpointslices
         selector: kubernetes.io/service-name=recreated
@@ -86,4 +87,4 @@ spec:
           endpoints: {exists: false}
       from: 40s
       by: 50s
-      say: for a moment the Service has no endpoints
+      say: with Recreate, the Service briefly has no endpoints

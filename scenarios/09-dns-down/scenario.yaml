@@ -3,10 +3,12 @@ kind: Scenario
 metadata:
   name: dns-down
 spec:
-  title: It is always DNS
+  title: "CoreDNS outage: Service names stop resolving"
+  tags: [DNS, CoreDNS, Service, ClusterIP, ndots]
   about: |
-    CoreDNS runs as a Deployment like any other. Somebody scales it to nothing: every Pod still runs, every Service has
-    its endpoints, and no name is found any more. Who knows an address does not notice.
+    CoreDNS, the cluster's DNS server, runs as an ordinary Deployment. When it is scaled to zero, application Pods keep
+    running and their Services keep their endpoints, but names no longer resolve. Clients that use an IP address are not
+    affected.
   seed: 1
   cluster:
     nodes: 2
@@ -27,33 +29,33 @@ spec:
       failed: {max: 0}
   steps:
     - at: 0s
-      say: A web server, its Service with an address that we know, and a customer.
+      say: You create a web server, a Service with a fixed cluster IP, and a client Pod named customer.
       kubectl: apply -f manifests/
     - at: 20s
-      say: Nobody needs two DNS servers that do nothing all day …
+      say: An administrator scales CoreDNS to zero replicas.
       kubectl: scale deployment coredns -n kube-system --replicas=0
       ask:
-        - question: What will kubectl get pods show in the customer's namespace?
+        - question: What will kubectl get pods show in the client's namespace?
           choices:
-            - text: The web servers are not ready
-              say: They do not use DNS.
-            - text: The customer is restarted
-              say: A failed lookup does not end its container.
-            - text: All Running and ready
+            - text: The web servers become unready
+              say: The web servers do not use DNS.
+            - text: The client Pod keeps restarting
+              say: A failed lookup does not stop its container.
+            - text: All Pods are Running and ready
               right: true
-              say: No probe here depends on a name.
-        - question: Requests to the Service's address still work. Who leads them to a Pod?
+              say: None of the probes here depends on DNS.
+        - question: Requests to the cluster IP of the Service still work. What routes them to a Pod?
           after: 15s
           choices:
-            - text: A cache of CoreDNS
-              say: An address needs no lookup.
-            - text: The kernel of the customer's node
+            - text: A cache in CoreDNS
+              say: A request to an IP address needs no DNS lookup.
+            - text: The kernel of the client's node
               right: true
-              say: By the rules that kube-proxy wrote. DNS only turns a name into that address.
-            - text: The apiserver
-              say: Requests between Pods never pass through it.
+              say: It applies the rules that kube-proxy installed. DNS only resolves the name to the cluster IP.
+            - text: The API server
+              say: Traffic between Pods never passes through the API server.
     - at: 40s
-      say: … or do they?
+      say: CoreDNS is scaled back to two replicas.
       kubectl: scale deployment coredns -n kube-system --replicas=2
   expect:
     - always:
@@ -61,4 +63,4 @@ spec:
         where:
           status.availableReplicas: 2
       from: 10s
-      say: the web servers are ready all the while
+      say: the web servers stay ready throughout

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: network-policy
 spec:
-  title: Who may talk to whom
+  title: "NetworkPolicy: default deny and allow rules"
+  tags: [NetworkPolicy, default deny, ingress, egress, podSelector]
   about: |
-    Two Pods send requests to a Service. A NetworkPolicy that selects everything and allows nothing closes it to both; a
-    second one opens it to friends.
+    Two client Pods send requests to a Service. A default-deny NetworkPolicy selects all Pods and allows no incoming
+    traffic, which blocks both clients. A second policy then allows one of them.
   seed: 1
   cluster:
     nodes: 2
@@ -26,35 +27,37 @@ spec:
       failed: {min: 90}
   steps:
     - at: 0s
-      say: A web server, a friend and a stranger. Pods are open to everybody until a policy selects them.
+      say: >-
+        You create a web server and two clients, friend and stranger. A Pod accepts all traffic until a policy selects
+        it.
       kubectl: apply -f manifests/
       ask:
-        - question: Next, a policy selects all Pods and allows nothing in. What will a client notice?
+        - question: The next policy selects all Pods and allows no incoming traffic. What will a client see?
           after: 18s
           choices:
             - text: Connection refused
-              say: That would be an answer, and there is none.
+              say: That would require a reply, and none is sent.
             - text: HTTP 403
-              say: Policies judge packets and know nothing of HTTP.
-            - text: A time-out
+              say: A NetworkPolicy filters packets by IP address and port. It does not inspect HTTP.
+            - text: A timeout
               right: true
-              say: Its packets are dropped without a word.
+              say: Its packets are dropped without a reply.
     - at: 20s
-      say: A policy without rules. What is selected and not allowed is dropped, so who asks waits in vain.
+      say: You apply a default-deny policy. It has no allow rules, so all incoming traffic is dropped.
       kubectl: apply -f policies/deny.yaml
       ask:
-        - question: A second policy will allow friends, and the first one stays. Who gets through?
+        - question: A second policy will allow the Pod friend, and the first policy stays. Which client can connect?
           after: 18s
           choices:
-            - text: The friend
+            - text: Only friend
               right: true
-              say: What any policy allows is allowed.
-            - text: Both
-              say: No policy allows the stranger.
-            - text: Neither, since denying wins
-              say: A NetworkPolicy has no rule that denies.
+              say: Traffic is allowed if at least one policy allows it.
+            - text: Both clients
+              say: No policy allows the Pod stranger.
+            - text: Neither of them
+              say: A NetworkPolicy has only allow rules.
     - at: 40s
-      say: Policies add up. What one allows, no other forbids.
+      say: Policies are additive. One policy cannot deny what another allows.
       kubectl: apply -f policies/allow.yaml
   expect:
     - eventually:
@@ -62,4 +65,4 @@ spec:
         where:
           status.availableReplicas: 2
       by: 10s
-      say: the web servers are ready before anybody asks
+      say: the web servers are ready before the first request

@@ -3,10 +3,12 @@ kind: Scenario
 metadata:
   name: service-without-endpoints
 spec:
-  title: A Service whose selector is misspelt
+  title: "Service without endpoints: a selector mismatch"
+  tags: [Service, selector, EndpointSlice, kube-proxy, connection refused]
   about: |
-    All Pods run and are ready, the Service is there and has an address, and still every client hears "connection
-    refused". A Service finds its Pods by labels; if none match, kube-proxy on every node writes a rule that rejects.
+    All Pods are ready and the Service has a cluster IP, but every client gets "connection refused". A Service selects
+    its Pods by label. If no Pod matches, it has no endpoints, and kube-proxy on every node installs a rule that rejects
+    connections.
   replayable: true
   seed: 1
   cluster:
@@ -14,41 +16,41 @@ spec:
   until: 1m30s
   steps:
     - at: 0s
-      say: A shop with two replicas, a Service for it, and a customer. Somebody has typed "shopp".
+      say: You create a shop with two replicas, its Service, and a client. The Pod label has a typo, "shopp".
       kubectl: apply -f manifests/shop.yaml
     - at: 20s
-      say: The Pods run. The customer tries.
+      say: The Pods are running. The client tries to connect.
       packet: {from: customer, to: shop, times: 5, answered: 0}
       ask:
         - question: The connection is refused. Which command shows why?
           after: 5s
           choices:
             - text: kubectl get pods
-              say: They are all healthy.
+              say: It only shows healthy Pods.
             - text: kubectl logs deployment/shop
               say: No request has reached a Pod.
             - text: kubectl describe service shop
               right: true
-              say: It prints the selector, and an empty list of endpoints.
+              say: It shows the selector and an empty list of endpoints.
     - at: 40s
-      say: The selector is mended. Nothing else changes, no Pod is touched.
+      say: You change the selector to match the Pod label. No Pod is modified.
       kubectl: apply -f manifests/mended.yaml
     - at: 45s
-      say: The customer tries again.
+      say: The client tries again.
       packet: {from: customer, to: shop, times: 5, answered: 5}
     - at: 1m
-      say: And if no Pod is left to answer?
+      say: Now you scale the shop to zero replicas.
       kubectl: scale deployment/shop --replicas=0
       ask:
-        - question: What does the customer hear when the shop has no Pods?
+        - question: What does the client get when the shop has no Pods?
           choices:
-            - text: HTTP 503
-              say: A Service does not speak HTTP.
-            - text: The name is not found
-              say: The Service keeps its name and its address.
+            - text: HTTP 503 Service Unavailable
+              say: A Service forwards connections. It does not send HTTP responses.
+            - text: A DNS error for the Service name
+              say: The Service keeps its DNS name and its cluster IP.
             - text: Connection refused, as before
               right: true
-              say: A wrong selector and missing Pods look alike to a client.
+              say: To a client, a wrong selector and missing Pods look the same.
     - at: 1m20s
       packet: {from: customer, to: shop, times: 5, answered: 0}
   expect:
@@ -57,7 +59,7 @@ spec:
         where:
           status.readyReplicas: 2
       by: 20s
-      say: both replicas are ready, and that does not help
+      say: both replicas are ready, although requests fail
     - eventually:
         get: endpointslices
         selector: kubernetes.io/service-name=shop
@@ -65,11 +67,11 @@ spec:
           endpoints: {exists: true}
       from: 40s
       by: 42s
-      say: the Service gets its endpoints when the selector is right
+      say: the Service gets endpoints once its selector matches
     - stays:
         get: pods
         selector: app=shopp
         count: 0
       from: 1m
       by: 1m10s
-      say: in the end there is no Pod any more
+      say: after scaling to zero, no Pod is left

@@ -3,74 +3,76 @@ kind: Scenario
 metadata:
   name: stale-proxy
 spec:
-  title: A kube-proxy that hears nothing any more
+  title: Stale kube-proxy rules after a network partition
+  tags: [kube-proxy, iptables, watch, EndpointSlice, Service, network partition]
   about: |
-    Packets to a Service never pass through kube-proxy: it only writes rules into its node's kernel. When its watch of
-    the apiserver is cut, the rules stay as they are. They grow old, and nobody notices until Pods come and go.
+    Service traffic does not pass through kube-proxy. It watches the API server and installs forwarding rules in the
+    kernel of its node. If the watch is interrupted, the rules stay as they are. The problem only shows when Pods are
+    replaced.
   seed: 1
   cluster:
     nodes: 3
   until: 5m
   steps:
     - at: 0s
-      say: Four web servers behind a Service.
+      say: Four web servers run behind a Service.
       kubectl: apply -f manifests/web.yaml
     - at: 30s
-      say: From every node the Service works.
+      say: The Service works from every node.
       packet: {from: node-1, to: web, times: 10, answered: 10}
     - at: 40s
-      say: The kube-proxy of node-1 is cut off from the apiserver. Its kubelet is not, so the node stays Ready.
+      say: kube-proxy on node-1 loses its connection to the API server. The kubelet does not, so the node stays Ready.
       fault:
         partition: [kube-proxy/node-1, apiserver]
     - at: 50s
-      say: As long as the Pods are the same, nobody sees a difference.
+      say: The existing rules keep working as long as the Pods do not change.
       packet: {from: node-1, to: web, times: 10, answered: 10}
     - at: 1m
-      say: A restart replaces every Pod.
+      say: A rollout restart replaces every Pod.
       kubectl: rollout restart deployment/web
       ask:
-        - question: Who will have trouble after the restart?
+        - question: Which requests will fail after the rollout?
           choices:
-            - text: All clients
-              say: Each node has rules of its own.
-            - text: Clients on node-1
+            - text: Those from all clients
+              say: Each node has separate rules, and only one kube-proxy is disconnected.
+            - text: Those from clients on node-1
               right: true
-              say: A packet follows the rules of the node that it starts from.
-            - text: Whoever is sent to a Pod on node-1
-              say: The sender's node chooses the Pod, and the other nodes know the new ones.
+              say: A packet is routed by the rules of the node that sends it.
+            - text: Those routed to a Pod on node-1
+              say: The client's node selects the endpoint, and the other nodes have current rules.
     - at: 2m
-      say: node-2 sends its packets to the new Pods. node-1 still sends them to addresses that no Pod has.
+      say: node-2 routes to the new Pods. node-1 still routes to the IPs of the deleted Pods.
       packet: {from: node-2, to: web, times: 10, answered: 10}
       ask:
-        - question: Where does the API show this fault?
+        - question: Where is this problem visible in the Kubernetes API?
           after: 20s
           choices:
             - text: In the conditions of node-1
-              say: The kubelet writes those, and it is well.
-            - text: Nowhere
+              say: The kubelet reports the node conditions, and it is healthy.
+            - text: Nowhere in the API
               right: true
-              say: kube-proxy does not report its rules. Its metrics or a test request would show it.
+              say: kube-proxy does not report the state of its rules. Its metrics or a test request would reveal it.
             - text: In the EndpointSlice
-              say: That is right. node-1 has just not heard of it.
+              say: The EndpointSlice is correct, but kube-proxy on node-1 has not received the update.
     - after: 0s
       packet: {from: node-1, to: web, times: 10, answered: 0}
     - at: 3m
-      say: The link is repaired. kube-proxy lists again, when its back-off lets it.
+      say: The connection is restored. After its backoff, kube-proxy lists Services and EndpointSlices again.
       fault:
         repair: [kube-proxy/node-1, apiserver]
     - at: 4m
-      say: The rules of node-1 are those of everybody.
+      say: The rules on node-1 are up to date again.
       packet: {from: node-1, to: web, times: 10, answered: 10}
   expect:
     - always:
         get: node/node-1
         where:
           status.conditions[Ready].status: "True"
-      say: node-1 is Ready all the time
+      say: node-1 stays Ready throughout
     - stays:
         get: deployment/web
         where:
           status.availableReplicas: 4
       from: 1m1s
       by: 2m
-      say: the rollout succeeds, as far as the cluster can tell
+      say: the Deployment reports a successful rollout

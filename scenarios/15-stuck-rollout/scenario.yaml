@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: stuck-rollout
 spec:
-  title: A rollout that gets stuck, and the way back
+  title: A stuck rollout and a rollback
+  tags: [Deployment, rollout, rollback, ProgressDeadlineExceeded, readinessProbe]
   about: |
-    The new version of a shop asks for its home page at a port at which it does not listen, so it never becomes ready.
-    A rolling update stops there by itself. It does not go back by itself.
+    The readiness probe of a new revision uses the wrong port, so the new Pods never become ready. The rolling update
+    stops automatically, but Kubernetes does not roll it back.
   replayable: true
   seed: 1
   cluster:
@@ -14,29 +15,29 @@ spec:
   until: 3m
   steps:
     - at: 0s
-      say: Four Pods of the shop.
+      say: The shop runs four replicas.
       kubectl: apply -f manifests/shop.yaml
     - at: 30s
-      say: A new version. Its readiness probe asks at the wrong port.
+      say: You roll out a new revision. Its readiness probe uses the wrong port.
       kubectl: >-
         patch deployment shop -p '{"spec":{"template":{"spec":{"containers":[{"name":"web","image":"nginx:1.28",
         "readinessProbe":{"httpGet":{"port":8080}}}]}}}}'
       ask:
-        - question: How many of the four old Pods go on serving?
+        - question: How many of the four old Pods keep serving?
           choices:
             - text: All four
-              say: That would be maxUnavailable 0.
+              say: That would require maxUnavailable to be 0.
             - text: Three
               right: true
-              say: maxUnavailable is 25 %, and no new Pod gets ready to make up for the one that went.
+              say: maxUnavailable is 25%, so one old Pod is deleted. The next would have to wait for a ready new Pod.
             - text: None
-              say: The update waits for new Pods to get ready.
-        - question: The Deployment says ProgressDeadlineExceeded. Which kubectl command brings the old version back?
+              say: The rollout waits for new Pods to become ready before it continues.
+        - question: The Deployment reports ProgressDeadlineExceeded. Which kubectl command restores the old revision?
           after: 1m10s
           accept: [undo]
-          answer: kubectl rollout undo deployment/shop. The deadline only sets a condition.
+          answer: Run kubectl rollout undo deployment/shop. The progress deadline only sets a condition.
     - at: 2m
-      say: Back to what worked.
+      say: You roll back to the previous revision.
       kubectl: rollout undo deployment/shop
   expect:
     - always:
@@ -44,7 +45,7 @@ spec:
         where:
           status.availableReplicas: {atLeast: 3}
       from: 30s
-      say: three of four Pods serve all the time
+      say: at least three of the four replicas stay available
     - eventually:
         get: deployment/shop
         where:
@@ -52,7 +53,7 @@ spec:
           status.conditions[Progressing].reason: ProgressDeadlineExceeded
       from: 1m30s
       by: 1m35s
-      say: after a minute without progress the Deployment says so
+      say: after a minute without progress, the Deployment reports ProgressDeadlineExceeded
     - always:
         get: deployment/shop
         where:
@@ -60,7 +61,7 @@ spec:
           status.unavailableReplicas: 2
       from: 40s
       by: 2m
-      say: and nothing more happens
+      say: the rollout stays stuck, and there is no automatic rollback
     - stays:
         get: deployment/shop
         where:
@@ -69,4 +70,4 @@ spec:
           spec.template.spec.containers[web].image: nginx:1.27
       from: 2m
       by: 2m15s
-      say: after the undo the old version runs four times
+      say: after the rollback, four replicas run the old revision

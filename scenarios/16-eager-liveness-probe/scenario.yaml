@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: eager-liveness-probe
 spec:
-  title: A liveness probe that ends a healthy program
+  title: A liveness probe kills a slow-starting container
+  tags: [livenessProbe, startupProbe, readinessProbe, CrashLoopBackOff, kubelet]
   about: |
-    A dictionary needs 40 seconds to load. Its liveness probe asks every five seconds and gives up after three failures,
-    so the kubelet ends the program before it has ever worked, again and again.
+    A dictionary service needs 40 seconds to start. Its liveness probe runs every five seconds with a failure threshold
+    of three, so the kubelet keeps restarting the container before it has finished loading.
   replayable: true
   seed: 1
   cluster:
@@ -16,20 +17,20 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/dictionary.yaml
       ask:
-        - question: The container is ended again and again. Is the program broken?
+        - question: The container keeps restarting. Is the application broken?
           after: 1m30s
           choices:
-            - text: Yes, it crashes while it loads
-              say: The events say that the kubelet ends it.
-            - text: No, it is only slow
+            - text: Yes, it crashes while loading
+              say: The events show that the kubelet kills it.
+            - text: No, it just starts slowly
               right: true
-              say: It needs 40 s, and the probe gives it three tries of 5 s.
-        - question: Which kind of probe holds the liveness probe back until the program has loaded?
+              say: It needs 40 s, but the probe allows only three failures, 5 s apart.
+        - question: Which kind of probe delays the liveness probe until the application has started?
           after: 2m50s
           accept: [startup, startupProbe]
-          answer: A startup probe. The other probes begin once it has succeeded.
+          answer: A startup probe. Liveness and readiness probes only begin after it has succeeded.
     - at: 3m
-      say: A startup probe gives it two minutes.
+      say: You add a startup probe that allows two minutes for loading.
       kubectl: apply -f manifests/startup-probe.yaml
   expect:
     - eventually:
@@ -38,14 +39,14 @@ spec:
           reason: Killing
           message: Container dictionary failed liveness probe, will be restarted
       by: 30s
-      say: the kubelet says that it ends the container, and why
+      say: an event reports that the kubelet kills the container, and why
     - eventually:
         get: pods
         selector: app=dictionary
         where:
           status.containerStatuses[dictionary].restartCount: {atLeast: 3}
       by: 3m
-      say: it never gets to the end of its file
+      say: the container keeps restarting before it has loaded its data
     - stays:
         get: pods
         selector: app=dictionary
@@ -55,4 +56,4 @@ spec:
         count: 1
       from: 3m1s
       by: 4m
-      say: with the startup probe it loads once and stays
+      say: with the startup probe, the container becomes ready without a restart

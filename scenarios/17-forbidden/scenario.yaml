@@ -3,11 +3,12 @@ kind: Scenario
 metadata:
   name: forbidden
 spec:
-  title: A program that may not look
+  title: "RBAC: a ServiceAccount gets 403 Forbidden"
+  tags: [RBAC, Forbidden, ServiceAccount, Role, RoleBinding]
   about: |
-    A status page lists the Pods of its namespace. Every request to the apiserver comes from somebody, here from the
-    ServiceAccount of the Pod, and a ServiceAccount may do nothing unless a Role says so and a RoleBinding gives it that
-    Role.
+    A status page lists the Pods in its namespace. It authenticates to the API server as the ServiceAccount of its Pod.
+    With role-based access control (RBAC), the request is forbidden until a Role allows it and a RoleBinding grants that
+    Role to the ServiceAccount.
   replayable: true
   seed: 1
   cluster:
@@ -15,30 +16,30 @@ spec:
   until: 2m
   steps:
     - at: 0s
-      say: The program asks for the list, is refused, and ends.
+      say: The application tries to list Pods, gets 403 Forbidden, and exits.
       kubectl: apply -f manifests/status-page.yaml
     - at: 30s
-      say: Here is a Role that allows it. Is that enough?
+      say: You create a Role that allows listing Pods.
       kubectl: apply -f manifests/role.yaml
       ask:
-        - question: Will the next try succeed?
+        - question: Will the next attempt succeed?
           choices:
             - text: "No"
               right: true
-              say: A Role says what may be done, but not by whom.
+              say: A Role defines permissions, but does not grant them to any user or ServiceAccount.
             - text: "Yes"
-              say: Nothing connects the Role with the ServiceAccount yet.
+              say: The Role is not bound to the ServiceAccount yet.
     - at: 1m
-      say: A RoleBinding gives the Role to the ServiceAccount.
+      say: A RoleBinding grants the Role to the ServiceAccount.
       kubectl: apply -f manifests/binding.yaml
       ask:
-        - question: Must the Pod be created anew to get the right?
+        - question: Do you need to recreate the Pod for the permission to take effect?
           choices:
-            - text: "No"
+            - text: No, its token works as it is
               right: true
-              say: Rights are looked up for every request.
+              say: The API server checks permissions on every request.
             - text: Yes, it needs a new token
-              say: A token says who you are, not what you may do.
+              say: A token proves an identity (authentication). It contains no permissions (authorization).
   expect:
     - always:
         get: pods
@@ -48,11 +49,11 @@ spec:
           status.containerStatuses[page].state.waiting.reason: CrashLoopBackOff
       from: 45s
       by: 1m
-      say: a Role alone changes nothing
+      say: a Role alone grants no access
     - stays:
         get: pods
         selector: app=status-page
         where:
           status.conditions[Ready].status: "True"
       by: 1m30s
-      say: with the binding the next try succeeds
+      say: with the RoleBinding, the next attempt succeeds

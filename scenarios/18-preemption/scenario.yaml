@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: preemption
 spec:
-  title: An important Pod takes the place of another
+  title: Pod priority and preemption
+  tags: [preemption, PriorityClass, scheduler, Pending, nominatedNodeName]
   about: |
-    Reports fill both nodes. Then comes the checkout, for which customers wait. Its priority is higher, so the scheduler
-    may end reports to make room for it.
+    Low-priority report Pods fill both nodes. Then a checkout Pod with a higher priority is created. The scheduler can
+    preempt (evict) lower-priority Pods to make room for it.
   seed: 1
   cluster:
     nodes: 2
@@ -14,33 +15,33 @@ spec:
   unfold: [scheduler]
   steps:
     - at: 0s
-      say: Four reports of 900m CPU on two nodes of 2 CPUs.
+      say: Four report Pods request 900m CPU each, on two nodes with 2 CPUs each.
       kubectl: apply -f manifests/report.yaml
     - at: 30s
-      say: The checkout needs a whole CPU. 200m are free on each node.
+      say: The checkout Pod requests one CPU. Each node has 200m free.
       kubectl: apply -f manifests/checkout.yaml
       ask:
-        - question: How many reports have to go?
+        - question: How many report Pods are preempted?
           choices:
             - text: One on each node
-              say: The checkout runs on one node only.
-            - text: One
+              say: The checkout Pod needs room on only one node.
+            - text: One in total
               right: true
-              say: Its 900m and the free 200m are enough, and the scheduler takes no more than it needs.
-            - text: Both of one node
-              say: One leaves 1100m free.
-        - question: The report's ReplicaSet has made a replacement. What becomes of that?
+              say: Its 900m plus the free 200m are enough, and the scheduler preempts no more Pods than necessary.
+            - text: Both on one node
+              say: Preempting one Pod already leaves 1100m free.
+        - question: The ReplicaSet has created a replacement for the preempted Pod. What happens to it?
           after: 25s
           choices:
-            - text: It preempts the checkout
+            - text: It preempts checkout
               say: Its priority is lower.
-            - text: It waits
+            - text: It stays Pending
               right: true
-              say: There is no room, and no Pod of lower priority.
+              say: No node has room, and no Pod has a lower priority.
             - text: It preempts another report
-              say: Equals do not preempt each other.
+              say: A Pod cannot preempt Pods of equal priority.
     - at: 1m
-      say: The rush is over.
+      say: The traffic peak is over, and checkout is scaled to zero.
       kubectl: scale deployment/checkout --replicas=0
   expect:
     - eventually:
@@ -49,14 +50,14 @@ spec:
           reason: Preempted
       from: 30s
       by: 31s
-      say: a report is told to go
+      say: a report Pod is preempted
     - eventually:
         get: deployment/checkout
         where:
           status.availableReplicas: 1
       from: 30s
       by: 45s
-      say: the checkout runs once the report has ended
+      say: the checkout Pod runs once the preempted Pod has terminated
     - always:
         get: pods
         selector: app=report
@@ -65,11 +66,11 @@ spec:
         count: 1
       from: 45s
       by: 1m
-      say: the replacement of the report waits instead
+      say: the replacement report Pod stays Pending
     - stays:
         get: deployment/report
         where:
           status.availableReplicas: 4
       from: 1m
       by: 1m15s
-      say: when there is room again, it runs
+      say: the replacement runs when resources are free again

@@ -3,50 +3,51 @@ kind: Scenario
 metadata:
   name: quota
 spec:
-  title: Five Pods wanted, three allowed
+  title: A ResourceQuota blocks Pod creation
+  tags: [ResourceQuota, FailedCreate, LimitRange, admission control, Namespace]
   about: |
-    A team has a quota of three Pods and one CPU. Its Deployment wants five Pods. `kubectl apply` succeeds, and two Pods
-    are missing without a word.
+    A namespace has a ResourceQuota of three Pods and one CPU. A Deployment in it specifies five replicas.
+    `kubectl apply` succeeds and prints no warning, but only three Pods are created.
   seed: 1
   cluster:
     nodes: 2
   until: 4m
   steps:
     - at: 0s
-      say: The team gets a namespace with a quota.
+      say: You create a namespace with a ResourceQuota.
       kubectl: apply -f manifests/team.yaml
     - at: 10s
-      say: The Deployment is accepted. It is one object, and Pods are what the quota counts.
+      say: The Deployment is accepted, because this quota applies to Pods, not to Deployments.
       kubectl: apply -f manifests/web.yaml
       ask:
-        - question: Two Pods are missing. Where do you read why?
+        - question: Two Pods are missing. Where do you find the reason?
           after: 20s
           choices:
             - text: In the events of the Pending Pods
-              say: There are none. They were never created.
+              say: There are no Pending Pods. They were never created.
             - text: In the events of the ReplicaSet
               right: true
-              say: Its controller was refused when it tried to create them.
+              say: The API server rejected the create requests of the ReplicaSet controller.
             - text: In the scheduler's log
-              say: The scheduler has never seen them.
+              say: The Pods do not exist, so they never reached the scheduler.
     - at: 40s
-      say: A Pod without requests is refused at once, because the quota could not add it up.
+      say: A Pod without a CPU request is rejected, because it cannot be counted against the CPU quota.
       kubectl: apply -f manifests/bare.yaml
       refused: "must specify requests.cpu"
       ask:
-        - question: Does a quota of one CPU keep one CPU free for the team?
+        - question: Does a quota of one CPU reserve one CPU for the namespace?
           after: 10s
           choices:
             - text: "Yes"
-              say: Only the requests of Pods that have a node hold room.
+              say: Only the requests of scheduled Pods reserve capacity on a node.
             - text: "No"
               right: true
-              say: It is an upper limit. The nodes may be full before it is used up.
+              say: A quota is an upper limit. The nodes may be full before it is reached.
     - at: 1m
-      say: The quota grows. The ReplicaSet controller does not watch quotas; it waits for its next try.
+      say: You raise the quota. The ReplicaSet controller does not watch quotas, so it waits for its next retry.
       kubectl: patch resourcequota team -n team -p '{"spec":{"hard":{"pods":"10"}}}'
     - at: 3m
-      say: Any change to the Deployment makes it look again.
+      say: A change to the Deployment triggers a new reconcile.
       kubectl: annotate deployment web -n team quota=raised
   expect:
     - eventually:
@@ -56,7 +57,7 @@ spec:
           reason: FailedCreate
           message: {matches: 'exceeded quota: team, requested: pods=1, used: pods=3, limited: pods=3'}
       by: 15s
-      say: an event at the ReplicaSet says what is missing
+      say: a FailedCreate event on the ReplicaSet names the exceeded quota
     - always:
         get: deployment/web
         namespace: team
@@ -65,7 +66,7 @@ spec:
           status.conditions[ReplicaFailure].reason: FailedCreate
       from: 20s
       by: 1m
-      say: three Pods run, and a condition of the Deployment tells of the others
+      say: three Pods run, and the Deployment reports a ReplicaFailure condition
     - always:
         get: deployment/web
         namespace: team
@@ -73,7 +74,7 @@ spec:
           status.readyReplicas: 3
       from: 1m
       by: 3m
-      say: two minutes after the quota has grown, the Pods are still missing
+      say: two minutes after the quota was raised, the Pods are still missing
     - stays:
         get: deployment/web
         namespace: team
@@ -81,4 +82,4 @@ spec:
           status.readyReplicas: 5
       from: 3m
       by: 3m10s
-      say: then they are created at once
+      say: the next reconcile creates the missing Pods

@@ -3,11 +3,11 @@ kind: Scenario
 metadata:
   name: ingress
 spec:
-  title: One front door for several Services
+  title: "Ingress: routing HTTP paths to Services"
+  tags: [Ingress, ingress controller, IngressClass, Service, rewrite-target]
   about: |
-    A Service of type ClusterIP can be reached only from inside. An ingress controller listens outside, and Ingress
-    objects tell it which path belongs to which Service. An Ingress is only a list of rules: without a controller nothing
-    happens.
+    A ClusterIP Service is only reachable from inside the cluster. An ingress controller accepts external HTTP requests,
+    and Ingress objects define which path is routed to which Service. Without a controller, an Ingress has no effect.
   seed: 1
   cluster:
     nodes: 2
@@ -15,39 +15,39 @@ spec:
   until: 2m
   steps:
     - at: 0s
-      say: A shop, with a Service for the inside.
+      say: You create a shop with a ClusterIP Service.
       kubectl: apply -f manifests/shop.yaml
     - at: 20s
-      say: From outside, the ingress controller answers, but it has no rule.
+      say: The ingress controller responds to external requests, but has no routing rules yet.
       packet: {from: outside, to: "http://node-1/"}
     - at: 30s
-      say: An Ingress sends / to the shop, and /blog to a Service that does not exist yet.
+      say: An Ingress routes / to the shop, and /blog to a Service that does not exist yet.
       kubectl: apply -f manifests/ingress.yaml
       ask:
-        - question: What will a request for /blog get?
+        - question: What is the response to a request for /blog?
           choices:
             - text: HTTP 503
               right: true
-              say: A rule fits, and there is no endpoint behind it.
+              say: A rule matches, but its backend has no endpoints.
             - text: HTTP 404
-              say: The controller says that when no rule fits.
-            - text: The page of the shop
-              say: The longest path that fits wins, even if it leads nowhere.
+              say: The controller returns 404 when no rule matches.
+            - text: The shop's home page
+              say: The longest matching path wins, even if its backend is unavailable.
     - at: 40s
       packet: {from: outside, to: "http://node-1/"}
     - after: 0s
       packet: {from: outside, to: "http://node-1/blog"}
     - at: 1m
-      say: Here is the blog. The Ingress stays as it is.
+      say: You deploy the blog. The Ingress does not change.
       kubectl: apply -f manifests/blog.yaml
       ask:
-        - question: The Ingress has the annotation rewrite-target /. Which path would the blog see without it?
+        - question: The Ingress has the annotation rewrite-target /. Which path would the blog receive without it?
           choices:
             - text: /blog
               right: true
-              say: An Ingress passes the path on as it is. Rewriting is an extra of some controllers.
+              say: By default the path is forwarded unchanged. Rewriting is a feature of some controllers.
             - text: /
-              say: That is what the annotation is for.
+              say: The blog only receives / because of the annotation.
     - at: 1m20s
       packet: {from: outside, to: "http://node-1/blog"}
   expect:
@@ -56,4 +56,4 @@ spec:
         where:
           status.loadBalancer.ingress[0].ip: {exists: true}
       by: 1m30s
-      say: the controller writes its address into the Ingress
+      say: the controller publishes its address in the status of the Ingress

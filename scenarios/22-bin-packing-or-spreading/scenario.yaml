@@ -3,10 +3,12 @@ kind: Scenario
 metadata:
   name: bin-packing-or-spreading
 spec:
-  title: Fill one node after another, or all alike
+  title: "Scheduler scoring: bin packing or spreading"
+  tags: [scheduler, bin packing, NodeResourcesFit, MostAllocated, PodTopologySpread]
   about: |
-    Six small Pods, and then a big one that needs a node nearly for itself. kube-scheduler's defaults spread the small
-    ones over all three nodes, and no node has room for the big one any more. A scheduler that packs leaves one empty.
+    Six small Pods are followed by a large one that needs almost a whole node. By default, kube-scheduler spreads the
+    small Pods over all three nodes, so the large Pod fits nowhere. A scheduler configured for bin packing leaves one
+    node empty.
   seed: 1
   cluster:
     nodes: 3
@@ -15,26 +17,26 @@ spec:
   steps:
     - at: 0s
       kubectl: apply -f manifests/small.yaml
-      say: Six Pods of 400m CPU on three nodes of 2 CPUs.
+      say: Six Pods request 400m CPU each, on three nodes with 2 CPUs each.
       ask:
         - question: How does the default scheduler place them?
           choices:
-            - text: Two on each node
+            - text: Two on each of the three nodes
               right: true
-              say: It prefers nodes with much room and few Pods of the same kind.
+              say: It prefers nodes with more free resources and fewer Pods of the same ReplicaSet.
             - text: Five on one node, one on the next
-              say: That takes the strategy MostAllocated.
+              say: That requires the MostAllocated scoring strategy.
     - at: 20s
       kubectl: apply -f manifests/big.yaml
-      say: One Pod of 1800m. There are 3600m CPU free altogether.
+      say: The next Pod requests 1800m. The cluster has 3600m CPU free in total.
       ask:
         - question: Will the scheduler move small Pods to make room?
           choices:
             - text: "Yes"
-              say: It decides once for each Pod, and does not look back.
+              say: The scheduler places each Pod once and never rebalances.
             - text: "No"
               right: true
-              say: It never moves a Pod, and preempts only Pods of lower priority.
+              say: It never moves a Pod, and it only preempts Pods of lower priority.
   expect:
     - eventually:
         get: pods
@@ -43,10 +45,10 @@ spec:
           status.phase: Running
         count: 6
       by: 20s
-      say: the small Pods run
+      say: the small Pods are running
     - stays:
         get: pod/big
         where:
           status.phase: Pending
       by: 30s
-      say: the big one finds no node with 1800m free
+      say: the large Pod stays Pending, because no node has 1800m free

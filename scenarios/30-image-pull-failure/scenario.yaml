@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: image-pull-failure
 spec:
-  title: An image that cannot be pulled
+  title: "ImagePullBackOff: a missing image tag"
+  tags: [ImagePullBackOff, ErrImagePull, imagePullPolicy, registry, rollout]
   about: |
-    Somebody deploys a tag that was never pushed. The old Pods go on serving while the new one waits, less and less
-    patiently, for an image that its registry does not have. Then the tag is pushed, and nobody has to do anything else.
+    A Deployment is updated to an image tag that was never pushed. The old Pods keep serving while the kubelet retries
+    the pull with increasing delays. Once the tag is pushed, the rollout completes automatically.
   seed: 1
   cluster:
     nodes: 2
@@ -18,28 +19,28 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/shop.yaml
     - at: 20s
-      say: Version 2 is rolled out, but its image was never pushed.
+      say: You roll out version 2, but its image was never pushed.
       kubectl: set image deployment/shop shop=example.com/shop:2
       ask:
-        - question: Which kubectl command shows the registry's own error message?
+        - question: Which kubectl command shows the error message from the registry?
           after: 30s
           accept: [describe, events]
-          answer: kubectl describe pod has it among the events. There is no log, since no container has run.
+          answer: kubectl describe pod shows it under Events. There are no logs, because the container has not started.
     - at: 2m
-      say: The build has finished at last.
+      say: The build finishes and pushes the image.
       registry:
         publish: example.com/shop:2
         size: 40M
       ask:
         - question: When does the new Pod start?
           choices:
-            - text: At the kubelet's next try
+            - text: At the kubelet's next retry
               right: true
-              say: Its pauses double, up to five minutes.
-            - text: At once
-              say: A registry does not tell anyone of a new tag.
-            - text: Only after it is deleted
-              say: The kubelet never stops trying.
+              say: The delay between retries doubles, up to five minutes.
+            - text: As soon as the image is pushed
+              say: A registry does not notify the kubelet of new tags.
+            - text: Only after you delete it
+              say: The kubelet never stops retrying.
   expect:
     - eventually:
         get: pods
@@ -47,20 +48,20 @@ spec:
           status.containerStatuses[shop].state.waiting.reason: ErrImagePull
       from: 20s
       by: 25s
-      say: the pull fails
+      say: the pull fails with ErrImagePull
     - eventually:
         get: pods
         where:
           status.containerStatuses[shop].state.waiting.reason: ImagePullBackOff
       from: 20s
       by: 30s
-      say: the kubelet waits before it tries again
+      say: the kubelet backs off before it retries
     - always:
         get: deployment/shop
         where:
           status.availableReplicas: {atLeast: 2}
       from: 10s
-      say: the old version serves all the time
+      say: the old version keeps serving throughout
     - stays:
         get: deployment/shop
         where:
@@ -69,4 +70,4 @@ spec:
           status.unavailableReplicas: {exists: false}
       from: 2m
       by: 4m30s
-      say: the update ends by itself once the image is there
+      say: the rollout completes once the image exists

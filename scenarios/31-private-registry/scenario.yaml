@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: private-registry
 spec:
-  title: An image for those with a password
+  title: Private registries and imagePullSecrets
+  tags: [imagePullSecrets, Secret, registry, ImagePullBackOff, ServiceAccount]
   about: |
-    A registry gives its images only to a user with a password. A Pod brings it in a Secret that imagePullSecrets names.
-    Before the Secret is there the kubelet says so, tries without it, and is refused.
+    A private registry requires credentials. A Pod supplies them by referencing a Secret in imagePullSecrets. If the
+    Secret does not exist, the kubelet reports a warning and tries an anonymous pull, which the registry denies.
   seed: 1
   cluster:
     nodes: 1
@@ -17,44 +18,44 @@ spec:
   until: 3m
   steps:
     - at: 0s
-      say: The Pod names a Secret that does not exist.
+      say: The Pod references a Secret that does not exist.
       kubectl: apply -f manifests/app.yaml
     - at: 30s
-      say: Now there is one.
+      say: You create the Secret.
       kubectl: apply -f manifests/secret.yaml
       ask:
-        - question: Must the Pod be created anew?
+        - question: Do you need to recreate the Pod?
           choices:
             - text: "Yes"
-              say: The Pod names the Secret already. Only that name cannot be changed.
+              say: The Pod already references the Secret. You would only need a new Pod to change that reference.
             - text: "No"
               right: true
-              say: The kubelet looks for the Secret at every try.
+              say: The kubelet looks up the Secret on every retry.
     - at: 90s
-      say: A Pod without the Secret, on the same node.
+      say: A second Pod on the same node uses the same image, but has no imagePullSecrets.
       kubectl: apply -f manifests/stranger.yaml
       ask:
-        - question: The image is on the node already. Does the stranger run?
+        - question: The image is already on the node. Does the second Pod start?
           choices:
             - text: "Yes"
-              say: Older versions of Kubernetes allowed that.
+              say: Only older versions of Kubernetes allowed that.
             - text: "No"
               right: true
-              say: The kubelet remembers that the image took a password, and asks the registry again.
+              say: The kubelet recorded that the image required credentials, so it checks with the registry again.
   expect:
     - eventually:
         get: events
         where:
           reason: FailedToRetrieveImagePullSecret
       by: 10s
-      say: the kubelet misses the Secret
+      say: the kubelet reports that the Secret is missing
     - eventually:
         get: pods
         selector: app=app
         where:
           status.containerStatuses[app].state.waiting.reason: ImagePullBackOff
       by: 30s
-      say: the registry refuses
+      say: the registry denies the anonymous pull
     - stays:
         get: pods
         selector: app=app
@@ -62,10 +63,10 @@ spec:
           status.phase: Running
       from: 30s
       by: 80s
-      say: with the Secret the Pod runs
+      say: the Pod runs once the Secret exists
     - never:
         get: pods
         selector: app=stranger
         where:
           status.phase: Running
-      say: an image that was pulled with a password is not for everybody
+      say: a Pod without credentials cannot use the cached private image

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: memory-leak
 spec:
-  title: A container that leaks
+  title: "OOMKilled: a container exceeds its memory limit"
+  tags: [OOMKilled, resource limits, memory leak, exit code 137, SIGKILL]
   about: |
-    The program loses a mebibyte every second. Its limit is 96Mi: after about a minute the kernel kills it, and the
-    kubelet starts it again. What leaks once leaks again.
+    An application leaks 1Mi of memory per second and has a memory limit of 96Mi. After about a minute, the kernel's
+    out-of-memory (OOM) killer terminates it. The kubelet restarts the container, and the cycle repeats.
   seed: 1
   cluster:
     nodes: 1
@@ -21,26 +22,26 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/cache.yaml
       ask:
-        - question: The limit is near. With which exit code will the container end?
+        - question: The container is close to its memory limit. What will its exit code be?
           after: 50s
           choices:
             - text: "137"
               right: true
-              say: 128 and the number of SIGKILL, with the reason OOMKilled.
+              say: That is 128 + 9 (SIGKILL). The reason is OOMKilled.
             - text: "143"
-              say: That is SIGTERM, but the kernel gives no warning.
+              say: That is 128 + 15 (SIGTERM), but the OOM killer sends SIGKILL.
             - text: "1"
-              say: The program gets no chance to choose one.
-        - question: Would twice the limit repair it?
+              say: The process is killed, so it cannot set an exit code.
+        - question: Would doubling the memory limit fix the problem?
           after: 3m30s
           choices:
             - text: "No"
               right: true
-              say: A leak only takes longer to fill it.
+              say: The leak would only take longer to reach the limit.
             - text: "Yes"
-              say: That helps a program that needs a fixed amount.
+              say: That only helps an application whose memory usage stops growing.
     - at: 4m
-      say: The leak is mended.
+      say: You roll out a version that fixes the leak.
       kubectl: set image deployment/cache cache=example.com/cache:2
   expect:
     - eventually:
@@ -50,13 +51,13 @@ spec:
           status.containerStatuses[cache].lastState.terminated.exitCode: 137
       from: 60s
       by: 70s
-      say: the kernel ends it after 64 s
+      say: the container is OOMKilled after 64 s
     - eventually:
         get: pods
         where:
           status.containerStatuses[cache].restartCount: {atLeast: 2}
       by: 4m
-      say: and again
+      say: it is killed again after the restart
     - never:
         get: pods
         where:

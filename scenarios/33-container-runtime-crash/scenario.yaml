@@ -3,11 +3,11 @@ kind: Scenario
 metadata:
   name: container-runtime-crash
 spec:
-  title: A node without its container runtime
+  title: "Container runtime failure: the node becomes NotReady"
+  tags: [container runtime, containerd, NotReady, kubelet, PLEG]
   about: |
-    containerd dies on node-1. Its containers go on, held by their shims, but the kubelet can neither
-    start, stop nor list any. After half a minute it says that the runtime is down: the node is NotReady, though it is
-    alive.
+    containerd crashes on node-1. The containers keep running under their shim processes, but the kubelet cannot start,
+    stop or list containers. After about 30 seconds it reports that the runtime is down, and the node becomes NotReady.
   seed: 1
   cluster:
     nodes: 2
@@ -16,29 +16,29 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/web.yaml
     - at: 30s
-      say: containerd dies on node-1, without a word.
+      say: containerd crashes on node-1.
       fault:
         crash: runtime/node-1
       ask:
-        - question: What will the condition Ready of node-1 become?
+        - question: What will the status of node-1's Ready condition be?
           choices:
-            - text: It stays True
-              say: A node that cannot start containers is not ready.
+            - text: "True"
+              say: A node that cannot start containers is not Ready.
             - text: "False"
               right: true
-              say: The kubelet lives, and says what is wrong.
+              say: The kubelet is still running and reports the problem.
             - text: Unknown
-              say: That is for a node whose heartbeats are missing.
-        - question: What would become of a Pod of node-1 that you delete now?
+              say: Unknown means that the kubelet has stopped sending heartbeats.
+        - question: What happens if you delete a Pod on node-1 now?
           after: 1m30s
           choices:
-            - text: It stays Terminating, and runs on
+            - text: It stays Terminating and keeps running
               right: true
               say: The kubelet needs the runtime to stop a container.
-            - text: It is gone after 30 s
-              say: The kubelet cannot confirm an end that has not happened.
+            - text: It is removed after its 30 s grace period
+              say: The kubelet only confirms the deletion after the containers have stopped.
     - at: 2m30s
-      say: It is started again.
+      say: containerd is restarted.
       fault:
         restart: runtime/node-1
   expect:
@@ -50,21 +50,21 @@ spec:
           status.conditions[Ready].message: container runtime is down
       from: 50s
       by: 75s
-      say: the kubelet reports what is wrong
+      say: the kubelet reports that the container runtime is down
     - never:
         get: node/node-1
         where:
           status.conditions[Ready].status: Unknown
-      say: the node is never Unknown, for its kubelet lives
+      say: Ready is never Unknown, because the kubelet keeps sending heartbeats
     - never:
         get: pods
         where:
           status.containerStatuses[web].restartCount: {atLeast: 1}
-      say: no container ends
+      say: no container is restarted
     - stays:
         get: node/node-1
         where:
           status.conditions[Ready].status: "True"
       from: 2m30s
       by: 3m
-      say: the node is ready again
+      say: the node is Ready again

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: missing-configuration
 spec:
-  title: A container whose configuration is not there
+  title: "CreateContainerConfigError: a missing ConfigMap or key"
+  tags: [CreateContainerConfigError, ConfigMap, environment variable, configMapKeyRef]
   about: |
-    A variable of the container comes from a ConfigMap that does not exist. The container is not created before it is
-    there and has the right key.
+    A container takes an environment variable from a ConfigMap that does not exist. The kubelet cannot create the
+    container until the ConfigMap exists and has the referenced key.
   replayable: true
   seed: 1
   cluster:
@@ -19,29 +20,30 @@ spec:
         - question: What does kubectl logs show for this Pod?
           after: 20s
           choices:
-            - text: An error that the container is waiting to start
+            - text: "An error: the container has not started"
               right: true
-              say: No program has run. kubectl describe pod has the reason.
-            - text: The program's complaint about its variable
+              say: The application has not run yet. kubectl describe pod shows the reason.
+            - text: An error from the application
               say: The container was never created.
     - at: 30s
-      say: There is one now, with a typing error in its key.
+      say: You create the ConfigMap, but its key is misspelled.
       kubectl: create configmap settings --from-literal=colour=blue
     - at: 1m
-      say: The key is mended.
+      say: You add the correct key.
       kubectl: >-
         patch configmap settings --type=merge -p '{"data":{"color":"blue"}}'
       ask:
-        - question: It runs. If the color in the ConfigMap changes now, when does the program see that?
+        - question: >-
+            The container is running. If the value in the ConfigMap changes now, when does the application see it?
           after: 45s
           choices:
-            - text: Within a minute
-              say: That is true of mounted files.
-            - text: At once
+            - text: Within about a minute of the change
+              say: That applies to a ConfigMap that is mounted as a volume.
+            - text: Immediately
               say: The environment of a process cannot be changed from outside.
-            - text: When its container starts again
+            - text: When the container restarts
               right: true
-              say: Variables are set once, at the start.
+              say: Environment variables are set once, when the container starts.
   expect:
     - eventually:
         get: pods
@@ -66,4 +68,4 @@ spec:
           status.phase: Running
       from: 60s
       by: 90s
-      say: the container starts by itself
+      say: the container starts automatically once the key exists

@@ -3,11 +3,12 @@ kind: Scenario
 metadata:
   name: restart-rules
 spec:
-  title: Exit codes that are worth another try
+  title: Container restart rules and exit codes
+  tags: [restartPolicy, restartPolicyRules, exit code, RestartAllContainers, init container]
   about: |
-    Three workers never restart, by policy. One ends with code 42, which its rules take for a passing trouble: the
-    container runs again. The second ends with code 1: the Pod has failed, and its termination message says why. The
-    third shares its Pod with a helper, and its rule has both begin anew.
+    Three worker Pods have the restart policy Never, but restart rules can override it for specific exit codes. The
+    first worker exits with code 42, which matches a rule, so it is restarted. The second exits with code 1, so its Pod
+    fails with a termination message. The third has a rule that restarts all containers in its Pod.
   replayable: true
   seed: 1
   cluster:
@@ -19,21 +20,21 @@ spec:
         - apply -f manifests/workers.yaml
         - create deployment web --image=nginx:1.29
       ask:
-        - question: The first worker is started again by its rule. Where?
+        - question: A rule restarts the first worker. Where does it run?
           choices:
             - text: In the same Pod
               right: true
-              say: The kubelet does it, and the count of restarts goes up.
-            - text: In a new Pod
-              say: That would take a controller, such as that of a Job.
-        - question: The third worker's rule is RestartAllContainers. Does the init container run again, too?
+              say: The kubelet restarts the container and increases its restart count.
+            - text: In a replacement Pod
+              say: That requires a controller, such as the Job controller.
+        - question: The third worker's rule is RestartAllContainers. Does the init container also run again?
           after: 1m30s
           choices:
             - text: "Yes"
               right: true
-              say: The Pod begins anew, with the same name, address and volumes.
+              say: The Pod restarts in place and keeps its name, IP address and volumes.
             - text: "No"
-              say: That is so when a single container is restarted.
+              say: Init containers are only skipped when a single container is restarted.
   expect:
     - eventually:
         get: pod/patient
@@ -41,7 +42,7 @@ spec:
           status.phase: Running
           status.containerStatuses[work].restartCount: {atLeast: 2}
       by: 60s
-      say: code 42 is tried again
+      say: exit code 42 causes a restart
     - stays:
         get: pod/strict
         where:
@@ -49,7 +50,7 @@ spec:
           status.containerStatuses[work].restartCount: 0
           status.containerStatuses[work].state.terminated.message: {matches: "no such order"}
       by: 30s
-      say: code 1 is the end, and the message says why
+      say: exit code 1 fails the Pod, and the termination message gives the reason
     - eventually:
         get: pod/together
         where:
@@ -58,4 +59,4 @@ spec:
           status.containerStatuses[work].restartCount: {atLeast: 1}
           status.containerStatuses[helper].restartCount: {atLeast: 1}
       by: 70s
-      say: one container has all of them begin anew, the init container first
+      say: one container's exit restarts all containers, starting with the init container

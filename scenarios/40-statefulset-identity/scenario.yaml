@@ -3,11 +3,12 @@ kind: Scenario
 metadata:
   name: statefulset-identity
 spec:
-  title: A StatefulSet's Pods have names, and nobody takes them over
+  title: StatefulSet identity and node failure
+  tags: [StatefulSet, PersistentVolumeClaim, PVC, Terminating, force delete]
   about: |
-    db-0 and db-1 each have a claim of their own. A Pod that is deleted comes again with its name and finds its data.
-    Then its node dies. A Deployment would start new Pods elsewhere; a StatefulSet waits, for who knows whether the
-    old database is still writing?
+    The Pods db-0 and db-1 each have a PersistentVolumeClaim (PVC). A deleted Pod is recreated with the same name and
+    the same data. Then their node fails. A Deployment would create replacements on other nodes, but a StatefulSet
+    waits, because the old Pods might still be writing.
   seed: 1
   cluster:
     nodes: 3
@@ -15,47 +16,47 @@ spec:
   until: 12m
   steps:
     - at: 0s
-      say: A database with two members. Each claim is bound before its Pod runs.
+      say: A StatefulSet runs a database with two replicas. Each PVC is bound before its Pod starts.
       kubectl: apply -f manifests/db.yaml
     - at: 2m
-      say: A Pod is deleted. Its successor has the same name, and the same claim.
+      say: You delete db-0. Its replacement has the same name and uses the same PVC.
       kubectl: delete pod db-0
     - at: 3m
-      say: Their node dies. Nobody can say whether the databases on it still run.
+      say: The node with both Pods fails. The control plane cannot tell whether the databases are still running.
       fault: {crash: node-2}
       ask:
-        - question: Both Pods are Terminating, and no new ones come. Why not?
+        - question: Both Pods are Terminating, but no replacements are created. Why not?
           after: 6m30s
           choices:
-            - text: Their names are still taken
+            - text: Their names are still in use
               right: true
-              say: There must never be two db-0, and no kubelet confirms that the old one has ended.
-            - text: Their claims were deleted
-              say: Claims outlive their Pods.
-            - text: The other nodes are full
-              say: Then there would be Pending Pods.
+              say: At most one db-0 may exist, and no kubelet has confirmed that the old one has stopped.
+            - text: Their PVCs have been deleted
+              say: The PVCs are kept when the Pods are deleted.
+            - text: The other nodes have no capacity
+              say: In that case there would be Pending Pods.
     - at: 10m
-      say: An administrator has pulled the plug of node-2, and says so, Pod by Pod.
+      say: An administrator confirms that node-2 is powered off and force deletes both Pods.
       kubectl:
         - delete pod db-0 --force --grace-period=0
         - delete pod db-1 --force --grace-period=0
       ask:
-        - question: What is the risk of --force, if the node is only cut off?
+        - question: What is the risk of --force if the node is running but unreachable?
           choices:
-            - text: None, since it kills the container
-              say: It only removes the object from the API.
-            - text: Two databases write to one volume
+            - text: None, because it kills the container
+              say: It only removes the Pod object from the API.
+            - text: Two Pods write to the same volume
               right: true
-              say: The object goes, and the old container runs on.
-            - text: The data is deleted
-              say: The claim stays.
+              say: The Pod object is removed, but the old container keeps running.
+            - text: The data on the volume is deleted
+              say: The PVC and its data are kept.
   expect:
     - stays:
         get: persistentvolumeclaims
         where: {status.phase: Bound}
         count: 2
       by: 30s
-      say: each Pod has a claim of its own, and keeps it
+      say: each Pod has a separate PVC and keeps it
     - always:
         get: pods
         selector: app=db
@@ -67,17 +68,17 @@ spec:
           metadata.deletionTimestamp: {exists: true}
       from: 3m
       by: 10m
-      say: after five minutes the Pods on the dead node are asked to go
+      say: after five minutes, the Pods on the failed node are evicted
     - never:
         get: statefulset/db
         where:
           status.readyReplicas: {atLeast: 1}
       from: 4m30s
       by: 10m
-      say: but nothing replaces them, since nobody knows whether they ended
+      say: they are not replaced, because no kubelet confirms that they have stopped
     - stays:
         get: statefulset/db
         where: {status.readyReplicas: 2}
       from: 10m
       by: 11m
-      say: the forced deletion frees the names, and both run on other nodes
+      say: after the force deletion, both Pods are recreated on other nodes

@@ -3,10 +3,12 @@ kind: Scenario
 metadata:
   name: job-retries
 spec:
-  title: A Job tries again, each time after a longer pause, and then gives up
+  title: Job retries, backoffLimit and podFailurePolicy
+  tags: [Job, backoffLimit, BackoffLimitExceeded, podFailurePolicy, ttlSecondsAfterFinished]
   about: |
-    Three Jobs: one always fails and is tried again after 10, 20 and 40 seconds; one fails with an exit code of which
-    its author knows that trying again is no use; one works, two Pods at a time, and clears itself away.
+    Three Jobs run. The first always fails and is retried after 10, 20 and 40 seconds. The second exits with a code that
+    its Pod failure policy treats as non-retriable. The third succeeds, running two Pods in parallel, and is cleaned up
+    automatically.
   seed: 1
   cluster:
     nodes: 2
@@ -17,52 +19,52 @@ spec:
   until: 5m
   steps:
     - at: 0s
-      say: Three Jobs at once.
+      say: You create three Jobs.
       kubectl: apply -f manifests/jobs.yaml
       ask:
-        - question: The Job that always fails has backoffLimit 3. How many Pods will it make?
+        - question: The Job that always fails has backoffLimit 3. How many Pods will it create?
           accept: [4, four]
-          answer: "Four: the first try, and three more."
-        - question: Why are the failed Pods still there?
+          answer: "Four: the first attempt and three retries."
+        - question: Why do the failed Pods still exist?
           after: 1m50s
           choices:
-            - text: They keep room for the next try
-              say: A Pod that has ended holds neither CPU nor memory.
-            - text: So that their logs can be read
+            - text: They reserve resources
+              say: A terminated Pod reserves no CPU or memory.
+            - text: So that you can read their logs
               right: true
-              say: They go with their Job.
-            - text: They will be started again
-              say: A Pod that has failed never runs again.
+              say: They are deleted together with their Job.
+            - text: They will be restarted later
+              say: Failed is a terminal phase. Such a Pod never runs again.
   expect:
     - eventually:
         get: job/hopeless
         where: {"status.conditions[Failed].reason": PodFailurePolicy}
       by: 20s
-      say: exit code 42 fails its Job at once
+      say: exit code 42 fails its Job immediately
     - stays:
         get: job/hopeless
         where: {status.failed: 1}
       from: 1s
       by: 20s
-      say: after one Pod
+      say: that Job creates only one Pod
     - never:
         get: job/flaky
         where: {status.failed: {atLeast: 4}}
       by: 1m10s
-      say: the pauses of 10, 20 and 40 seconds add up to more than a minute
+      say: the backoff delays of 10, 20 and 40 seconds add up to more than a minute
     - stays:
         get: job/flaky
         where: {status.failed: 4, "status.conditions[Failed].reason": BackoffLimitExceeded}
       by: 2m
-      say: after the first try and three more it gives up
+      say: the Job fails after the first attempt and three retries
     - eventually:
         get: job/good
         where: {status.succeeded: 4, "status.conditions[Complete].status": "True"}
       by: 1m
-      say: four successes, two at a time
+      say: the third Job reaches four completions, two at a time
     - stays:
         get: job/good
         count: 0
       from: 2m
       by: 3m
-      say: two minutes after its end it is gone, and its Pods with it
+      say: two minutes after it completes, that Job and its Pods are deleted

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: cronjob-catch-up
 spec:
-  title: A CronJob makes up for one missed start, not for all of them
+  title: "CronJob: missed schedules"
+  tags: [CronJob, Job, startingDeadlineSeconds, concurrencyPolicy, kube-controller-manager]
   about: |
-    A report every five minutes. The controller manager is down for twenty minutes: four starts are missed. When it is
-    back, the latest of them is made up for, and the others are lost.
+    A CronJob creates a report every five minutes. The controller manager is down for twenty minutes, so four scheduled
+    runs are missed. After its restart, only the most recent one is started; the others are skipped.
   seed: 1
   cluster:
     nodes: 1
@@ -17,51 +18,51 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/report.yaml
     - at: 6m
-      say: One report was made. Now the controller manager dies, and nobody notices.
+      say: The first report has run. Now the controller manager crashes.
       fault: {crash: controller-manager}
       ask:
-        - question: Who starts the report that is due at 9:10?
+        - question: Which component starts the report that is scheduled for 9:10?
           choices:
-            - text: No one
+            - text: None, the run is missed
               right: true
               say: The CronJob controller is part of the controller manager.
-            - text: cron on a node
-              say: Nodes know nothing of CronJobs.
+            - text: The cron daemon on a node
+              say: CronJobs do not use cron on the nodes.
             - text: The scheduler
-              say: It chooses nodes, not times.
+              say: The scheduler assigns Pods to nodes. It does not run anything on a timetable.
     - at: 26m
-      say: It is started again.
+      say: The controller manager is restarted.
       fault: {restart: controller-manager}
       ask:
-        - question: Which field would forbid a start that is more than 30 seconds late?
+        - question: Which field would skip a run that is more than 30 seconds late?
           choices:
             - text: activeDeadlineSeconds
-              say: That limits how long a Job runs.
+              say: That limits how long a Job may run.
             - text: startingDeadlineSeconds
               right: true
-              say: Without it the latest missed start is made up for, however late.
+              say: Without it, the most recent missed run is started, however late it is.
             - text: concurrencyPolicy
-              say: That is about Jobs that would overlap.
+              say: That controls whether Jobs may overlap.
   expect:
     - eventually:
         get: jobs
         count: 1
       by: 5m5s
-      say: the first report, at nine o'clock and five minutes
+      say: the first Job is created at 9:05
     - always:
         get: jobs
         count: 1
       from: 6m
       by: 26m
-      say: nothing starts while no controller looks at the clock
+      say: no Job is created while the CronJob controller is down
     - eventually:
         get: jobs
         count: 2
       from: 26m
       by: 27m
-      say: one Job for the latest of the four that were missed
+      say: one Job is created, for the most recent of the four missed runs
     - stays:
         get: jobs
         count: {min: 3, max: 4}
       by: 30m10s
-      say: and from there on every five minutes
+      say: after that, a Job is created every five minutes again

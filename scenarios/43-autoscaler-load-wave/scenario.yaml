@@ -3,10 +3,12 @@ kind: Scenario
 metadata:
   name: autoscaler-load-wave
 spec:
-  title: An autoscaler follows a wave of load, quickly up and slowly down
+  title: "HorizontalPodAutoscaler: fast scale-up, slow scale-down"
+  tags: [HorizontalPodAutoscaler, HPA, autoscaling, external metrics, stabilization window]
   about: |
-    Workers take messages from a queue, and each shall have no more than 30 of them waiting. The queue grows to 300 and
-    is short again three minutes later. Replicas follow at once, doubling; they go only after five minutes of quiet.
+    Workers process a queue, and a HorizontalPodAutoscaler (HPA) targets 30 waiting messages per worker. The queue grows
+    to 300 messages and shrinks again three minutes later. The HPA scales up quickly, but scales down only after a
+    stabilization window of five minutes.
   seed: 1
   cluster:
     nodes: 3
@@ -14,59 +16,59 @@ spec:
   until: 14m
   steps:
     - at: 0s
-      say: An almost empty queue, two workers, and an autoscaler.
+      say: You start with 60 queued messages, two workers and an HPA.
       kubectl:
         - apply -f manifests/queue-60.yaml
         - apply -f manifests/worker.yaml
     - at: 2m
-      say: The wave comes.
+      say: The queue grows to 300 messages.
       kubectl: apply -f manifests/queue-300.yaml
       ask:
-        - question: 300 messages wait, and a worker shall have 30. How many workers will there be?
+        - question: There are 300 messages, and the target is 30 per worker. How many workers will there be?
           accept: [10, ten]
-          answer: Ten. The autoscaler gets there in steps, one every 15 s.
+          answer: Ten. The HPA scales up in steps, one every 15 s.
     - at: 5m
-      say: The wave is gone.
+      say: The queue drops back to 60 messages.
       kubectl: apply -f manifests/queue-60.yaml
       ask:
-        - question: The queue is short, and ten workers still run. Why?
+        - question: The queue is short again, but ten workers are still running. Why?
           after: 2m
           choices:
-            - text: The highest recommendation of five minutes counts
+            - text: Scale-down has a stabilization window
               right: true
-              say: So the next wave does not find them gone.
-            - text: An autoscaler only scales up
-              say: It scales down, too, but later.
+              say: The HPA uses its highest recommendation of the last five minutes, in case the load returns.
+            - text: An HPA can only scale up
+              say: It also scales down, but later.
             - text: The metric is five minutes old
-              say: It is read every 15 s.
+              say: The HPA reads the metric every 15 s.
   expect:
     - always:
         get: deployment/worker
         where: {spec.replicas: 2}
       from: 5s
       by: 2m
-      say: 60 messages are just right for two workers
+      say: two workers meet the target for 60 messages
     - eventually:
         get: deployment/worker
         where: {spec.replicas: 4}
       from: 2m
       by: 2m16s
-      say: at the next look, 15 s later at most, there are twice as many; more is not allowed at once
+      say: at the next sync, within 15 s, the replicas double, which is the limit for one step
     - eventually:
         get: deployment/worker
         where: {spec.replicas: 10}
       from: 2m
       by: 2m46s
-      say: two looks more, and there are ten
+      say: two syncs later, there are ten replicas
     - always:
         get: deployment/worker
         where: {spec.replicas: 10}
       from: 3m
       by: 9m45s
-      say: the wave is gone, but for five minutes the highest recommendation counts
+      say: after the load drops, the highest recommendation applies for five minutes
     - stays:
         get: deployment/worker
         where: {spec.replicas: 2}
       from: 10m
       by: 10m30s
-      say: then all surplus workers go at once
+      say: then the HPA scales down to two replicas in one step

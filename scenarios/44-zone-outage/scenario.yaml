@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: zone-outage
 spec:
-  title: A whole zone is lost, and a third of the Pods with it
+  title: Zone outage and topology spread constraints
+  tags: [zone, topologySpreadConstraints, high availability, eviction, taint]
   about: |
-    Three zones with two nodes each, six Pods spread over them. Zone b loses its power. Its nodes are silent, then
-    NotReady, then tainted one after another; five minutes later their Pods are replaced in the other zones.
+    Six Pods are spread over three zones with two nodes each. Zone b loses power. Its nodes stop sending heartbeats,
+    become NotReady and are tainted one at a time. Five minutes later, their Pods are replaced in the other zones.
   seed: 1
   cluster:
     nodes:
@@ -19,28 +20,28 @@ spec:
   until: 12m
   steps:
     - at: 0s
-      say: Six Pods, spread over three zones.
+      say: A topology spread constraint distributes six Pods over three zones.
       kubectl: apply -f manifests/web.yaml
     - at: 1m
-      say: The power of zone b fails.
+      say: Zone b loses power.
       fault: {crash: b-1}
       ask:
-        - question: How many of the six Pods go on serving?
+        - question: How many of the six Pods keep serving?
           accept: [4, four]
-          answer: Four. They were spread two to a zone.
+          answer: Four. Each zone had two Pods.
     - at: 1m
       fault: {crash: b-2}
     - at: 10m
-      say: The power is back.
+      say: Power is restored in zone b.
       fault: {restart: b-1}
       ask:
         - question: Do Pods move back to zone b?
           choices:
             - text: Yes, to restore the spread
-              say: That takes a new rollout, or a descheduler.
-            - text: "No"
+              say: That requires a new rollout or a descheduler.
+            - text: No, they stay where they are
               right: true
-              say: Spreading counts when a Pod is scheduled, and never again.
+              say: Spread constraints are only evaluated when a Pod is scheduled.
     - at: 10m
       fault: {restart: b-2}
   expect:
@@ -48,35 +49,35 @@ spec:
         get: deployment/web
         where: {status.availableReplicas: 6}
       by: 1m
-      say: all six are available
+      say: all six replicas are available
     - eventually:
         get: nodes
         where: {"status.conditions[Ready].status": Unknown}
         count: 2
       from: 1m
       by: 2m
-      say: within a minute both nodes are given up
+      say: within a minute, both nodes are marked Ready=Unknown
     - eventually:
         get: deployment/web
         where: {status.availableReplicas: 4}
       from: 1m
       by: 2m
-      say: a third of the Pods is lost
+      say: a third of the replicas become unavailable
     - never:
         get: deployment/web
         where: {status.availableReplicas: {atMost: 3}}
       from: 30s
-      say: and never more than that
+      say: at least four replicas stay available
     - eventually:
         get: deployment/web
         where: {status.availableReplicas: 6}
       from: 2m
       by: 7m30s
-      say: five minutes after the taint the Pods are replaced elsewhere
+      say: five minutes after the taint, the Pods are replaced in other zones
     - stays:
         get: nodes
         where: {"status.conditions[Ready].status": "True"}
         count: 6
       from: 10m
       by: 11m
-      say: the zone comes back, but no Pod moves back by itself
+      say: the zone recovers, but no Pod moves back

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: daemonset-rollout
 spec:
-  title: A DaemonSet goes from node to node, and stops at the first that fails
+  title: DaemonSet rolling update and rollback
+  tags: [DaemonSet, RollingUpdate, maxUnavailable, ControllerRevision, rollback]
   about: |
-    An agent on every node. A new version replaces it node by node. The next version never gets ready: the rollout stops
-    after one node, and an undo repairs that one.
+    A DaemonSet runs an agent on every node, and a rolling update replaces it one node at a time. A later version never
+    becomes ready, so that rollout stops at the first node. A rollback fixes that node.
   seed: 1
   cluster:
     nodes: 4
@@ -15,29 +16,29 @@ spec:
   until: 8m
   steps:
     - at: 0s
-      say: One agent on each of four nodes.
+      say: The DaemonSet runs one agent on each of four nodes.
       kubectl: apply -f manifests/agent.yaml
     - at: 1m
-      say: Version 2. One node after another, for maxUnavailable is 1.
+      say: You roll out version 2. maxUnavailable is 1, so the nodes are updated one at a time.
       kubectl: set image daemonset/agent agent=example.com/agent:2
     - at: 3m
-      say: Version 3 never becomes ready.
+      say: You roll out version 3, which never becomes ready.
       kubectl: set image daemonset/agent agent=example.com/agent:3
       ask:
-        - question: What keeps this version from reaching all four nodes?
+        - question: What prevents this version from reaching all four nodes?
           choices:
-            - text: Its readiness probe, with maxUnavailable 1
+            - text: Readiness and maxUnavailable
               right: true
-              say: The next node's turn comes when this one's Pod is available.
-            - text: An automatic rollback
-              say: Kubernetes never goes back by itself.
-            - text: A progress deadline
-              say: A DaemonSet has none.
+              say: The next node is only updated once the new Pod on this node is available.
+            - text: An automatic rollback to version 2
+              say: Kubernetes never rolls back automatically.
+            - text: The rollout's progress deadline
+              say: A DaemonSet has no progress deadline.
     - at: 6m
-      say: Back to version 2.
+      say: You roll back to version 2.
       kubectl: rollout undo daemonset/agent
       ask:
-        - question: How many Pods does the undo replace?
+        - question: How many Pods does the rollback replace?
           accept: [1, one]
           answer: One. The other three still run version 2.
   expect:
@@ -45,12 +46,12 @@ spec:
         get: daemonset/agent
         where: {status.numberAvailable: 4}
       by: 30s
-      say: an agent on every node
+      say: an agent is available on every node
     - never:
         get: daemonset/agent
         where: {status.numberUnavailable: {atLeast: 2}}
       from: 30s
-      say: never are two nodes without an agent
+      say: at most one node has no available agent at any time
     - eventually:
         get: pods
         selector: app=agent
@@ -58,16 +59,16 @@ spec:
         count: 4
       from: 1m
       by: 3m
-      say: all nodes have version 2
+      say: all nodes run version 2
     - always:
         get: daemonset/agent
         where: {status.updatedNumberScheduled: 1, status.numberAvailable: 3}
       from: 4m
       by: 6m
-      say: version 3 stops at the first node
+      say: the rollout of version 3 stops at the first node
     - stays:
         get: daemonset/agent
         where: {status.numberAvailable: 4, status.updatedNumberScheduled: 4}
       from: 6m1s
       by: 7m
-      say: the undo changes one Pod only, and all is well
+      say: the rollback replaces one Pod, and all four are available again

@@ -3,10 +3,12 @@ kind: Scenario
 metadata:
   name: growing-cluster
 spec:
-  title: Pods without room bring machines, and machines without Pods go
+  title: "Cluster Autoscaler: adding and removing nodes"
+  tags: [Cluster Autoscaler, autoscaling, node group, Unschedulable, TriggeredScaleUp]
   about: |
-    One node, and a cluster-autoscaler with a node group of up to five machines. Six Pods need three nodes; the machines
-    take 45 s to boot. When the Pods are gone the machines are given back, after ten minutes without use.
+    The cluster starts with one node, and the Cluster Autoscaler manages a node group of up to five. Six Pods need three
+    nodes, and a new node takes 45 s to boot. After the Pods are deleted, nodes that have been unneeded for ten minutes
+    are removed.
   seed: 1
   cluster:
     nodes: 1
@@ -14,64 +16,64 @@ spec:
   until: 20m
   steps:
     - at: 0s
-      say: One Pod that takes almost half of the node.
+      say: One Pod requests almost half of the node's CPU.
       kubectl: apply -f manifests/web.yaml
     - at: 1m
-      say: Six of them. There is room for two.
+      say: You scale to six replicas, but only two fit on the node.
       kubectl: scale deployment web --replicas=6
       ask:
-        - question: What makes the autoscaler ask for machines?
+        - question: What causes the Cluster Autoscaler to add nodes?
           choices:
-            - text: The load on the node's CPU
-              say: It does not look at use.
-            - text: Pods that fit on no node
+            - text: High CPU usage on the node
+              say: It does not consider actual usage.
+            - text: Unschedulable Pods
               right: true
-              say: It counts requests, as the scheduler does.
+              say: Like the scheduler, it compares resource requests with the capacity of the nodes.
             - text: The number of replicas
-              say: Six small Pods would need no machine.
+              say: Six small Pods would not need another node.
     - at: 6m
-      say: None, for the night.
+      say: You scale to zero replicas for the night.
       kubectl: scale deployment web --replicas=0
       ask:
-        - question: The new machines are empty. Why are they still there?
+        - question: The new nodes are empty. Why have they not been removed?
           after: 3m
           choices:
             - text: They must be unneeded for ten minutes
               right: true
-              say: A machine takes long to get back.
-            - text: They must be drained by hand
-              say: The autoscaler does that itself.
+              say: The delay avoids removing a node that is needed again soon, because adding one is slow.
+            - text: They must be drained manually
+              say: The Cluster Autoscaler drains nodes itself.
   expect:
     - eventually:
         get: events
         where: {reason: TriggeredScaleUp}
       from: 1m
       by: 1m11s
-      say: at its next look the autoscaler asks for machines
+      say: at its next scan, the Cluster Autoscaler requests nodes
     - eventually:
         get: nodes
         count: 3
       from: 1m
       by: 2m15s
-      say: two machines come
+      say: two nodes join the cluster
     - eventually:
         get: deployment/web
         where: {status.availableReplicas: 6}
       by: 2m30s
-      say: and all Pods run
+      say: all six Pods become available
     - never:
         get: nodes
         count: {min: 4}
-      say: never more machines than the Pods need
+      say: no more nodes are added than the Pods need
     - always:
         get: nodes
         count: 3
       from: 2m30s
       by: 15m
-      say: for ten minutes the empty machines stay
+      say: the empty nodes are kept for ten minutes
     - stays:
         get: nodes
         count: 1
       from: 16m
       by: 17m
-      say: then they are given back
+      say: then they are removed

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: memory-pressure
 spec:
-  title: A Pod without a limit eats the node's memory
+  title: "Node-pressure eviction: a node runs out of memory"
+  tags: [MemoryPressure, Evicted, eviction, QoS class, BestEffort, kubelet]
   about: |
-    A program leaks ten megabytes a second. Nobody gave its container a request or a limit, so nothing stops it but
-    the node: when less than 100Mi are left, the kubelet evicts a Pod. Which one?
+    An application leaks 10Mi of memory per second, and its container has no request or limit. When less than 100Mi is
+    available on the node, the kubelet evicts a Pod. Which one?
   replayable: false
   seed: 3
   cluster:
@@ -20,31 +21,31 @@ spec:
   until: 12m
   steps:
     - at: 0s
-      say: A shop whose Pods ask for what they use, and may use no more.
+      say: You deploy a shop whose Pods have memory requests and limits that cover their usage.
       kubectl: apply -f manifests/shop.yaml
     - at: 30s
-      say: A report generator, in a hurry. It asks for nothing, so it fits everywhere.
+      say: You deploy a report generator with no requests, so it fits on any node.
       kubectl: apply -f manifests/report.yaml
       ask:
-        - question: Which Pod will the kubelet evict when memory runs short?
+        - question: Which Pod will the kubelet evict when memory runs low?
           choices:
             - text: The report generator
               right: true
-              say: First come Pods that use more than they requested.
-            - text: All Pods of the node
-              say: It evicts one, and looks again.
-            - text: A Pod of the shop
+              say: Pods that use more than their requests are evicted first.
+            - text: All Pods on the node
+              say: The kubelet evicts one Pod and then checks again.
+            - text: One of the shop's Pods
               say: They stay within their requests.
         - question: What would a memory limit of 300Mi have changed?
           after: 10m
           choices:
-            - text: The Pod is evicted sooner
-              say: A memory limit is enforced by the kernel, inside the Pod.
-            - text: The program gets slower
-              say: That is what a CPU limit does.
-            - text: Only its container is killed, and started again
+            - text: The kubelet evicts the Pod sooner
+              say: The kernel enforces a memory limit by killing the container. The Pod is not evicted.
+            - text: The application is throttled
+              say: That is the effect of a CPU limit.
+            - text: The container is OOMKilled
               right: true
-              say: The node would never have run short.
+              say: It restarts in the same Pod, and the node never runs low on memory.
   expect:
     - eventually:
         get: node/node-1
@@ -53,7 +54,7 @@ spec:
           status.conditions[MemoryPressure].reason: KubeletHasInsufficientMemory
       from: 2m
       by: 4m30s
-      say: the kubelet says MemoryPressure
+      say: the kubelet reports MemoryPressure
     - eventually:
         get: pods
         selector: app=report
@@ -61,7 +62,7 @@ spec:
           status.phase: Failed
           status.reason: Evicted
       by: 4m30s
-      say: the Pod that uses more than it asked for is evicted
+      say: the Pod that exceeds its requests is evicted
     - eventually:
         get: pods
         selector: app=report
@@ -70,17 +71,17 @@ spec:
           status.conditions[PodScheduled].reason: Unschedulable
           status.conditions[PodScheduled].message: {matches: untolerated taint}
       by: 4m30s
-      say: its successor waits, because it does not tolerate the node's taint
+      say: its replacement stays Pending, because it does not tolerate the node's taint
     - always:
         get: deployment/shop
         where:
           status.availableReplicas: 2
       from: 30s
-      say: the shop, which stays within its requests, is left alone
+      say: the shop stays within its requests and is not evicted
     - eventually:
         get: node/node-1
         where:
           status.conditions[MemoryPressure].status: "False"
       from: 6m
       by: 11m
-      say: five minutes after the memory is free again the pressure is over, and the next report begins to leak
+      say: MemoryPressure clears five minutes after memory is freed, and the replacement starts to leak

@@ -3,9 +3,10 @@ kind: Scenario
 metadata:
   name: graceful-termination
 spec:
-  title: How a Pod ends, with time and without
+  title: "Graceful Pod termination: preStop, SIGTERM and SIGKILL"
+  tags: [Terminating, preStop, SIGTERM, SIGKILL, terminationGracePeriodSeconds]
   about: |
-    Three Pods are deleted at the same moment. One has a preStop hook that waits ten seconds, one runs a shell that
+    Three Pods are deleted at the same time. One has a preStop hook that waits ten seconds, one runs a shell that
     ignores SIGTERM, and one has a hook that takes longer than its grace period.
   replayable: true
   seed: 1
@@ -17,26 +18,26 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/pods.yaml
     - at: 30s
-      say: All three are asked to go. Each has its own grace period.
+      say: You delete all three Pods. Each has a different grace period.
       kubectl: delete pod polite deaf late --wait=false
       ask:
-        - question: The shell ignores SIGTERM. What ends it?
+        - question: The shell ignores SIGTERM. How is it stopped?
           choices:
-            - text: SIGKILL, at once
+            - text: By SIGKILL, immediately after SIGTERM
               say: The kubelet waits for the whole grace period.
-            - text: SIGKILL, when its grace period is over
+            - text: By SIGKILL, after the grace period
               right: true
               say: Its exit code is then 137.
-            - text: Nothing
+            - text: It is not stopped
               say: SIGKILL cannot be ignored.
-        - question: Does the time of a preStop hook count towards the grace period?
+        - question: Does the run time of a preStop hook count toward the grace period?
           after: 1m
           choices:
             - text: "No"
-              say: The period begins before the hook.
+              say: The grace period starts before the hook runs.
             - text: "Yes"
               right: true
-              say: A hook that uses it up leaves the program two seconds.
+              say: If the hook uses all of it, the application gets only two more seconds.
   expect:
     - always:
         get: pod/polite
@@ -46,28 +47,28 @@ spec:
           status.containerStatuses[web].ready: true
       from: 31s
       by: 39s
-      say: "for ten seconds the polite one still serves: its hook waits before SIGTERM"
+      say: the Pod polite keeps serving for ten seconds, because its hook delays SIGTERM
     - stays:
         get: pod/polite
         count: 0
       from: 35s
       by: 42s
-      say: then nginx ends at once
+      say: then nginx exits immediately on SIGTERM
     - always:
         get: pod/deaf
         count: 1
       from: 31s
       by: 49s
-      say: the shell is process 1 and hears no SIGTERM
+      say: the shell runs as PID 1 and ignores SIGTERM
     - stays:
         get: pod/deaf
         count: 0
       from: 35s
       by: 52s
-      say: "it is killed when its 20 seconds are over: exit code 137"
+      say: it is killed after its grace period of 20 seconds, with exit code 137
     - stays:
         get: pod/late
         count: 0
       from: 35s
       by: 39s
-      say: a hook has no more time than the grace period, and two seconds are left for SIGTERM
+      say: a hook is stopped when the grace period ends, and the container gets two more seconds

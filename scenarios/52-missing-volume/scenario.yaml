@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: missing-volume
 spec:
-  title: ContainerCreating, and nothing happens
+  title: "Stuck in ContainerCreating: FailedMount"
+  tags: [ContainerCreating, FailedMount, ConfigMap, volume, Pending]
   about: |
-    The Pod mounts a ConfigMap that is not there. The kubelet makes no container before every volume is mounted, and
-    tries again after half a second, a second, two seconds and so on.
+    A Pod mounts a ConfigMap that does not exist. The kubelet creates no container until all volumes are mounted. It
+    retries the mount with exponential backoff: after half a second, one second, two seconds and so on.
   replayable: true
   seed: 1
   cluster:
@@ -16,26 +17,26 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/app.yaml
       ask:
-        - question: What will kubectl get pods show as its status?
+        - question: Which status will kubectl get pods show?
           choices:
             - text: ContainerCreating
               right: true
-              say: Only the event FailedMount says why.
+              say: Only the FailedMount event gives the reason.
             - text: CreateContainerConfigError
-              say: That is for a variable from a missing ConfigMap.
+              say: That status appears when an environment variable references a missing ConfigMap.
             - text: CrashLoopBackOff
-              say: No container has run.
+              say: No container has run yet.
     - at: 60s
-      say: Somebody reads the events, and makes the ConfigMap.
+      say: You check the events and create the missing ConfigMap.
       kubectl: create configmap app-settings --from-literal=colour=blue
       ask:
-        - question: What else must be done?
+        - question: What else do you need to do?
           choices:
             - text: Delete the Pod
-              say: That would only save the wait for the next try.
-            - text: Nothing
+              say: That is not necessary. It would only skip the wait for the next retry.
+            - text: Nothing, just wait
               right: true
-              say: The kubelet's next try finds it.
+              say: The kubelet mounts the ConfigMap at its next retry.
   expect:
     - eventually:
         get: events
@@ -43,7 +44,7 @@ spec:
           reason: FailedMount
           message: 'MountVolume.SetUp failed for volume "settings" : configmap "app-settings" not found'
       by: 2s
-      say: the event says which volume, and why
+      say: the FailedMount event names the volume and the reason
     - always:
         get: pods
         selector: app=app
@@ -52,11 +53,11 @@ spec:
           status.containerStatuses[web].state.waiting.reason: ContainerCreating
       from: 5s
       by: 60s
-      say: the Pod itself only says ContainerCreating
+      say: the Pod status only shows ContainerCreating
     - stays:
         get: pods
         selector: app=app
         where:
           status.phase: Running
       by: 2m10s
-      say: it starts by itself, as soon as the next try is due
+      say: the Pod starts automatically at the next retry

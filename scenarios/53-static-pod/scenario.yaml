@@ -3,10 +3,12 @@ kind: Scenario
 metadata:
   name: static-pod
 spec:
-  title: A Pod that cannot be deleted
+  title: Static Pods and mirror Pods
+  tags: [static Pod, mirror Pod, kubelet, drain, control plane]
   about: |
-    A manifest lies in a folder of node-1. Its kubelet runs it without asking anybody, and shows a mirror of it in the
-    API. Deleting the mirror does not touch the Pod. So run the control plane's own Pods on a real cluster.
+    The kubelet on node-1 runs a static Pod from a manifest file on the node, and creates a mirror Pod to make it
+    visible in the API. Deleting the mirror Pod does not affect the container. On a kubeadm cluster, the control plane
+    components run as static Pods.
   seed: 1
   cluster:
     nodes:
@@ -17,32 +19,32 @@ spec:
   until: 3m
   steps:
     - at: 10s
-      say: A Pod of unknown origin. Away with it!
+      say: You find a Pod that has no Deployment, and delete it.
       kubectl: delete pod gateway-node-1 --wait=false
       ask:
         - question: What happens to its container?
           choices:
-            - text: It ends for good
-              say: The API has no say over a static Pod.
+            - text: It is stopped permanently
+              say: A static Pod cannot be controlled through the API.
             - text: It is restarted
-              say: The kubelet follows its file, which has not changed.
-            - text: It runs on
+              say: The kubelet follows the manifest file, which has not changed.
+            - text: It keeps running
               right: true
-              say: Only the mirror is deleted, and the kubelet makes a new one.
+              say: Only the mirror Pod is deleted, and the kubelet recreates it.
     - at: 60s
-      say: Its node is drained. Will it go now?
+      say: You drain its node.
       kubectl: drain node-1 --ignore-daemonsets
       ask:
-        - question: It is still there. How do you end it?
+        - question: The Pod is still running. How do you remove it?
           after: 30s
           choices:
-            - text: kubectl delete pod --force
-              say: That, too, deletes only the mirror.
-            - text: Scale its owner to 0
-              say: Its owner is the Node.
-            - text: Remove its manifest from the node's folder
+            - text: Run kubectl delete pod with --force
+              say: That also deletes only the mirror Pod.
+            - text: Scale its owner to zero replicas
+              say: Its owner is the Node, which cannot be scaled.
+            - text: Delete its manifest on the node
               right: true
-              say: Usually that is /etc/kubernetes/manifests.
+              say: The file is usually in /etc/kubernetes/manifests.
   expect:
     - eventually:
         get: pod/gateway-node-1
@@ -50,7 +52,7 @@ spec:
           status.phase: Running
           metadata.ownerReferences[node-1].kind: Node
       by: 5s
-      say: NAME-NODE, owned by its Node
+      say: the mirror Pod is named NAME-NODE and is owned by its Node
     - stays:
         get: pod/gateway-node-1
         where:
@@ -58,4 +60,4 @@ spec:
           status.containerStatuses[gateway].restartCount: 0
       from: 12s
       by: 13s
-      say: a new mirror of the same, running Pod
+      say: the mirror Pod is recreated, and the container is not restarted

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: node-shutdown
 spec:
-  title: Two nodes are shut down, one of them gracefully
+  title: Graceful and non-graceful node shutdown
+  tags: [graceful node shutdown, shutdownGracePeriod, kubelet, NotReady, eviction]
   about: |
-    node-1 has a kubelet that holds up the shutdown of its machine for up to 30 seconds, node-2 has one with default
-    settings. Both are shut down in good order. Compare how long it takes until their Pods run somewhere else.
+    On node-1, graceful node shutdown is enabled: the kubelet can delay a shutdown by up to 30 seconds. node-2 uses the
+    default settings. Both nodes are shut down normally. Compare how long it takes to replace their Pods.
   seed: 2
   cluster:
     nodes:
@@ -19,29 +20,29 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/web.yaml
     - at: 30s
-      say: Shutdown of node-1. Its kubelet says so, and ends its Pods first.
+      say: node-1 shuts down. Its kubelet reports the shutdown and terminates its Pods first.
       fault: {stop: node-1}
       ask:
-        - question: When are the Pods of node-1 replaced?
+        - question: When are the Pods on node-1 replaced?
           choices:
             - text: After almost six minutes
-              say: That is for a node that goes without a word.
-            - text: Within seconds
+              say: That applies to a node that stops without reporting it.
+            - text: Within a few seconds
               right: true
-              say: Its kubelet reports them as ended.
+              say: The kubelet reports them as terminated, so the ReplicaSet controller replaces them.
     - at: 2m
-      say: Shutdown of node-2. Its kubelet says nothing.
+      say: node-2 shuts down. Its kubelet does not report the shutdown.
       fault: {stop: node-2}
       ask:
-        - question: And those of node-2?
+        - question: When are the Pods on node-2 replaced?
           choices:
-            - text: Never
-              say: They are evicted when they have tolerated the taint for 300 s.
+            - text: Only when the node comes back
+              say: They are evicted after they have tolerated the taint for 300 s.
             - text: After almost six minutes
               right: true
-              say: To the control plane this looks like a power failure.
-            - text: Within seconds, too
-              say: No kubelet reports their end.
+              say: To the control plane, this looks the same as a power failure.
+            - text: Also within a few seconds
+              say: The kubelet does not report that they have stopped.
   expect:
     - eventually:
         get: node/node-1
@@ -50,7 +51,7 @@ spec:
           status.conditions[Ready].message: node is shutting down
       from: 30s
       by: 31s
-      say: node-1 says why it is not ready
+      say: node-1 reports that it is shutting down
     - eventually:
         get: pods
         selector: app=web
@@ -60,21 +61,21 @@ spec:
           status.message: Pod was terminated in response to imminent node shutdown.
       from: 30s
       by: 35s
-      say: its Pods are Failed, reason Terminated
+      say: its Pods are Failed, with the reason Terminated
     - eventually:
         get: deployment/web
         where:
           status.availableReplicas: 4
       from: 32s
       by: 45s
-      say: and replaced within seconds
+      say: they are replaced within seconds
     - eventually:
         get: node/node-2
         where:
           status.conditions[Ready].status: Unknown
       from: 2m30s
       by: 3m20s
-      say: node-2 is missed after 40 to 50 seconds
+      say: node-2 is marked Ready=Unknown after 40 to 50 seconds
     - stays:
         get: deployment/web
         where:

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: etcd-without-majority
 spec:
-  title: Two of three members of etcd are gone
+  title: etcd loses quorum
+  tags: [etcd, quorum, Raft, high availability, control plane]
   about: |
-    Three members of etcd survive the loss of one. With two of them gone, the last one has no majority and decides
-    nothing: the API takes no writes and answers no reads that must be up to date. What runs on the nodes runs on.
+    A three-member etcd cluster tolerates one failure. After two failures it has no quorum, the majority that Raft needs
+    to commit a write. The API then accepts no writes and serves no consistent reads, but running Pods keep running.
   seed: 1
   cluster:
     nodes: 3
@@ -21,46 +22,46 @@ spec:
       failed: {max: 0}
   steps:
     - at: 0s
-      say: Three web servers, which visitors ask ten times a second.
+      say: Three web servers receive ten requests per second.
       kubectl: apply -f manifests/web.yaml
     - at: 1m
-      say: One member dies. Two of three are a majority, so everything goes on.
+      say: One member fails. The other two are still a quorum, so etcd keeps working.
       fault:
         crash: etcd-1
     - at: 1m5s
       kubectl: scale deployment/web --replicas=4
     - at: 1m20s
-      say: Another one dies.
+      say: A second member fails.
       fault:
         crash: etcd-2
       ask:
-        - question: What still works with one member of three?
+        - question: What still works with one of three members?
           choices:
-            - text: Nothing
-              say: Watch the visitors.
+            - text: Nothing at all
+              say: Watch the requests to the web servers.
             - text: The web servers
               right: true
-              say: Containers and the rules of Services need no control plane.
-            - text: Everything, since it has all data
-              say: It cannot know that the others are not deciding without it.
+              say: Running containers and existing Service rules do not need the control plane.
+            - text: Everything
+              say: A single member cannot rule out that the other two are committing writes without it.
     - at: 1m30s
-      say: The last member still has all data, but it may not decide alone.
+      say: The last member has all the data, but it cannot commit a write without a quorum.
       kubectl: scale deployment/web --replicas=5
       refused: "etcdserver: request timed out"
     - at: 1m50s
-      say: One machine is back. Two of three can elect a leader, and everything that waited goes on.
+      say: One member returns. Quorum is restored, a leader is elected, and the control plane resumes.
       fault:
         restart: etcd-2
     - at: 2m
       kubectl: scale deployment/web --replicas=5
     - at: 3m
-      say: With the third member back, one may fail again.
+      say: The third member returns, so etcd can tolerate one failure again.
       fault:
         restart: etcd-1
       ask:
-        - question: How many members could an etcd of four lose?
+        - question: How many failures can a four-member etcd cluster tolerate?
           accept: [1, one]
-          answer: One, just as with three. A majority of four is three.
+          answer: One, the same as with three members. The quorum of four members is three.
   expect:
     - eventually:
         get: deployment/web
@@ -68,7 +69,7 @@ spec:
           status.readyReplicas: 4
       from: 1m5s
       by: 1m10s
-      say: with one member less a write is as good as ever
+      say: writes still succeed with one member down
     - always:
         get: deployment/web
         where:
@@ -76,17 +77,17 @@ spec:
           status.readyReplicas: {atLeast: 3}
       from: 1m6s
       by: 1m59s
-      say: without a majority nothing changes
+      say: without a quorum, nothing in the API changes
     - always:
         get: nodes
         where:
           status.conditions[Ready].status: "True"
         count: 3
-      say: every node stays Ready, since no component can write that it is not
+      say: every node stays Ready, because no component can update its status
     - stays:
         get: deployment/web
         where:
           status.readyReplicas: 5
       from: 2m
       by: 2m5s
-      say: as soon as there is a majority again, the cluster goes on
+      say: the cluster resumes as soon as quorum is restored

@@ -3,10 +3,12 @@ kind: Scenario
 metadata:
   name: etcd-partition
 spec:
-  title: The leader of etcd is on the small side of a partition
+  title: "etcd network partition: the leader is isolated"
+  tags: [etcd, Raft, quorum, network partition, split brain]
   about: |
-    No machine fails here. Only the network between the members of etcd is cut, and the leader is alone on its side. It
-    cannot know whether the others are dead. They cannot know whether it is. Both sides must not decide different things.
+    No machine fails, but a network partition isolates the etcd leader from the other two members. Neither side can tell
+    whether the other is down. Raft prevents a split brain, in which both sides accept conflicting writes: only the side
+    with a quorum can commit.
   seed: 1
   cluster:
     nodes: 3
@@ -16,37 +18,37 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/web.yaml
     - at: 1m
-      say: The leader, etcd-2, cannot reach the other members any more. All three go on running.
+      say: The leader, etcd-2, can no longer reach the other members. All three keep running.
       fault:
         partition: [etcd-2, etcd-0]
       ask:
         - question: Which side can commit writes?
           choices:
-            - text: The old leader
-              say: It needs a second member for every write.
-            - text: Both
-              say: There cannot be two majorities.
-            - text: The two others
+            - text: The side with the old leader
+              say: The leader needs a second member to acknowledge every write.
+            - text: Both sides
+              say: At most one side can have a quorum.
+            - text: The two other members
               right: true
-              say: They are a majority, and elect a leader.
+              say: They form a quorum and elect a new leader.
     - after: 0s
       fault:
         partition: [etcd-2, etcd-1]
     - at: 1m5s
-      say: The two that see each other are a majority. They have a leader of their own, so writes go on.
+      say: The two connected members have a quorum and a new leader, so writes succeed.
       kubectl: scale deployment/web --replicas=5
     - at: 2m
-      say: The network is repaired. The old leader hears of an election that it has missed, and follows.
+      say: The partition ends. The old leader sees a higher Raft term and follows the new leader.
       fault:
         repair: [etcd-2, etcd-0]
       ask:
-        - question: What becomes of a write that only the old leader has in its log?
+        - question: What happens to a write that is only in the old leader's log?
           choices:
-            - text: It is dropped
+            - text: It is discarded
               right: true
-              say: It was never acknowledged, so no promise is broken.
-            - text: It is merged with the others
-              say: The new leader's log replaces it.
+              say: It was never committed, so the client never received a success response.
+            - text: It is merged
+              say: Raft does not merge logs. The new leader's log overwrites uncommitted entries.
     - after: 0s
       fault:
         repair: [etcd-2, etcd-1]
@@ -57,11 +59,11 @@ spec:
           status.readyReplicas: 5
       from: 1m5s
       by: 1m10s
-      say: the majority accepts a write while the old leader is cut off
+      say: the side with a quorum accepts a write while the old leader is isolated
     - always:
         get: deployment/web
         where:
           spec.replicas: 5
           status.readyReplicas: 5
       from: 2m1s
-      say: after the repair nothing is undone
+      say: no committed write is lost when the partition ends

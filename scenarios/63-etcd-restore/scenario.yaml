@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: etcd-restore
 spec:
-  title: A restored snapshot and its ghosts
+  title: "Restoring an etcd snapshot: stale caches"
+  tags: [etcd, snapshot, backup, restore, resourceVersion, watch]
   about: |
-    After a disaster etcd is restored from a snapshot. It forgets what came later, and its revisions begin again where
-    they were. But every component has a cache, and waits for news from a revision that etcd has not reached yet.
+    Restoring etcd from a snapshot discards all later writes and sets its revision counter back. But every component has
+    a cache, and its watch waits for changes after a revision that the restored etcd has not reached yet.
   seed: 1
   cluster:
     nodes: 3
@@ -16,56 +17,56 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/web.yaml
     - at: 30s
-      say: As every night, a snapshot is saved.
+      say: The nightly backup saves a snapshot of etcd.
       etcd: save
     - at: 1m
-      say: After that somebody opens a shop.
+      say: After the backup, you deploy a shop.
       kubectl: apply -f manifests/shop.yaml
     - at: 1m30s
-      say: The members lose their data. An administrator restores the snapshot, and restarts nothing else.
+      say: All etcd members lose their data. An administrator restores the snapshot but restarts nothing else.
       etcd: restore
       ask:
         - question: The shop is not in the snapshot. What happens to its containers?
           choices:
-            - text: They run on
+            - text: They keep running
               right: true
-              say: A restore sends no events, so the kubelets hear nothing.
-            - text: They end at once
-              say: That would take a deletion in the kubelets' watches.
+              say: A restore produces no watch events, so the kubelets see no change.
+            - text: They are stopped
+              say: The kubelets would have to receive a DELETED watch event.
     - at: 1m35s
-      say: The shop is a ghost. All caches still have it, but in etcd there is nothing that could be changed.
+      say: The shop is still in every cache, but it no longer exists in etcd, so it cannot be updated.
       kubectl: scale deployment/shop --replicas=3
       refused: not found
     - at: 1m36s
-      say: Its containers run, since the kubelets have heard nothing.
+      say: Its containers are still running, because the kubelets have received no watch event.
       packet: {from: node-1, to: shop, times: 10, answered: 10}
     - at: 1m40s
-      say: What is in the snapshot can be changed. But the controllers wait for later revisions, and miss this one.
+      say: Objects from the snapshot can be updated, but the controllers wait for higher revisions and miss the change.
       kubectl: scale deployment/web --replicas=5
       ask:
-        - question: No controller reacts. What would help?
+        - question: No controller reacts. What would fix that?
           after: 15s
           choices:
-            - text: Sending the command again
-              say: It is stored already.
-            - text: Making every cache list anew
+            - text: Running the command again
+              say: The change is already stored.
+            - text: Forcing all caches to relist
               right: true
-              say: They wait for revisions that etcd has not reached again.
-            - text: Restarting the web servers
-              say: The fault is in the caches of the control plane.
+              say: Their watches wait for revisions that etcd has not reached again.
+            - text: Restarting the web server Pods
+              say: The problem is in the caches of the control plane.
     - at: 2m
-      say: So the administrator does it again, and stops the controllers first. They would fight for what they remember.
+      say: The administrator starts over and first stops the controllers, so that they do not act on stale caches.
       fault:
         stop: controller-manager
     - after: 1s
-      say: |
-        This time the snapshot gets higher revisions than there ever were, and all older ones count as compacted. So every
-        watch ends, and every cache is filled anew.
+      say: >-
+        This time the restore bumps the revision above any earlier value and marks older revisions as compacted. Every
+        watch fails, and every cache relists.
       etcd: restore --bump-revision
     - after: 9s
-      say: |
-        The controllers start again. The snapshot names another leader, so they wait until that lease has
-        expired.
+      say: >-
+        The controller manager restarts. The restored Lease names a different leader, so it waits for that Lease to
+        expire.
       fault:
         restart: controller-manager
     - after: 20s
@@ -75,25 +76,25 @@ spec:
         get: deployment/shop
       from: 1m1s
       by: 1m59s
-      say: the apiserver still shows a Deployment that etcd has forgotten
+      say: the API server's cache still has a Deployment that is no longer in etcd
     - always:
         get: deployment/web
         where:
           status.replicas: 3
       from: 10s
       by: 2m29s
-      say: no controller has heard that five web servers were wanted
+      say: the controllers miss the change to five replicas
     - stays:
         get: pods
         selector: app=shop
         count: 0
       from: 2m
       by: 2m10s
-      say: the ghosts are gone
+      say: the shop's Pods disappear after the second restore
     - stays:
         get: deployment/web
         where:
           status.readyReplicas: 5
       from: 2m30s
       by: 2m35s
-      say: the controllers hear what is written
+      say: the controllers receive watch events again

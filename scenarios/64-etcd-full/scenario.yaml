@@ -3,10 +3,12 @@ kind: Scenario
 metadata:
   name: etcd-full
 spec:
-  title: The database of etcd is full
+  title: etcd database space exceeded
+  tags: [etcd, NOSPACE, compaction, defragmentation, space quota]
   about: |
-    etcd limits its database, to 2 GB by default. A member that reaches the limit raises an alarm, and from then on the
-    whole cluster refuses whatever would need more room. It can be read, and things can be deleted. Somebody has to help.
+    etcd has a space quota, 2 GB by default. A member that exceeds it raises a NOSPACE alarm, and the whole etcd cluster
+    then rejects writes that need more space. Reads and deletes still work. An administrator has to free space and
+    disarm the alarm.
   seed: 1
   cluster:
     nodes: 3
@@ -25,33 +27,33 @@ spec:
         - apply -f manifests/web.yaml
         - apply -f manifests/settings.yaml
     - at: 1m
-      say: The database of one member has reached its limit.
+      say: The database of one member reaches its quota.
       fault:
         fill: etcd-0
       ask:
-        - question: The two other members have room. Do writes go on?
+        - question: The other two members have free space. Do writes still succeed?
           choices:
-            - text: "No"
+            - text: No, all members reject them
               right: true
-              say: The alarm of one member holds for all.
-            - text: Yes, they are a majority
-              say: That helps against a dead member, not against an alarm.
+              say: An alarm raised by one member applies to the whole etcd cluster.
+            - text: Yes, they are a quorum
+              say: A quorum tolerates a failed member, but it does not override an alarm.
     - after: 1s
-      say: No member takes anything new, not even the change of a number.
+      say: All members reject writes, even a change to the replica count.
       kubectl: scale deployment/web --replicas=5
       refused: "etcdserver: mvcc: database space exceeded"
     - at: 1m10s
-      say: To delete is allowed, as long as nothing has to be written first.
+      say: A delete still works, as long as the object does not have to be updated first.
       kubectl: delete configmap/settings
       ask:
-        - question: An object was deleted. Is that enough?
+        - question: An object was deleted. Is that enough to allow writes again?
           after: 10s
           choices:
             - text: "Yes"
-              say: A deletion is one more revision, and the alarm stays until it is disarmed.
+              say: A delete adds another revision, and the alarm stays active until it is disarmed.
             - text: "No"
               right: true
-              say: Old revisions must be compacted, the file defragmented, and the alarm disarmed.
+              say: You must compact old revisions, defragment the database, and disarm the alarm.
     - at: 1m30s
       say: An administrator compacts the history, defragments the database, and disarms the alarm.
       fault:
@@ -66,17 +68,17 @@ spec:
           status.readyReplicas: 3
       from: 10s
       by: 1m39s
-      say: nothing changes, and what runs goes on
+      say: the Deployment does not change, and its Pods keep running
     - always:
         get: nodes
         where:
           status.conditions[Ready].status: "True"
         count: 3
-      say: every node stays Ready, since there was room again in time
+      say: every node stays Ready, because space is freed in time
     - stays:
         get: deployment/web
         where:
           status.readyReplicas: 5
       from: 1m40s
       by: 1m45s
-      say: with room in the database the cluster goes on
+      say: writes succeed again once the alarm is disarmed

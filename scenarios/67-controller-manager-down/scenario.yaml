@@ -3,56 +3,57 @@ kind: Scenario
 metadata:
   name: controller-manager-down
 spec:
-  title: The controller manager is stopped
+  title: "Controller manager outage: nothing is reconciled"
+  tags: [kube-controller-manager, controller, reconcile, desired state, control loop]
   about: |
-    A Deployment says how many Pods there should be. It creates none itself: controllers do, and all of them run in one
-    program. What still works without it?
+    A Deployment only declares a desired state. Controllers reconcile the actual state with it, and the built-in
+    controllers all run in one process, kube-controller-manager. What still works without it?
   seed: 1
   cluster:
     nodes: 3
   until: 5m
   steps:
     - at: 0s
-      say: Three web servers.
+      say: A Deployment runs three web servers.
       kubectl: apply -f manifests/web.yaml
     - at: 30s
       say: The controller manager is stopped.
       fault:
         stop: controller-manager
       ask:
-        - question: What will kubectl scale say now?
+        - question: What will kubectl scale print now?
           after: 8s
           choices:
-            - text: scaled
+            - text: deployment.apps/web scaled
               right: true
-              say: The apiserver stores the number. That nothing follows is not its concern.
-            - text: It waits, and times out
-              say: It does not wait for Pods.
-            - text: Connection refused
-              say: kubectl talks to the apiserver only.
+              say: The API server stores the new desired state, whether or not a controller acts on it.
+            - text: A timeout error
+              say: kubectl scale does not wait for Pods.
+            - text: A connection refused error
+              say: kubectl only connects to the API server, which is running.
     - at: 40s
-      say: Two more replicas are wanted. The apiserver takes the wish down, and that is all.
+      say: You scale to five replicas. The API server stores the desired state, but no controller reconciles it.
       kubectl: scale deployment/web --replicas=5
     - at: 50s
-      say: A plain Pod needs no controller. The scheduler and a kubelet are enough.
+      say: A standalone Pod needs no controller, only the scheduler and a kubelet.
       kubectl: run alone --image=nginx:1.27
     - at: 1m
-      say: A machine fails. Nobody marks its node, and nobody moves its Pods.
+      say: node-2 fails. No controller is running to mark the node or evict its Pods.
       fault:
         crash: node-2
       ask:
-        - question: node-2 has been dead for 90 s. What does kubectl get nodes say of it?
+        - question: node-2 has been down for 90 s. What does kubectl get nodes show for it?
           after: 1m30s
           choices:
             - text: It is not listed
-              say: Nothing has deleted the object.
+              say: The Node object has not been deleted.
             - text: NotReady
-              say: Who would write it?
+              say: The node controller sets that status, and it is not running.
             - text: Ready
               right: true
-              say: The node controller would have to change that.
+              say: Only the node controller would change the status of a failed node.
     - at: 3m
-      say: The controller manager starts again, and compares what is wanted with what there is.
+      say: The controller manager restarts and reconciles the actual state with the desired state.
       fault:
         restart: controller-manager
   expect:
@@ -62,27 +63,27 @@ spec:
         count: 3
       from: 10s
       by: 3m
-      say: no Pod is created, and none is replaced
+      say: no Pod is created or replaced
     - eventually:
         get: pod/alone
         where:
           status.phase: Running
       by: 1m
-      say: a Pod without a controller starts
+      say: a standalone Pod starts
     - always:
         get: node/node-2
         where:
           status.conditions[Ready].status: "True"
       from: 1m
       by: 3m
-      say: the dead node is called Ready for two minutes
+      say: the failed node shows as Ready for two minutes
     - eventually:
         get: node/node-2
         where:
           status.conditions[Ready].status: Unknown
       from: 3m
       by: 4m10s
-      say: the node controller, back again, gives the node its 50 seconds, then marks it
+      say: after the restart, the node controller waits 50 seconds and then marks the node
     - eventually:
         get: pods
         selector: app=web

@@ -3,52 +3,54 @@ kind: Scenario
 metadata:
   name: find-the-bug
 spec:
-  title: Find the bug
+  title: "Debugging a Service: intermittent connection failures"
+  tags: [Service, troubleshooting, connection refused, EndpointSlice]
   about: |
-    A shop works. Then a colleague adds a program that sends mails, and customers complain: "It works, and then it does
-    not, and then it does." All Pods are ready. Nothing was changed in the shop itself.
+    A shop works until a colleague deploys a mailer application. Then customers report that some requests fail and
+    others succeed. All Pods are ready, and the shop itself has not changed. Find the bug.
   seed: 1
   cluster:
     nodes: 3
   until: 2m
   steps:
     - at: 0s
-      say: The shop, and a customer who asks it five times a second.
+      say: The shop is running, and a client sends it five requests per second.
       kubectl: apply -f manifests/shop.yaml
     - at: 1m
-      say: The colleague's change.
+      say: A colleague deploys the mailer.
       kubectl: apply -f manifests/mailer.yaml
       ask:
-        - question: About every second request is refused, and all Pods are ready. What do you look at first?
+        - question: About half of the requests are refused, and all Pods are ready. What do you check first?
           after: 15s
           choices:
-            - text: CoreDNS
-              say: The name was found, or there would be no connection to refuse.
-            - text: The logs of the shop
-              say: A refused connection never reaches the program.
+            - text: The logs of the CoreDNS Pods
+              say: The name resolved, or there would be no connection to refuse.
+            - text: The logs of the shop's containers
+              say: A refused connection never reaches the application.
             - text: The endpoints of the Service
               right: true
-              say: A fault in every second request suggests that half of them are wrong.
+              say: If half of the requests fail, half of the endpoints may be wrong.
         - question: >-
-            The Service has four ready endpoints, and the shop has two Pods. Which field of the Service is to blame?
+            The Service has four ready endpoints, but the shop has two Pods. Which field of the Service is wrong?
           after: 25s
           accept: [selector, label, labels]
-          answer: Its selector, app=shop. The Pods of the mailer have that label, too.
-        - question: What repairs it?
+          answer: Its selector, app=shop. The mailer's Pods also have that label.
+        - question: How do you fix it?
           after: 35s
           choices:
-            - text: Give the shop more replicas
+            - text: Scale the shop to more replicas
               say: Fewer requests would fail, but some still would.
-            - text: Scale the mailer to 0
-              say: Then no mails are sent.
-            - text: Add part=web to the Service's selector
+            - text: Scale the mailer Deployment to zero
+              say: Then no mail is sent.
+            - text: Add part=web to the selector
               right: true
-              say: Then it selects the shop alone.
+              say: The Service then selects only the shop's Pods.
     - at: 1m45s
       say: >-
-        The bug: the Service selects app=shop, and so also the mailer, which listens at no port. To see it,
-        `kubectl describe service shop` shows the selector and four endpoints, and `kubectl get pods -l app=shop -o wide`
-        whose they are. Repair it yourself: `kubesim start --scenario find-the-bug`.
+        The bug: the Service selects app=shop, which also matches the mailer, and the mailer listens on no port.
+        `kubectl describe service shop` shows the selector and four endpoints, and
+        `kubectl get pods -l app=shop -o wide` shows their Pods. To fix it yourself, run
+        `kubesim start --scenario find-the-bug`.
   traffic:
     - {name: customer, from: pod/customer, to: shop, at: 20s, rate: 5, answered: {min: 250}}
   expect:
@@ -58,11 +60,11 @@ spec:
           status.readyReplicas: 2
         count: 2
       by: 1m20s
-      say: both Deployments are as they should be
+      say: both Deployments have all their replicas ready
     - stays:
         get: endpointslices
         selector: kubernetes.io/service-name=shop
         where:
           endpoints[3].conditions.ready: true
       by: 1m20s
-      say: and the Service has four ready endpoints
+      say: the Service has four ready endpoints

@@ -3,46 +3,47 @@ kind: Scenario
 metadata:
   name: sidecar
 spec:
-  title: A helper that outlives the work
+  title: Sidecar containers in a Job
+  tags: [sidecar, init container, Job, restartPolicy]
   about: |
-    Two Jobs do the same: a program works for 20 seconds, and sends through a proxy in its Pod. In one Job the proxy is
-    a second container, in the other an init container with `restartPolicy: Always`, which makes it a sidecar.
+    Two Jobs each run a 20-second task next to a proxy container. In the first Job, the proxy is a regular container. In
+    the second, it is a sidecar: an init container with `restartPolicy: Always`.
   replayable: true
   cluster:
     nodes: 1
   until: 2m
   steps:
     - at: 0s
-      say: The proxy as a second container.
+      say: In the first Job, the proxy is a regular container.
       ask:
-        question: The work ends after 20 seconds. What becomes of the Job?
+        question: The task exits after 20 seconds. What happens to the Job?
         choices:
-          - text: It is complete
-            say: A Pod has succeeded only when all its containers have.
-          - text: It runs for ever
+          - text: It completes
+            say: A Pod only succeeds when all of its containers have exited successfully.
+          - text: It never completes
             right: true
-            say: The proxy is a server, and nothing tells it to end.
+            say: The proxy is a server, so it keeps running.
       kubectl: apply -f manifests/plain.yaml
     - at: 1m
-      say: The proxy as a sidecar.
+      say: In the second Job, the proxy is a sidecar.
       ask:
-        question: Init containers run before the others. When does the work begin?
+        question: Init containers start before the main containers. When does the task start?
         choices:
-          - text: When the proxy has ended
-            say: So it is with a plain init container.
+          - text: When the proxy has exited
+            say: That applies to a regular init container.
           - text: When the proxy has started
             right: true
-            say: For a sidecar the kubelet waits only that long.
+            say: The kubelet waits for a sidecar to start, not to exit.
       kubectl: apply -f manifests/sidecar.yaml
     - at: 1m50s
-      say: One Job is done. The other has had nothing to do for more than a minute.
+      say: The Job with the sidecar is complete. The other is still running, more than a minute after its task exited.
       kubectl: get jobs
   expect:
     - never:
         get: job/plain
         where:
           status.succeeded: 1
-      say: the Job with two containers never ends
+      say: the Job with two regular containers never completes
     - inTheEnd:
         get: job/with-sidecar
         where:

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: changed-configuration
 spec:
-  title: One ConfigMap, three ways to read it
+  title: "Updating a ConfigMap: environment variables, volumes and subPath"
+  tags: [ConfigMap, environment variable, volume, subPath, rollout restart]
   about: |
-    A program reads a colour from a ConfigMap in three ways: as a variable, as a mounted file, and as a file that is
-    mounted with subPath. Then the colour changes.
+    An application reads a color from a ConfigMap in three ways: as an environment variable, as a file in a volume, and
+    as a file mounted with subPath. Then the ConfigMap is updated.
   replayable: true
   cluster:
     nodes: 1
@@ -15,33 +16,33 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/painter.yaml
     - at: 20s
-      say: All three say red. Now the ConfigMap says blue.
+      say: All three values are red. You change the ConfigMap to blue.
       ask:
-        question: Does the Deployment replace its Pod for that?
+        question: Does this change make the Deployment replace its Pod?
         choices:
           - text: "Yes"
-            say: Only a changed template starts a rollout.
+            say: Only a change to the Pod template starts a rollout.
           - text: "No"
             right: true
-            say: Its template names the ConfigMap, and that name is the same.
+            say: The Pod template references the ConfigMap by name, and the name has not changed.
       kubectl:
         - exec deployment/painter -- sh /paint/show
         - patch configmap paint -p '{"data":{"COLOUR":"blue"}}'
     - at: 2m
-      say: More than a minute later.
+      say: More than a minute has passed.
       ask:
-        question: Which of the three is blue by now?
+        question: Which of the three values are blue now?
         choices:
-          - text: All
-            say: The environment of a process is set once.
-          - text: Only the mounted file
+          - text: All three of them
+            say: Environment variables are set once, when the container starts.
+          - text: Only the volume file
             right: true
-            say: The kubelet renews volumes, but a subPath stays the file that it was.
-          - text: None
-            say: The kubelet does renew volumes.
+            say: The kubelet updates ConfigMap volumes, but not subPath mounts.
+          - text: None of the three yet
+            say: The kubelet updates ConfigMap volumes periodically.
       kubectl: exec deployment/painter -- sh /paint/show
     - at: 2m10s
-      say: A new Pod reads everything anew.
+      say: A rollout restart creates a new Pod, which reads all three values again.
       kubectl: rollout restart deployment/painter
     - at: 2m50s
       kubectl: exec deployment/painter -- sh /paint/show
@@ -50,8 +51,8 @@ spec:
         get: replicasets
         count: 2
       by: 2m5s
-      say: the changed ConfigMap starts no rollout
+      say: updating the ConfigMap does not start a rollout
     - inTheEnd:
         get: replicasets
         count: 2
-      say: the restart does
+      say: kubectl rollout restart creates a new ReplicaSet

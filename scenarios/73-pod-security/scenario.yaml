@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: pod-security
 spec:
-  title: A rule that strikes at the next restart
+  title: Pod Security Admission only rejects new Pods
+  tags: [Pod Security Admission, Pod Security Standards, securityContext, runAsNonRoot, FailedCreate]
   about: |
-    A shop runs as root. Its namespace gets the Pod Security level `restricted`, which forbids that. All seems well,
-    until a Pod has to be replaced.
+    A shop runs as root. Its namespace is then labeled to enforce the `restricted` Pod Security Standard, which forbids
+    that. Nothing fails until the Pod has to be replaced.
   cluster:
     nodes: 1
   until: 2m
@@ -14,29 +15,29 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/shop.yaml
     - at: 20s
-      say: The namespace becomes strict.
+      say: You enforce the restricted level in the namespace.
       ask:
-        question: What happens to the Pod that runs as root?
+        question: What happens to the existing Pod that runs as root?
         choices:
           - text: It is evicted
-            say: Admission looks at requests, not at what exists.
-          - text: Nothing
+            say: Admission control checks API requests, not running Pods.
+          - text: It keeps running
             right: true
-            say: There is only a warning for whoever sets the label.
+            say: The user who sets the label only gets a warning.
       kubectl: label namespace default pod-security.kubernetes.io/enforce=restricted
     - at: 1m
-      say: Weeks later, the Pod is lost.
+      say: Later, the Pod is deleted.
       ask:
-        question: Where will you read why there is no new one?
+        question: No replacement appears. Where do you find the reason?
         choices:
-          - text: In the events of the new Pod
-            say: It is refused, so it never exists.
+          - text: In the events of the replacement Pod
+            say: The Pod is rejected, so it never exists.
           - text: In the events of the ReplicaSet
             right: true
-            say: It asks for the Pod, so it hears the refusal.
+            say: The ReplicaSet controller sends the create request and records the error.
       kubectl: delete pods -l app=shop
     - at: 1m20s
-      say: The template gives up what the shop never needed.
+      say: You update the Pod template to meet the restricted level.
       kubectl: apply -f manifests/hardened.yaml
   expect:
     - always:
@@ -45,13 +46,13 @@ spec:
           status.availableReplicas: 1
       from: 19s
       by: 59s
-      say: the label leaves the running Pod alone
+      say: the label does not affect the running Pod
     - eventually:
         get: events
         where:
           reason: FailedCreate
           message: {contains: violates PodSecurity}
-      say: its successor is refused
+      say: its replacement is rejected
     - inTheEnd:
         get: deployment/shop
         where:

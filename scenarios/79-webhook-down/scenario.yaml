@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: webhook-down
 spec:
-  title: A gatekeeper that locks itself out
+  title: Admission webhook deadlock
+  tags: [admission webhook, ValidatingWebhookConfiguration, failurePolicy, namespaceSelector, FailedCreate]
   about: |
-    A webhook checks every new Pod of the cluster, and its silence counts as a no. It runs in a Pod itself. Then that
-    Pod is lost.
+    A validating admission webhook checks every new Pod in the cluster. With `failurePolicy: Fail`, Pods are rejected
+    whenever the webhook is unreachable. The webhook itself runs in a Pod, and that Pod is deleted.
   cluster:
     nodes: 1
   until: 2m30s
@@ -14,38 +15,38 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/guard.yaml
     - at: 20s
-      say: From now on the apiserver asks the webhook.
+      say: You register the webhook. The API server now calls it for every new Pod.
       kubectl: apply -f manifests/configuration.yaml
     - at: 25s
       kubectl: run before --image=nginx:1.27
     - at: 40s
-      say: The webhook is stopped for a moment.
+      say: The webhook is scaled to zero replicas.
       kubectl: scale deployment/webhook -n guard --replicas=0
     - at: 50s
-      say: It is to start again.
+      say: You scale it back to one replica.
       ask:
-        question: Does it come back?
+        question: Does the webhook start again?
         choices:
-          - text: Yes, its ReplicaSet makes a Pod
-            say: It tries. Who has to allow that Pod?
-          - text: "No"
+          - text: Yes, its ReplicaSet creates a Pod
+            say: The ReplicaSet controller tries, but the webhook would have to admit that Pod.
+          - text: No, its new Pod is rejected
             right: true
-            say: Its new Pod needs the consent of the one that is gone.
+            say: The API server must call the webhook to admit the webhook's own Pod.
       kubectl: scale deployment/webhook -n guard --replicas=1
     - at: 1m
-      say: Nor can any other Pod be made.
+      say: No other Pod can be created either.
       kubectl: run meanwhile --image=nginx:1.27
       refused: failed calling webhook
     - at: 1m5s
-      say: The webhook's own namespace is left out.
+      say: You exclude the webhook's namespace with a namespaceSelector.
       ask:
-        question: Could a webhook that checks everything block this repair, too?
+        question: Could a webhook that matches all resources also block this fix?
         choices:
           - text: "Yes"
-            say: Then only etcd could be mended.
+            say: Webhook configurations are exempt. Otherwise, the only fix would be to edit etcd directly.
           - text: "No"
             right: true
-            say: Webhooks are never asked about webhook configurations.
+            say: The API server never calls webhooks for changes to webhook configurations.
       kubectl: >-
         patch validatingwebhookconfiguration guard -p '{"webhooks": [{"name": "guard.example.com", "namespaceSelector":
         {"matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": ["guard"]}]}}]}'
@@ -57,15 +58,15 @@ spec:
         namespace: guard
       from: 50s
       by: 1m4s
-      say: the webhook cannot start itself
+      say: the webhook's own Pod cannot be created
     - always:
         get: pod/before
         where:
           status.phase: Running
       from: 40s
-      say: what runs is not disturbed
+      say: running Pods are not affected
     - inTheEnd:
         get: pod/afterwards
         where:
           status.phase: Running
-      say: with the exception all is well again
+      say: with the namespace excluded, Pods can be created again

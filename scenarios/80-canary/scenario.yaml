@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: canary
 spec:
-  title: A bad version that few customers see
+  title: Canary deployment
+  tags: [canary, Deployment, Service, selector, rollout]
   about: |
-    Version 2 of a shop is ready, and answers every request with an error. It is tried as a canary: one Pod beside four
-    of version 1, behind the same Service.
+    Version 2 of a shop becomes ready but returns an error for every request. You test it as a canary: one new Pod next
+    to four Pods of version 1, behind the same Service, so that only a small share of the traffic is affected.
   cluster:
     nodes: 2
     images:
@@ -22,26 +23,26 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/shop.yaml
     - at: 20s
-      say: A second Deployment, whose Pod has the label app=shop, too.
+      say: You create a second Deployment whose Pod also has the label app=shop.
       ask:
-        question: Which share of the requests does it get?
+        question: What share of the requests does it receive?
         choices:
-          - text: Half, as one of two Deployments
-            say: A Service knows only Pods.
-          - text: A fifth
+          - text: One half
+            say: A Service balances across Pods, not across Deployments.
+          - text: One fifth
             right: true
-            say: It is one of five ready Pods.
+            say: It is one of five ready endpoints.
       kubectl: apply -f manifests/canary.yaml
     - at: 1m30s
-      say: The errors were noticed. The canary is taken away.
+      say: You notice the errors and delete the canary.
       ask:
-        question: Would a rolling update to version 2 have stopped by itself?
+        question: Would a rolling update to version 2 have stopped automatically?
         choices:
-          - text: Yes, at the first errors
-            say: A Deployment sees no requests.
-          - text: "No"
+          - text: Yes, at the first HTTP errors
+            say: The Deployment controller does not monitor requests.
+          - text: No, it would have completed
             right: true
-            say: These Pods are ready, and that is all it asks.
+            say: A rollout only checks readiness, and these Pods are ready.
       kubectl: delete deployment shop-canary
   traffic:
     - name: during
@@ -66,4 +67,4 @@ spec:
         where:
           status.availableReplicas: 4
       from: 19s
-      say: the old version was never touched
+      say: all four replicas of version 1 stay available

@@ -3,10 +3,11 @@ kind: Scenario
 metadata:
   name: blue-green
 spec:
-  title: Two versions, and one switch
+  title: Blue-green deployment
+  tags: [blue-green, Deployment, Service, selector, rollback]
   about: |
-    The old version is called blue, the new one green. Both run in full, and one label in the Service's selector says
-    which of them the customers get.
+    The old version (blue) and the new version (green) both run at full size. One label in the Service's selector
+    decides which of them receives the traffic.
   cluster:
     nodes: 2
   until: 1m40s
@@ -14,29 +15,29 @@ spec:
     - at: 0s
       kubectl: apply -f manifests/blue.yaml
     - at: 25s
-      say: green starts beside blue.
+      say: You deploy green next to blue.
       ask:
-        question: Its Pods have app=shop, like the Service's selector. Do they get requests?
+        question: The green Pods have the label app=shop, which is in the Service's selector. Do they receive requests?
         choices:
           - text: Yes, half of them
-            say: The selector also says colour=blue.
-          - text: "No"
+            say: The selector also requires colour=blue.
+          - text: No, none of them
             right: true
-            say: A Pod must have all labels of a selector.
+            say: A Pod must match all labels in a selector.
       kubectl: apply -f manifests/green.yaml
     - at: 50s
-      say: The switch.
+      say: You switch the Service's selector to green.
       kubectl: patch service shop -p '{"spec":{"selector":{"colour":"green"}}}'
     - at: 1m20s
-      say: A customer complains. Back to blue.
+      say: A customer reports a problem, so you switch back to blue.
       ask:
-        question: How many Pods have to start for the way back?
+        question: How many Pods have to start for this rollback?
         choices:
           - text: None
             right: true
-            say: blue has run all the while.
+            say: The blue Pods are still running.
           - text: Two
-            say: So it would be after a rolling update.
+            say: That would be the case after a rolling update.
       kubectl: patch service shop -p '{"spec":{"selector":{"colour":"blue"}}}'
   traffic:
     - name: before
@@ -64,4 +65,4 @@ spec:
         selector: kubernetes.io/service-name=shop
         where:
           endpoints[2]: {exists: true}
-      say: the Service never has both versions
+      say: the Service never has endpoints from both versions

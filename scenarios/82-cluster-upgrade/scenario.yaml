@@ -3,11 +3,12 @@ kind: Scenario
 metadata:
   name: cluster-upgrade
 spec:
-  title: An upgrade, as the customers see it
+  title: Cluster upgrade without downtime
+  tags: [upgrade, kubeadm, version skew, drain, PodDisruptionBudget, PDB]
   about: |
-    kubeadm upgrades a cluster by restarting its parts with new programs: first the control plane, then the kubelet of
-    one drained node after the other. kubesim has one version and no kubeadm, so this lesson plays the restarts and
-    drains, while customers ask all the time.
+    A kubeadm upgrade restarts each component with a new version: first the control plane, then the kubelets, one
+    drained node at a time. kubesim has one version and no kubeadm, so this lesson simulates the restarts and drains
+    while clients keep sending requests.
   cluster:
     nodes: 2
   until: 4m
@@ -16,36 +17,37 @@ spec:
       kubectl: apply -f manifests/web.yaml
     - at: 30s
       say: >-
-        `kubeadm upgrade apply` replaces the manifests of the control plane. The apiserver is away for some seconds.
+        `kubeadm upgrade apply` replaces the static Pod manifests of the control plane. The API server is unavailable
+        for a few seconds.
       ask:
-        question: Why does the control plane come first?
+        question: Why is the control plane upgraded first?
         choices:
-          - text: A kubelet may be older than the apiserver, but not newer
+          - text: A kubelet must not be newer than the API server
             right: true
-            say: It may be up to three minor versions behind.
-          - text: It has to hand out the new kubelets
-            say: These come from the package manager of each node.
+            say: The version skew policy allows a kubelet to be up to three minor versions older, but never newer.
+          - text: It distributes the new kubelet binaries to the nodes
+            say: The kubelet is installed by the package manager on each node.
       fault: {stop: apiserver}
     - at: 35s
       fault: {restart: apiserver}
     - at: 1m10s
-      say: The first node is emptied.
+      say: You drain the first node.
       kubectl: drain node-1 --ignore-daemonsets
     - at: 1m40s
-      say: There `kubeadm upgrade node` runs, and the new kubelet is installed and started.
+      say: On that node, you run `kubeadm upgrade node`, install the new kubelet and restart it.
       fault: {restart: kubelet/node-1}
     - at: 1m50s
       kubectl: uncordon node-1
     - at: 2m
-      say: The second node, which has both Pods by now.
+      say: You drain the second node, which now runs both Pods.
       ask:
-        question: What keeps the drain from ending both at once?
+        question: What prevents the drain from evicting both Pods at once?
         choices:
-          - text: The strategy of the Deployment
-            say: That is for changes of its template.
+          - text: The Deployment's update strategy
+            say: The strategy only applies when the Pod template changes.
           - text: The PodDisruptionBudget
             right: true
-            say: The second eviction is refused until a new Pod is ready.
+            say: The second eviction is rejected until a replacement Pod is ready.
       kubectl: drain node-2 --ignore-daemonsets
     - at: 3m
       fault: {restart: kubelet/node-2}
@@ -64,7 +66,7 @@ spec:
         where:
           status.availableReplicas: {atLeast: 1}
       from: 25s
-      say: one Pod is always available
+      say: at least one Pod is always available
     - inTheEnd:
         get: pods
         where:

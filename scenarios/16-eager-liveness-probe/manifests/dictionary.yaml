@@ -13,7 +13,7 @@ spec:
       containers:
         - name: dictionary
           image: busybox:1.36
-          command: [sh, -c, "sleep 40; touch /tmp/loaded; sleep infinity"]  # It reads a large file first.
+          command: [sh, -c, "sleep 40; touch /tmp/loaded; sleep infinity"]  # Simulates a slow start.
           livenessProbe:
             exec:
               command: [cat, /tmp/loaded]

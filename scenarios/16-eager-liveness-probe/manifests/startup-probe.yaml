@@ -14,7 +14,7 @@ spec:
         - name: dictionary
           image: busybox:1.36
           command: [sh, -c, "sleep 40; touch /tmp/loaded; sleep infinity"]
-          startupProbe:  # Until it succeeds, the liveness probe waits.
+          startupProbe:  # The liveness probe starts after this probe succeeds.
             exec:
               command: [cat, /tmp/loaded]
             periodSeconds: 5

@@ -3,7 +3,7 @@ kind: Ingress
 metadata:
   name: front-door
   annotations:
-    nginx.ingress.kubernetes.io/rewrite-target: /  # Behind /blog the blog itself sees /.
+    nginx.ingress.kubernetes.io/rewrite-target: /  # The blog receives requests for /blog as /.
 spec:
   ingressClassName: nginx
   rules:
