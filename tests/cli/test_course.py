@@ -48,7 +48,7 @@ def test_what_was_seen_is_ticked(call: Call) -> None:
     """Teaches: a list answers "where do I begin"."""
     call("run", "eager-liveness-probe", "--quiet")
     assert call("scenarios", "list", "--topic", "probes").out == (
-        "Probes (probes)\n ✔ eager-liveness-probe  easy    A liveness probe that ends a healthy program\n\n"
+        "Probes (probes)\n ✔ eager-liveness-probe  easy    A liveness probe kills a slow-starting container\n\n"
         "1 of 1 done. `kubesim course` leads through them.\n"
     )
     assert [each["done"] for each in json.loads(call("course", "-o", "json").out)] == [0, 1, 0]

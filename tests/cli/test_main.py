@@ -91,7 +91,7 @@ def test_the_library_as_a_list_and_as_json(call: Any) -> None:
     rows = json.loads(call("scenarios", "list", "--output", "json").out)
     assert rows[0] == {
         "name": "node-failure",
-        "title": "A node dies and its Pods move",
+        "title": "Node failure: Pods are evicted and replaced",
         "replayable": True,
         "id": "lesson/node-failure",
         "kind": "lesson",
@@ -105,7 +105,7 @@ def test_the_library_as_a_list_and_as_json(call: Any) -> None:
 def test_a_scenario_is_shown_with_its_lesson(call: Any) -> None:
     """Teaches: read before you run."""
     out = call("scenarios", "show", "node-failure").out
-    assert out.startswith("# A node dies and its Pods move")
+    assert out.startswith("# Node failure: Pods are evicted and replaced")
     assert "kind: Scenario" in out
     assert call("scenarios", "show", "nod-failure").code == 2
     assert "did you mean" in call("scenarios", "shwo").err.lower()

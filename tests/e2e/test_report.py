@@ -21,12 +21,12 @@ def test_the_page_shows_how_a_node_died(browser: Any, tmp_path: Path) -> None:
     page = tmp_path / "run.html"
     kubesim("run", "node-failure", "--report", str(page))
     browser.open(page.as_uri())
-    browser.until("document.title.startsWith('A node dies') && document.querySelectorAll('.node').length === 3")
+    browser.until("document.title.startsWith('Node failure') && document.querySelectorAll('.node').length === 3")
     browser.until("document.querySelectorAll('.lanes .bar').length > 6")
     text = browser.text()
     assert "5 min 46 s after “crash node-2”, all 6 Pods are ready again." in text
     assert "7 of 7 expectations hold." in text
-    for line in ("kubectl apply -f manifests/web.yaml", "Node node-2 is now Ready=Unknown", "Watch how long nothing"):
+    for line in ("kubectl apply -f manifests/web.yaml", "Node node-2 is now Ready=Unknown", "node-2 is powered off"):
         assert line in text
     browser.run("document.querySelector('[data-show=\"Node node-2\"]').click()")
     browser.run("document.querySelector('.manifest').open = true")
@@ -59,10 +59,14 @@ def film(tmp_path_factory: pytest.TempPathFactory) -> str:
 def test_the_film_stands_still_at_a_question(browser: Any, film: str) -> None:
     """Teaches: first the guess, then the crash."""
     browser.open(f"{film}#t=55&play")
-    browser.reads("#question", "When will its two Pods run on other nodes?")
+    browser.reads("#question", "When will its two Pods be replaced on other nodes?")
     assert browser.run("document.querySelectorAll('.has-no-power').length") == 0
-    browser.push("Within seconds")
-    browser.reads("#question .reply", "Not quite. A machine without power cannot report anything. The answer: After")
+    browser.push("Within a few seconds")
+    browser.reads(
+        "#question .reply",
+        "Not quite. A node without power cannot report its failure. The control plane has to wait for a timeout. "
+        "The answer: After",
+    )
     browser.push("Go on")
     browser.until("document.querySelector('.has-no-power')")
     assert browser.complaints == []
@@ -71,7 +75,7 @@ def test_the_film_stands_still_at_a_question(browser: Any, film: str) -> None:
 def test_the_largest_text_is_for_people_and_silence_has_its_length(browser: Any, film: str) -> None:
     """Teaches: five minutes of eight in which nothing happens are the lesson."""
     browser.open(f"{film}#at=0&ask=0")
-    browser.reads("#headline", "Six replicas")
+    browser.reads("#headline", "A Deployment runs six replicas")
     said = "[...document.querySelectorAll('.line button')].map((each) => (each.click(), headline.textContent))"
     assert [text for text in browser.run(said) if "=" in text or "kubernetes.io" in text] == []
     width = "document.querySelector('{}').getBoundingClientRect().width"

@@ -36,13 +36,13 @@ This page is generated: `make reference`.
 
 ```yaml
 - at: 1m
-  say: The power of node-2 fails.
+  say: node-2 is powered off.
   ask:
-    question: When do its Pods run elsewhere?
+    question: When are its Pods replaced?
     choices:
-      - {text: Within seconds, say: A dead machine cannot report its death.}
+      - {text: Within seconds, say: A node without power cannot report its failure.}
       - {text: After about six minutes, right: true}
-    answer: 50 s until the node counts as lost, and 300 s for which its Pods tolerate that.
+    answer: The node is marked Ready=Unknown after 50 s, and its Pods tolerate the taint for another 300 s.
   fault: {crash: node-2}
 ```
 

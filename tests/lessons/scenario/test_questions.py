@@ -75,7 +75,7 @@ def test_on_a_terminal_the_run_waits_for_each_answer() -> None:
             end = until("expectations hold")
             assert "The bug:" in end
             assert "Right answers: 1 of 1." in end
-            assert "What repairs it" not in end
+            assert "How do you fix it" not in end
             assert process.wait() == 0
         finally:
             process.kill()
