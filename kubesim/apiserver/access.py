@@ -174,7 +174,7 @@ class AllowAll(Authorizer):
     def authorize(self, user: User, request: Request) -> None:
         """Allows everything."""
 
-    def decide(self, user: User, attributes: Attributes) -> Decision:  # noqa: ARG002 (the answer is always yes)
+    def decide(self, user: User, attributes: Attributes) -> Decision:  # noqa: ARG002 (it allows everything)
         """Allows everything."""
         return Decision(True)
 

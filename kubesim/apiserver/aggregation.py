@@ -112,13 +112,13 @@ class Aggregation:
             raise unavailable_error(request)
         try:
             async with asyncio.timeout(FORWARD_SECONDS):
-                answer = await self._send(backend, msgspec.structs.replace(request, credential=None))
+                response = await self._send(backend, msgspec.structs.replace(request, credential=None))
         except NetworkError:
             raise unavailable_error(request) from None
         except TimeoutError:
-            raise ServerTimeoutError("the server did not answer in time") from None
-        assert isinstance(answer, Response), "an extension answers a request with a response"
-        return answer
+            raise ServerTimeoutError("the extension API server did not respond in time") from None
+        assert isinstance(response, Response), "an extension server returns a Response"
+        return response
 
     async def _send(self, api_service: Object, message: Request | str) -> object:
         spec = api_service["spec"]
@@ -227,7 +227,7 @@ class Aggregation:
                 f"failing or missing response from https://{service.object['spec'].get('clusterIP')}:{port}: {error}"
             )
             return Availability("False", "FailedDiscoveryCheck", reason), ()
-        assert isinstance(resources, tuple), "an extension says what it serves"
+        assert isinstance(resources, tuple), "discovery returns a tuple of resources"
         spec = api_service["spec"]
         return PASSED, tuple(row for row in resources if (row.group, row.version) == (spec["group"], spec["version"]))
 
@@ -303,11 +303,18 @@ async def discover(network: Network, endpoint: Endpoint, group: str, version: st
         raise NetworkError(str(error), definite=True) from None
     return tuple(
         Resource(
-            group, version, row["kind"], row["name"], row["namespaced"], tuple(row.get("shortNames") or ()),
-            verbs=tuple(verb for verb in row["verbs"] if verb != "watch"), singular_name=row.get("singularName", ""),
+            group,
+            version,
+            row["kind"],
+            row["name"],
+            row["namespaced"],
+            tuple(row.get("shortNames") or ()),
+            verbs=tuple(verb for verb in row["verbs"] if verb != "watch"),
+            singular_name=row.get("singularName", ""),
         )
-        for row in resources if "/" not in row["name"]
-    )  # fmt: skip
+        for row in resources
+        if "/" not in row["name"]
+    )
 
 
 async def _send_http(network: Network, endpoint: Endpoint, call: HttpCall) -> Reply:

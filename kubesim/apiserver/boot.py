@@ -241,8 +241,13 @@ def _api_service(group: str, version: str, now: str) -> Object:
 
 
 def _service_cidr(now: str) -> Object:
-    ready = {"type": "Ready", "status": "True", "lastTransitionTime": now, "reason": "",
-             "message": "Kubernetes Service CIDR is ready"}  # fmt: skip
+    ready = {
+        "type": "Ready",
+        "status": "True",
+        "lastTransitionTime": now,
+        "reason": "",
+        "message": "Kubernetes Service CIDR is ready",
+    }
     return {
         "metadata": {"name": "kubernetes", "finalizers": ["networking.k8s.io/service-cidr-finalizer"]},
         "spec": {"cidrs": [str(SERVICE_NETWORK)]},

@@ -95,8 +95,13 @@ def flow_schemas(now: str) -> Iterator[Object]:
         if distinguisher:
             spec["distinguisherMethod"] = {"type": distinguisher}
         text = f'This FlowSchema references the PriorityLevelConfiguration object named "{level}" and it exists'
-        condition = {"type": "Dangling", "status": "False", "lastTransitionTime": now, "reason": "Found",
-                     "message": text}  # fmt: skip
+        condition = {
+            "type": "Dangling",
+            "status": "False",
+            "lastTransitionTime": now,
+            "reason": "Found",
+            "message": text,
+        }
         yield _object(name, {**spec, "rules": [rule]}, {"conditions": [condition]})
 
 

@@ -172,8 +172,8 @@ class ApiServer:
     async def _handle(self, request: Request) -> Response:
         """Authenticates and authorizes a request, and calls the handler for its resource and verb."""
         user = self._authenticator.authenticate(request.credential)
-        self.authorize(user, request)
         # Authorization comes before routing, so a user without permission gets 403 even for an unknown resource.
+        self.authorize(user, request)
         resource = request.resource
         found = self._routes.get((resource.group, resource.plural, request.subresource, request.verb))
         if found is None:

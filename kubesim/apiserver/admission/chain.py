@@ -3,7 +3,7 @@
 A write calls `mutate`, then `validate`, then `reserve`. The first two are synchronous. Steps that have to wait for
 other requests are separate: `call_mutating_webhooks`, and `reserve` for validating webhooks and ResourceQuota.
 
-Upstream: k8s.io/apiserver/pkg/admission/chain.go.
+Upstream: k8s.io/apiserver/pkg/admission/chain.go, where `mutate` is Admit.
 """
 
 from __future__ import annotations
@@ -76,11 +76,8 @@ class AdmissionChain:
     @cached_property
     def _webhook_configurations(self) -> Collection[Stored]:
         """A live view of the MutatingWebhookConfigurations."""
-        return (
-            ()
-            if self._mutating_webhooks is None
-            else self._mutating_webhooks.lookup_all(self._mutating_webhooks.configurations)
-        )
+        plugin = self._mutating_webhooks
+        return () if plugin is None else plugin.lookup_all(plugin.configurations)
 
     def mutate(self, context: RequestContext, obj: Object, old: Object | None) -> Object:
         """Runs the mutating plugins and returns the resulting object. `old` is None on create."""
@@ -107,9 +104,8 @@ class AdmissionChain:
         async def fetch() -> None:
             if len(context.webhook_results) >= WEBHOOK_ROUNDS_MAX:
                 raise conflict(self._resource, context.request.name)
-            context.webhook_results.append(
-                WebhookResult(obj, old, await self.call_mutating_webhooks(context, obj, old))
-            )
+            result = await self.call_mutating_webhooks(context, obj, old)
+            context.webhook_results.append(WebhookResult(obj, old, result))
 
         raise WebhooksNeededError(fetch)
 
@@ -122,8 +118,8 @@ class AdmissionChain:
             # A webhook changed the object: run the built-in plugins again, then the webhooks with reinvocationPolicy
             # IfNeeded.
             attributes.is_reinvocation = True
-            if steps := self._mutating.get((old is None, context.request.subresource)):
-                for step in steps.active_steps():
+            if phase := self._mutating.get((old is None, context.request.subresource)):
+                for step in phase.active_steps():
                     attributes.obj = step(attributes)
             await self._mutating_webhooks.dispatch(attributes)
         return attributes.obj
@@ -192,21 +188,17 @@ def _run_mutating_steps(attributes: Attributes, steps: Sequence[Mutate]) -> Obje
 
 def equal_ignoring_managed_fields(one: Object, other: Object) -> bool:
     """Whether two objects are equal apart from managedFields, whose timestamps differ between retries."""
-    return one.keys() == other.keys() and all(
-        (_without_managed_fields(one[name]) == _without_managed_fields(other[name]))
-        if name == "metadata"
-        else one[name] == other[name]
-        for name in one
-    )
+    return _without_managed_fields(one) == _without_managed_fields(other)
 
 
 def with_managed_fields_of(obj: Object, other: Object) -> Object:
-    """The object with the managedFields of another."""
+    """Returns a copy of `obj` with the managedFields of `other`."""
     managed_fields = other["metadata"].get("managedFields")
     if managed_fields is None or obj["metadata"].get("managedFields") == managed_fields:
         return {**obj, "metadata": dict(obj["metadata"])}
     return {**obj, "metadata": {**obj["metadata"], "managedFields": managed_fields}}
 
 
-def _without_managed_fields(metadata: Object) -> Object:
-    return {name: value for name, value in metadata.items() if name != "managedFields"}
+def _without_managed_fields(obj: Object) -> Object:
+    metadata = {name: value for name, value in obj["metadata"].items() if name != "managedFields"}
+    return {**obj, "metadata": metadata}

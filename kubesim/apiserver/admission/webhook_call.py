@@ -100,8 +100,8 @@ async def _send(
     no_such_host = f"dial tcp: lookup {urlsplit(url).hostname}: no such host"
     if not sim.loop.reaches_outside:
         raise CallError(no_such_host)
-    if refusal := sim.network.host_call_refusal(hook):
-        raise CallError(f"{no_such_host} (kubesim blocks this call to the network of your machine: {refusal})")
+    if reason := sim.network.host_call_refusal(hook):
+        raise CallError(f"{no_such_host} (kubesim blocks this call to the network of your machine: {reason})")
     from kubesim.apiserver.admission.webhook_https import post  # Virtual runs need not import TLS.
 
     return _decode_json(
@@ -151,7 +151,7 @@ def _decode_json(body: bytes) -> Any:
     try:
         return orjson.loads(body)
     except orjson.JSONDecodeError:
-        message = "couldn't get version/kind; json parse error: invalid character in the answer"
+        message = "couldn't get version/kind; json parse error: invalid character in the response"
         raise CallError(message, is_transport=False) from None
 
 

@@ -133,9 +133,15 @@ class ServiceAccountTokens:
             private["warnafter"] = expiry
             expiry = now + YEAR_SECONDS
         return {
-            "aud": spec["audiences"], "exp": expiry, "iat": now, "iss": ISSUER, "jti": self._sim.chance.uid(),
-            PRIVATE: private, "nbf": now, "sub": service_account_user(account.namespace, account.name).name,
-        }  # fmt: skip
+            "aud": spec["audiences"],
+            "exp": expiry,
+            "iat": now,
+            "iss": ISSUER,
+            "jti": self._sim.chance.uid(),
+            PRIVATE: private,
+            "nbf": now,
+            "sub": service_account_user(account.namespace, account.name).name,
+        }
 
     # -- validation -----------------------------------------------------------------------------------
 

@@ -64,9 +64,8 @@ WARN_DEPRECATED = {
 CAUSES_MAX = 16
 
 SendRequest = Callable[[Request], Awaitable[Response]]
-Intercept = Callable[
-    ["web.BaseRequest", SendRequest], SendRequest
-]  # Wraps the call to the server for one HTTP request.
+# Wraps the call to the server for one HTTP request.
+Intercept = Callable[["web.BaseRequest", SendRequest], SendRequest]
 
 
 class HttpResponse(NamedTuple):
@@ -146,8 +145,8 @@ class ResourceHandler:
 
     async def _handle_unstored(self, request: Request) -> Response:
         """Handles a review or a ComponentStatus, which are never stored."""
-        answer = handle_review if is_review(request.resource) else handle_component_status
-        return answer(self._server, request)
+        handler = handle_review if is_review(request.resource) else handle_component_status
+        return handler(self._server, request)
 
     def deprecations(self, request: Request) -> tuple[str, ...]:
         """Returns the deprecation warnings for a request's kind and version, including those of CRDs."""
@@ -205,9 +204,13 @@ class ResourceHandler:
 
 
 def call_for(
-    method: str, target: RequestInfo, query: dict[str, list[str]], headers: Mapping[str, str], content_type: str,
+    method: str,
+    target: RequestInfo,
+    query: dict[str, list[str]],
+    headers: Mapping[str, str],
+    content_type: str,
     credential: Credential,
-) -> ResourceCall:  # fmt: skip
+) -> ResourceCall:
     """Builds a call from the method, URL and headers of a request."""
     form = negotiate_format(headers.get("Accept", ""), target)
     verb = verb_of(method, target, {name: values[0] for name, values in query.items()})
@@ -217,9 +220,18 @@ def call_for(
         options = msgspec.structs.replace(options, field_selector=f"{FIELD_NAME}={name}")
         name = ""
     request = Request(
-        verb, target.resource, target.namespace, name, target.subresource, None,
-        content_type if verb == "patch" else "", options, credential, user_agent_of(headers), causes_of(headers),
-    )  # fmt: skip
+        verb,
+        target.resource,
+        target.namespace,
+        name,
+        target.subresource,
+        None,
+        content_type if verb == "patch" else "",
+        options,
+        credential,
+        user_agent_of(headers),
+        causes_of(headers),
+    )
     return ResourceCall(request, form, (query.get("includeObject") or ["Metadata"])[0] or "Metadata")
 
 
@@ -314,21 +326,21 @@ def yaml_list(resource: Resource, response: Response) -> Iterator[bytes]:
     yield after
 
 
-def reformat_response(answer: HttpResponse, headers: Mapping[str, str], pretty: str) -> HttpResponse:
+def reformat_response(response: HttpResponse, headers: Mapping[str, str], pretty: str) -> HttpResponse:
     """Encodes an error in the accepted media type, and indents JSON for `?pretty=true`, curl, wget and browsers."""
-    if answer.content_type != JSON_TYPE or not answer.body.startswith((b'{"kind"', b'{"apiVersion"')):
-        return answer
-    if answer.code >= 400:
+    if response.content_type != JSON_TYPE or not response.body.startswith((b'{"kind"', b'{"apiVersion"')):
+        return response
+    if response.code >= 400:
         accept = headers.get("Accept", "")
         if wants_protobuf(accept):
-            return answer._replace(body=to_protobuf(orjson.loads(answer.body)), content_type=PROTOBUF_TYPE)
+            return response._replace(body=to_protobuf(orjson.loads(response.body)), content_type=PROTOBUF_TYPE)
         if accept.startswith(YAML_TYPE):
-            return answer._replace(body=to_yaml(answer.body), content_type=YAML_TYPE)
+            return response._replace(body=to_yaml(response.body), content_type=YAML_TYPE)
     is_interactive = headers.get("User-Agent", "").startswith(("curl", "Wget", "Mozilla/5.0"))
     if not (pretty.lower() in ("1", "t", "true") if pretty else is_interactive):
-        return answer
-    chunks = encoding.indent(answer.body, answer.more)
-    return answer._replace(body=next(chunks), more=chunks)
+        return response
+    chunks = encoding.indent(response.body, response.more)
+    return response._replace(body=next(chunks), more=chunks)
 
 
 def to_yaml(body: bytes) -> bytes:

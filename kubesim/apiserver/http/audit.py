@@ -43,10 +43,15 @@ class AuditLog:
         target = parse_path(request.rel_url.raw_path, self._server.catalogue.find)
         attributes = request_attributes(request, target)
         event: Object = {
-            "kind": "Event", "apiVersion": "audit.k8s.io/v1", "level": "Metadata", "auditID": audit_id,
-            "stage": "ResponseComplete", "requestURI": str(request.rel_url), "verb": attributes.verb,
+            "kind": "Event",
+            "apiVersion": "audit.k8s.io/v1",
+            "level": "Metadata",
+            "auditID": audit_id,
+            "stage": "ResponseComplete",
+            "requestURI": str(request.rel_url),
+            "verb": attributes.verb,
             "user": user_info(user),
-        }  # fmt: skip
+        }
         if impersonated is not None:
             event["impersonatedUser"] = user_info(impersonated)
         event["sourceIPs"] = [request.remote or "127.0.0.1"]
@@ -94,9 +99,13 @@ def object_reference(target: RequestInfo) -> Object:
     """Returns the objectRef of an audit event."""
     resource = target.resource
     parts = {
-        "resource": resource.plural, "namespace": target.namespace, "name": target.name, "apiGroup": resource.group,
-        "apiVersion": resource.version, "subresource": target.subresource,
-    }  # fmt: skip
+        "resource": resource.plural,
+        "namespace": target.namespace,
+        "name": target.name,
+        "apiGroup": resource.group,
+        "apiVersion": resource.version,
+        "subresource": target.subresource,
+    }
     return {name: value for name, value in parts.items() if value}
 
 

@@ -83,9 +83,16 @@ class ConnectHandler:
         query = parse_query(http)
         verb = verb_of(http.method, target, {name: values[0] for name, values in query.items()})
         request = Request(
-            verb, target.resource, target.namespace, target.name, target.subresource, None,
-            credential=credential, user_agent=user_agent_of(http.headers), causes=causes_of(http.headers),
-        )  # fmt: skip
+            verb,
+            target.resource,
+            target.namespace,
+            target.name,
+            target.subresource,
+            None,
+            credential=credential,
+            user_agent=user_agent_of(http.headers),
+            causes=causes_of(http.headers),
+        )
         if target.subresource == "log":
             return await self._log(http, with_options(request, log_options(query)), audit_id)
         if target.subresource == "proxy":

@@ -132,10 +132,10 @@ class RequestHandler:
                 InternalError("Internal error occurred: unexpected error in kubesim; see `kubesim logs`")
             )
         if self._audit is not None:
-            code, body = (
-                (response.status, b"") if isinstance(response, web.StreamResponse) else (response.code, response.body)
-            )
-            self._audit.record(request, audit_id, received, code, body)
+            if isinstance(response, web.StreamResponse):
+                self._audit.record(request, audit_id, received, response.status, b"")
+            else:
+                self._audit.record(request, audit_id, received, response.code, response.body)
         if isinstance(response, web.StreamResponse):
             return response
         return await write_response(
@@ -169,9 +169,8 @@ class RequestHandler:
         if response is None:
             if is_in_built_in_version(request.rel_url.raw_path):
                 raise NotFoundError(UNKNOWN_RESOURCE)
-            return HttpResponse(
-                NOT_FOUND_BODY, 404, TEXT
-            )  # Plain text, as upstream: clients then write their own message.
+            # Plain text, as upstream: clients then write their own message.
+            return HttpResponse(NOT_FOUND_BODY, 404, TEXT)
         return response
 
     def _is_stale(self, path: str) -> bool:

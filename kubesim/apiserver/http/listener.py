@@ -98,9 +98,12 @@ class Listener:
         try:
             accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             transport, _ = await self._loop.connect_accepted_socket(
-                self._make_protocol, accepted, ssl=self._context,
-                ssl_handshake_timeout=seconds, ssl_shutdown_timeout=seconds,
-            )  # fmt: skip
+                self._make_protocol,
+                accepted,
+                ssl=self._context,
+                ssl_handshake_timeout=seconds,
+                ssl_shutdown_timeout=seconds,
+            )
             transport.set_write_buffer_limits(WRITE_BUFFER_BYTES_MAX)
             shrink_tls_buffer(transport)
         except OSError:  # Includes ssl.SSLError.

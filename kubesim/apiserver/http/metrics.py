@@ -49,36 +49,52 @@ class Metrics:
             "apiserver_request",
             "Counter of apiserver requests broken out for each verb, dry run value, group, version, resource, scope, "
             "component, and HTTP response code.",
-            ("code", "dry_run", *REQUEST), registry=registry,
-        )  # fmt: skip
+            ("code", "dry_run", *REQUEST),
+            registry=registry,
+        )
         self._durations = Histogram(
             "apiserver_request_duration_seconds",
             "Response latency distribution in seconds for each verb, dry run value, group, version, resource, "
             "subresource, scope and component.",
-            ("dry_run", *REQUEST), buckets=SECONDS, registry=registry,
-        )  # fmt: skip
+            ("dry_run", *REQUEST),
+            buckets=SECONDS,
+            registry=registry,
+        )
         self._sli_durations = Histogram(
             "apiserver_request_sli_duration_seconds",
             "Response latency distribution (not counting webhook duration and priority & fairness queue wait times) in "
             "seconds for each verb, group, version, resource, subresource, scope and component.",
-            REQUEST, buckets=SECONDS[2:], registry=registry,
-        )  # fmt: skip
-        in_flight = Gauge("apiserver_current_inflight_requests", "Requests that are being answered, per kind.",
-                          ("request_kind",), registry=registry)  # fmt: skip
+            REQUEST,
+            buckets=SECONDS[2:],
+            registry=registry,
+        )
+        in_flight = Gauge(
+            "apiserver_current_inflight_requests",
+            "Requests that are being answered, per kind.",
+            ("request_kind",),
+            registry=registry,
+        )
         self._reading = in_flight.labels("readOnly")
         self._mutating = in_flight.labels("mutating")
         self._long_running = Gauge(
             "apiserver_longrunning_requests",
             "Gauge of all active long-running apiserver requests broken out by verb, group, version, resource, scope "
             "and component. Not all requests are tracked this way.",
-            REQUEST, registry=registry,
-        )  # fmt: skip
+            REQUEST,
+            registry=registry,
+        )
         self._objects = Gauge(
-            "apiserver_storage_objects", "Number of stored objects at the time of last check split by kind.",
-            ("resource",), registry=registry,
-        )  # fmt: skip
-        build = Gauge("kubernetes_build_info", "A metric with a constant '1' value labeled by version.",
-                      ("git_version", "major", "minor"), registry=registry)  # fmt: skip
+            "apiserver_storage_objects",
+            "Number of stored objects at the time of last check split by kind.",
+            ("resource",),
+            registry=registry,
+        )
+        build = Gauge(
+            "kubernetes_build_info",
+            "A metric with a constant '1' value labeled by version.",
+            ("git_version", "major", "minor"),
+            registry=registry,
+        )
         build.labels(KUBERNETES_VERSION, "1", str(KUBERNETES_MINOR)).set(1)
         ProcessCollector(registry=registry)
         for collector in collectors:
@@ -107,8 +123,8 @@ class Metrics:
         labels = labels_of(request)
         series = self._series.get((dry_run, *labels))
         if series is None:
-            made = self._durations.labels(dry_run, *labels), self._sli_durations.labels(*labels)
-            series = self._series[dry_run, *labels] = Series(*made, {})
+            histograms = self._durations.labels(dry_run, *labels), self._sli_durations.labels(*labels)
+            series = self._series[dry_run, *labels] = Series(*histograms, {})
         counter = series.codes.get(code)
         if counter is None:
             counter = series.codes[code] = self._requests.labels(str(code), dry_run, *labels)

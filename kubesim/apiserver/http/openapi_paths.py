@@ -124,17 +124,30 @@ class Paths:
         if subresource in STREAMS:
             text: Object = {"type": "string"}
             verbs = [verb for verb in ("get", "create", "update", "patch", "delete") if verb in part.verbs]
-            return {METHODS[verb]: self._operation("connect", gvk, text, text, name=subresource, method=METHODS[verb])
-                    for verb in verbs}  # fmt: skip
+            return {
+                METHODS[verb]: self._operation("connect", gvk, text, text, name=subresource, method=METHODS[verb])
+                for verb in verbs
+            }
         body = {"type": "string"} if subresource == "log" else self._reference(f"{group}/{version}".strip("/"), kind)
         return {METHODS[verb]: self._operation(verb, gvk, body, body, name=subresource) for verb in part.verbs}
 
     def _operation(
-        self, verb: str, gvk: Object, body: Object, response: Object, *, name: str = "", everywhere: bool = False,
+        self,
+        verb: str,
+        gvk: Object,
+        body: Object,
+        response: Object,
+        *,
+        name: str = "",
+        everywhere: bool = False,
         method: str = "",
-    ) -> Object:  # fmt: skip
-        codes = {"create": ("200", "201", "202"), "update": ("200", "201"), "patch": ("200", "201"),
-                 "delete": ("200", "202")}.get(verb, ("200",))  # fmt: skip
+    ) -> Object:
+        codes = {
+            "create": ("200", "201", "202"),
+            "update": ("200", "201"),
+            "patch": ("200", "201"),
+            "delete": ("200", "202"),
+        }.get(verb, ("200",))
         content = {"application/json": {"schema": response}}
         operation: Object = {
             "tags": [f"{tag(self._resource)}_{self._resource.version}"],

@@ -53,10 +53,10 @@ def from_stored(resource: Resource, stored: Stored) -> Stored:
         return stored if same else Stored(stored.revision, {**obj, "apiVersion": resource.api_version})
     if resource.kind == "Event":
         back: dict[str, str] = {core: name for name, core in EVENT_FIELDS.items()}
-        made = {back.get(name, name): value for name, value in obj.items()}
+        converted = {back.get(name, name): value for name, value in obj.items()}
     else:
-        made = _autoscaler_to_v1(obj)
-    return Stored(stored.revision, _with_type(resource, made))
+        converted = _autoscaler_to_v1(obj)
+    return Stored(stored.revision, _with_type(resource, converted))
 
 
 def selector_to_stored(resource: Resource, field_selector: str) -> str:

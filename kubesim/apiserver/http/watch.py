@@ -184,8 +184,12 @@ class WatchEncoder:
         rows: list[Stored] = [] if event.type == BOOKMARK else [event.stored]
         metadata: Object = {"resourceVersion": str(event.stored.revision)}
         obj = table(
-            self._printer, rows, self._clock.unix_ns(), metadata=metadata, include=self._call.include,
+            self._printer,
+            rows,
+            self._clock.unix_ns(),
+            metadata=metadata,
+            include=self._call.include,
             headers=self._headers,
-        )  # fmt: skip
+        )
         self._headers = False
         return encoding.encode({"type": event.type, "object": obj})

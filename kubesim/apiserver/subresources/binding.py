@@ -37,7 +37,7 @@ async def bind(registry: Registry, context: RequestContext) -> Response:
     def compute(current: Stored) -> Object:
         return assign_pod(registry, context, current, target["name"], metadata)
 
-    await guaranteed_update(registry, context, compute, lambda _registry, _context, made, _old: made)
+    await guaranteed_update(registry, context, compute, lambda _registry, _context, updated, _old: updated)
     return Response(
         201, status={"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
     )

@@ -164,7 +164,7 @@ async def _add_disruption_condition(registry: Registry, context: RequestContext)
         registry,
         context,
         lambda current: with_disruption_target(current.object, context.sim.clock.timestamp()),
-        lambda _registry, _context, made, _old: made,
+        lambda _registry, _context, updated, _old: updated,
     )
     return response.stored
 

@@ -86,10 +86,15 @@ def error_session(message: str) -> Session:
     """A session that only reports an error."""
     client_end, server_end = session_pair()
     status: dict[str, Any] = {
-        "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",
-        "message": f"Internal error occurred: {message}", "reason": "InternalError",
-        "details": {"causes": [{"message": message}]}, "code": 500,
-    }  # fmt: skip
+        "kind": "Status",
+        "apiVersion": "v1",
+        "metadata": {},
+        "status": "Failure",
+        "message": f"Internal error occurred: {message}",
+        "reason": "InternalError",
+        "details": {"causes": [{"message": message}]},
+        "code": 500,
+    }
     server_end.send(ERROR, orjson.dumps(status))
     server_end.finish()
     return client_end
