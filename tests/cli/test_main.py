@@ -92,6 +92,7 @@ def test_the_library_as_a_list_and_as_json(call: Any) -> None:
     assert rows[0] == {
         "name": "node-failure",
         "title": "Node failure: Pods are evicted and replaced",
+        "tags": ["Node", "NotReady", "heartbeat", "taint", "toleration", "eviction"],
         "replayable": True,
         "id": "lesson/node-failure",
         "kind": "lesson",
