@@ -3,10 +3,11 @@ kind: Exercise
 metadata:
   name: compose
 spec:
-  title: "Several containers: docker-compose.yml"
+  title: From Docker Compose to Kubernetes
+  tags: [Docker Compose, Deployment, Service, PVC, Secret]
   guided: true
   question: |
-    Most applications are several containers. This file describes a frontend and a database:
+    Most applications consist of several containers. This Compose file describes a frontend and a database:
 
     ```sh
     mkdir -p first-class
@@ -24,8 +25,8 @@ spec:
     END
     ```
 
-    Docker Compose runs that on one machine. Kubernetes runs the same containers on many machines, from other files,
-    which are called manifests. Look at them, then run them:
+    Docker Compose runs these containers on one machine. Kubernetes runs them across many nodes, and describes them in
+    YAML files called manifests. Look at the equivalent manifests, then apply them:
 
     ```sh
     kubesim compose convert first-class/docker-compose.yml
@@ -33,8 +34,8 @@ spec:
     kubectl get deployments,pods,services,pvc
     ```
 
-    Each service became a Deployment, which keeps its Pods running, and a Service, which gives them a name. The volume
-    became a PersistentVolumeClaim (PVC): a request for a disk. The password is in a Secret:
+    Each Compose service became a Deployment, which keeps its Pods running, and a Service, which gives them a stable DNS
+    name. The volume became a PersistentVolumeClaim (PVC), which is a request for storage. The password is in a Secret:
 
     ```sh
     kubectl get secret db -o yaml
@@ -48,10 +49,13 @@ spec:
     - now: {get: deployment/db, where: {status.availableReplicas: 1}}
       say: The database is available
   hints:
-    - Paste the first block as a whole, down to the line END.
-  because: Compose says what to start. Manifests say what should be so, and the cluster keeps it so.
+    - Paste the whole first block at once, including the line END.
+  because: A manifest declares the desired state. Kubernetes continuously works to make the actual state match it.
   ask:
     question: Who can read the password in that Secret?
     choices:
-      - {text: Only the database, say: You have just read it.}
-      - {text: Everybody who may read the Secret, right: true, say: "base64 is an encoding, not an encryption."}
+      - text: Only the database
+        say: You just read it yourself.
+      - text: Anyone with permission to read the Secret
+        right: true
+        say: base64 is an encoding, not encryption.

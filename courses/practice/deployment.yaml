@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: deployment
 spec:
-  title: A Deployment, a new version, and the way back
+  title: Deployments, rollouts and rollbacks
+  tags: [Deployment, ReplicaSet, rollout, rollback]
   guided: true
   question: |
-    A Deployment says how many Pods there should be, and from which image. For each version it has a ReplicaSet, which
-    keeps the number of that version's Pods.
+    A Deployment declares a desired state: how many Pods should run, and with which image. It creates a ReplicaSet for
+    each revision, and the ReplicaSet maintains the number of Pods. Changing the image starts a rollout:
 
     ```sh
     kubectl create deployment web --image=nginx:1.27 --replicas=3
@@ -17,7 +18,7 @@ spec:
     kubectl get replicasets
     ```
 
-    The old ReplicaSet is still there, with no Pods. That is the way back:
+    The old ReplicaSet still exists, scaled to zero. That lets you roll back:
 
     ```sh
     kubectl rollout undo deployment/web
@@ -39,13 +40,17 @@ spec:
           metadata.annotations[deployment.kubernetes.io/revision]: {atLeast: 3}
           status.updatedReplicas: 3
           status.availableReplicas: 3
-      say: All three are back at 1.27
+      say: All three Pods are rolled back to 1.27
   hints:
-    - "`kubectl rollout history deployment/web` shows which versions there were."
-  because: A rollout scales one ReplicaSet up and another one down, a Pod at a time. An undo does the same.
+    - "`kubectl rollout history deployment/web` lists the Deployment's revisions."
+  because: A rolling update gradually scales the new ReplicaSet up and the old one down. A rollback works the same way.
   ask:
-    question: What if the Pods of a new version never become ready?
+    question: What happens if the Pods of a new revision never become ready?
     choices:
-      - {text: The application is down, say: Old Pods go only when new ones are ready.}
-      - {text: The Deployment goes back by itself, say: It only reports that it makes no progress.}
-      - {text: "The old Pods stay, and the rollout waits", right: true, say: Going back is your decision.}
+      - text: The application goes down
+        say: Old Pods are removed only when new ones are ready.
+      - text: The Deployment rolls back automatically
+        say: It only reports that the rollout is not progressing.
+      - text: The old Pods keep running, and the rollout waits
+        right: true
+        say: You decide whether to roll back.

@@ -3,10 +3,11 @@ kind: Exercise
 metadata:
   name: failure
 spec:
-  title: A machine fails
+  title: Node failure and Pod eviction
+  tags: [Node, NotReady, taint, eviction, heartbeats]
   guided: true
   question: |
-    Switch a machine off. What follows takes minutes, so move the cluster's clock by hand:
+    Power off a node. Kubernetes takes several minutes to react, so advance the cluster's clock manually:
 
     ```sh
     kubectl get pods -o wide
@@ -18,7 +19,8 @@ spec:
     kubesim why web
     ```
 
-    The silent node got a taint, a mark that keeps Pods away. Let time pass again, and switch the machine on:
+    The node stopped sending heartbeats, so the node controller added a taint, which keeps Pods off the node. Its Pods
+    were evicted and replaced on other nodes. Resume the clock, and power the node on again:
 
     ```sh
     kubesim resume
@@ -31,18 +33,22 @@ spec:
         get: pods
         where:
           status.conditions[DisruptionTarget].reason: DeletionByTaintManager
-      say: The Pods of a silent node were given up
+      say: The Pods on the failed node were evicted
     - now:
         get: nodes
         where:
           status.conditions[Ready].status: "True"
         count: 3
-      say: In the end all three nodes are Ready
+      say: All three nodes are Ready at the end
   hints:
-    - Pods are given up about 350 seconds after the failure. `kubesim step 400` lets that time pass at once.
-  because: A silent node counts as lost after 50 seconds, and its Pods wait another 300 for its return.
+    - Pods are evicted about 350 seconds after the failure. `kubesim step 400` advances the clock past that point.
+  because: After 50 seconds without a heartbeat, a node is marked `Ready=Unknown` and tainted. By default, its Pods
+    tolerate the taint for another 300 seconds before they are evicted.
   ask:
     question: node-2 is back. Do Pods move back to it?
     choices:
-      - {text: "Yes, so that all nodes have the same load", say: The scheduler looks at a Pod only until it has a node.}
-      - {text: "No, only new Pods may go there", right: true, say: A Pod never moves.}
+      - text: Yes, to balance the load across the nodes
+        say: The scheduler only considers Pods that have no node yet.
+      - text: No, only new Pods can be scheduled there
+        right: true
+        say: A Pod never moves to another node.

@@ -3,12 +3,14 @@ kind: Exercise
 metadata:
   name: image
 spec:
-  title: An image, and where it comes from
+  title: Container images and registries
+  tags: [image, registry, Pod, ImagePullBackOff]
   guided: true
   question: |
-    An image is a program with all files that it needs. `docker build` makes one, `docker push` puts it into a
-    registry, and every machine that is to run it pulls it from there. A running image is a container. Kubernetes calls
-    the machines nodes, and puts containers on them in Pods. Run the web server nginx:
+    A container image packages an application with all the files that it needs. `docker build` creates an image,
+    `docker push` uploads it to a registry, and every machine that runs it pulls it from there. A container is a running
+    instance of an image. Kubernetes calls the machines nodes, and runs containers on them in Pods. Run the web server
+    nginx:
 
     ```sh
     kubectl run hello --image=nginx:1.27
@@ -16,7 +18,8 @@ spec:
     kubectl describe pod hello
     ```
 
-    The events at the end say: Pulling, Pulled, Created, Started. Now try a name with a typo, and one of your own:
+    The Events at the end show each step: Pulling, Pulled, Created, Started. Now try an image name with a typo, and a
+    custom image:
 
     ```sh
     kubectl run typo --image=ngnix
@@ -25,23 +28,28 @@ spec:
     kubectl get pods
     ```
 
-    `mine` runs although it is in no registry: kubesim acts as if you had built `my-app:1.0` and loaded it onto the
-    nodes, as `minikube image load` does. Its event says "already present on machine". With
-    `--image-pull-policy=Always` the node asks the registry, and fails.
+    `mine` runs although its image is not in any registry. kubesim behaves as if you had built `my-app:1.0` and loaded
+    it onto the nodes, as `minikube image load` does. Its event says "already present on machine". With
+    `--image-pull-policy=Always`, the node contacts the registry, and the pull fails.
   expect:
     - eventually: {get: pod/hello, where: {status.phase: Running}}
-      say: The Pod hello runs
+      say: The Pod hello is running
     - eventually:
         get: pod/typo
         where:
           status.containerStatuses[0].state.waiting.reason: {oneOf: [ErrImagePull, ImagePullBackOff]}
-      say: The Pod typo waits for an image that is not there
+      say: The Pod typo cannot pull its image
   hints:
-    - Type the commands one after the other. `kubectl get pods` shows how far each Pod is.
-  because: A Pod is a wish that is stored first. Whether its image exists is found out later, by the node.
+    - Run the commands in order. `kubectl get pods` shows the status of each Pod.
+  because: The API server stores the Pod first, without checking its image. The kubelet, the agent on the node, pulls
+    the image later.
   ask:
-    question: What becomes of the Pod typo if you wait?
+    question: What happens to the Pod typo if you wait?
     choices:
-      - {text: It is deleted after three tries, say: Nothing deletes it.}
-      - {text: "Its node tries again and again, with longer pauses", right: true, say: That is ImagePullBackOff.}
-      - {text: It moves to another node, say: A Pod stays on its node for life.}
+      - text: It is deleted after three attempts
+        say: A failed pull does not delete the Pod.
+      - text: The kubelet keeps retrying, with longer delays
+        right: true
+        say: That is ImagePullBackOff.
+      - text: It moves to another node
+        say: A Pod stays on the same node for its whole lifetime.

@@ -3,11 +3,13 @@ kind: Exercise
 metadata:
   name: on-a-node
 spec:
-  title: Below the API
+  title: Troubleshooting on a node
+  tags: [kubelet, crictl, static Pod, systemctl, journalctl]
   guided: true
   question: |
-    When kubectl cannot say what is wrong, go to the machine. The kubelet is a service of systemd, `crictl` asks the
-    container runtime, and the control plane is four files that the kubelet runs as static Pods:
+    When kubectl cannot show what is wrong, log in to the node. The kubelet runs as a systemd service, and `crictl`
+    queries the container runtime. The control plane runs as four static Pods, which the kubelet starts from manifest
+    files:
 
     ```sh
     kubesim ssh node-1 systemctl status kubelet
@@ -15,14 +17,14 @@ spec:
     kubesim ssh node-1 ls /etc/kubernetes/manifests
     ```
 
-    Take one of them away, and look:
+    Move the scheduler's manifest out of the directory, and list the Pods:
 
     ```sh
     kubesim ssh node-1 mv /etc/kubernetes/manifests/kube-scheduler.yaml /root/
     kubectl get pods -n kube-system
     ```
 
-    Then put it back:
+    Then move it back:
 
     ```sh
     kubesim ssh node-1 mv /root/kube-scheduler.yaml /etc/kubernetes/manifests/
@@ -37,12 +39,15 @@ spec:
           metadata.creationTimestamp:
             newerThan: {get: pod/etcd-node-1, field: metadata.creationTimestamp}
           status.phase: Running
-      say: The scheduler was away, and runs again
+      say: The scheduler was stopped and is running again
   hints:
-    - "`kubesim ssh node-1` without a command opens a shell there; `exit` leaves it."
-  because: The kubelet needs no apiserver for static Pods. That is how a control plane can start at all.
+    - "`kubesim ssh node-1` without a command opens a shell on the node. Leave it with `exit`."
+  because: The kubelet runs static Pods without the API server. That is how kubeadm bootstraps the control plane.
   ask:
     question: What does `kubectl delete pod` do to a static Pod?
     choices:
-      - {text: It restarts its containers, say: They run on.}
-      - {text: It deletes only its mirror in the API, right: true, say: The kubelet makes that again at once.}
+      - text: It restarts the Pod's containers
+        say: The containers keep running.
+      - text: It deletes only the mirror Pod in the API
+        right: true
+        say: The kubelet recreates the mirror Pod immediately.

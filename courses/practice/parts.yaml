@@ -3,12 +3,14 @@ kind: Exercise
 metadata:
   name: parts
 spec:
-  title: The parts of a cluster, one by one
+  title: Cluster components
+  tags: [control plane, kube-apiserver, etcd, kube-scheduler, kubelet, leader election]
   guided: true
   question: |
-    kubectl talks to the apiserver, which keeps all objects in etcd. The controller manager makes Pods for
-    Deployments, and the scheduler chooses a node for each. These four are the control plane. On every node a kubelet
-    has the container runtime start the containers, and kube-proxy writes the rules for Services.
+    kubectl sends requests to the API server, which stores all objects in etcd. The controller manager runs the control
+    loops that reconcile the actual state with the desired state, for example by creating Pods. The scheduler assigns
+    each Pod to a node. These four components form the control plane. On every node, the kubelet starts containers
+    through the container runtime, and kube-proxy maintains the forwarding rules for Services.
 
     ```sh
     kubectl get nodes
@@ -17,8 +19,8 @@ spec:
     kubesim etcd get /registry/pods/ --prefix --keys-only
     ```
 
-    The control plane shows as Pods of node-1, as on a cluster made by kubeadm. In kubesim it runs on a machine of its
-    own, and kube-proxy is no Pod. Stop a part, and see what still works:
+    The control plane appears as Pods on node-1, as in a kubeadm cluster. In kubesim it actually runs on a separate
+    machine, and kube-proxy does not run as a Pod. Stop one component, and see what still works:
 
     ```sh
     kubesim component stop scheduler
@@ -26,8 +28,8 @@ spec:
     kubectl get pods
     ```
 
-    Start it again. The new Pods stay Pending for up to 15 seconds more: only one scheduler may work at a time, so the
-    new one waits until the Lease of the old one has run out.
+    Start the scheduler again. The new Pods stay Pending for up to 15 more seconds because of leader election: only one
+    scheduler may be active, so the new process waits until the Lease of the old one expires.
 
     ```sh
     kubesim component start scheduler
@@ -38,14 +40,18 @@ spec:
     - kubectl: create deployment web --image=nginx:1.27 --replicas=3
   expect:
     - eventually: {get: pod/kube-scheduler-node-1, namespace: kube-system, count: 0}
-      say: The scheduler was away
+      say: The scheduler was stopped
     - now: {get: deployment/web, where: {status.availableReplicas: 5}}
       say: Five Pods of web are available
   hints:
-    - If Pods stay Pending, `kubesim why web` says what they wait for.
-  because: Each part does one thing, and learns its work from the apiserver. What is left undone waits there.
+    - If Pods stay Pending, `kubesim why web` explains what they are waiting for.
+  because: Each component has one job and watches the API server for work. The state is stored in etcd, so a restarted
+    component continues with whatever is left to do.
   ask:
-    question: The apiserver stops. What do the visitors of your web site notice?
+    question: The API server stops. What do the visitors of your website notice?
     choices:
-      - {text: Nothing, right: true, say: Containers and rules stay as they are. Only changes need the control plane.}
-      - {text: Their connections are refused, say: That happens to kubectl. Their requests never pass the apiserver.}
+      - text: Nothing
+        right: true
+        say: Containers and forwarding rules keep working. Only changes need the control plane.
+      - text: Their connections are refused
+        say: That happens to kubectl. Application traffic does not pass through the API server.

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: pod
 spec:
-  title: A Pod is not replaced, unless it has an owner
+  title: Pods and their controllers
+  tags: [Pod, Deployment, ReplicaSet, controller]
   guided: true
   question: |
-    A Pod is what a node runs: one or more containers with a common address. You made `hello` yourself; the Pod of the
-    frontend was made by a Deployment. Look into one, then delete both:
+    A Pod is the smallest unit that Kubernetes runs: one or more containers that share an IP address. You created the
+    Pod `hello` directly, while the frontend's Pod is managed by a Deployment. Inspect `hello`, then delete both Pods:
 
     ```sh
     kubectl get pods -o wide
@@ -21,7 +22,7 @@ spec:
     - kubectl: [run hello --image=nginx:1.27, create deployment frontend --image=nginx:1.27]
   expect:
     - eventually: {get: pod/hello, count: 0}
-      say: hello is gone
+      say: The Pod hello is deleted
     - eventually:
         get: pods
         selector: app=frontend
@@ -30,11 +31,16 @@ spec:
           status.phase: Running
       say: The frontend has a new Pod
   hints:
-    - "`kubectl delete pod NAME`, with each of the names that `kubectl get pods` shows."
-  because: No controller owns hello. The frontend's controller counts its Pods, misses one, and makes another.
+    - Run `kubectl delete pod NAME` for each Pod that `kubectl get pods` lists.
+  because: "No controller owns hello, so nothing replaces it. The frontend's controller runs a control loop: it compares
+    the actual state (no Pod) with the desired state (one Pod), and reconciles them by creating a Pod."
   ask:
-    question: What does the frontend's new Pod have of the old one?
+    question: What does the frontend's new Pod have in common with the old one?
     choices:
-      - {text: Its name and its address, say: Both are new.}
-      - {text: The files that it wrote, say: They went with its container.}
-      - {text: Only the template that both were made from, right: true, say: What must last belongs on a volume.}
+      - text: Its name and its IP address
+        say: Both are new.
+      - text: The files that the old Pod wrote
+        say: They were deleted with its container.
+      - text: Only the Pod template
+        right: true
+        say: Data that must outlive a Pod belongs on a persistent volume.

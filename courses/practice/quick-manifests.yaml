@@ -3,11 +3,13 @@ kind: Exercise
 metadata:
   name: quick-manifests
 spec:
-  title: Manifests without typing them
+  title: Generate manifests with kubectl
+  tags: [kubectl, dry-run, kubectl explain, manifest]
   guided: true
   question: |
-    In the exam there are some minutes for each task, so let kubectl write. `--dry-run=client -o yaml` prints what a
-    command would send, and `kubectl explain` says which fields there are:
+    In the exam you have only a few minutes for each task, so let kubectl generate your manifests.
+    `--dry-run=client -o yaml` prints the object that a command would create, and `kubectl explain` documents its
+    fields:
 
     ```sh
     kubectl create namespace exam
@@ -16,7 +18,7 @@ spec:
     kubectl apply -f exam-api.yaml
     ```
 
-    Many changes have a command of their own. Always look at the result:
+    Many common changes have a dedicated command. Always verify the result:
 
     ```sh
     kubectl create configmap api -n exam --from-literal=COLOUR=blue
@@ -34,12 +36,15 @@ spec:
           spec.containers[0].env[COLOUR]: {exists: true}
           spec.containers[0].resources.limits.memory: 128Mi
           status.phase: Running
-      say: The API runs in exam, with its variable and its limit
+      say: The Deployment api runs in exam, with its environment variable and memory limit
   hints:
-    - Without `-n exam` a command goes to the namespace default.
-  because: Commands and manifests lead to the same objects, and only the objects are judged.
+    - Without `-n exam`, kubectl uses the namespace default.
+  because: Imperative commands and declarative manifests create the same objects, and the exam grades only the result.
   ask:
-    question: Does exam-api.yaml have the limit now?
+    question: Does exam-api.yaml contain the memory limit now?
     choices:
-      - {text: "Yes", say: "`kubectl set` changed the object in the cluster."}
-      - {text: "No", right: true, say: A file knows nothing of later changes.}
+      - text: "Yes"
+        say: "`kubectl set` changed only the object in the cluster."
+      - text: "No"
+        right: true
+        say: Changes to the live object are not written back to the file.

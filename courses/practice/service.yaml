@@ -3,11 +3,13 @@ kind: Exercise
 metadata:
   name: service
 spec:
-  title: A Service is a name that stays
+  title: A Service gives Pods a stable name
+  tags: [Service, selector, EndpointSlice, kube-proxy, DNS]
   guided: true
   question: |
-    Pods come and go, and their addresses with them. A Service has a name that stays. Its selector says which labels
-    its Pods have, and an EndpointSlice lists the addresses of those that are ready.
+    A Pod's IP address changes whenever the Pod is replaced. A Service provides a stable DNS name and IP address for a
+    set of Pods. Its selector matches Pods by their labels, and an EndpointSlice lists their addresses and whether they
+    are ready.
 
     ```sh
     kubectl expose deployment web --port=80
@@ -16,7 +18,7 @@ spec:
     kubectl get endpointslices
     ```
 
-    Ask it from another Pod:
+    Send a request to the Service from another Pod:
 
     ```sh
     kubectl run visitor --image=busybox:1.36 -- sleep infinity
@@ -28,15 +30,20 @@ spec:
   checkDurability: true
   expect:
     - now: {get: service/web}
-      say: There is a Service web
+      say: The Service web exists
     - request: {from: visitor, to: web}
-      say: The visitor gets an answer from http://web
+      say: The Pod visitor gets a response from http://web
   hints:
-    - "`kubectl expose` takes the selector from the Deployment."
-  because: On every node, kube-proxy turns the EndpointSlices into rules that send each connection to one of the Pods.
+    - "`kubectl expose` copies the selector from the Deployment."
+  because: On every node, kube-proxy turns the EndpointSlices into forwarding rules that send each connection to a ready
+    Pod.
   ask:
-    question: Who answers a request to http://web?
+    question: What responds to a request to http://web?
     choices:
-      - {text: The Deployment, say: It is only a description.}
-      - {text: Always the oldest Pod, say: Every connection is given to one by chance.}
-      - {text: Any ready Pod with the labels of the selector, right: true, say: It does not matter who made it.}
+      - text: The Deployment
+        say: A Deployment is only an API object and handles no traffic.
+      - text: Always the oldest Pod
+        say: Each connection goes to a randomly chosen Pod.
+      - text: Any ready Pod that matches the selector
+        right: true
+        say: It does not matter which controller owns the Pod.

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: pending-for-lack-of-memory
 spec:
-  title: One of three Pods never starts
+  title: One of three Pods stays Pending
+  tags: [Pending, requests, memory, scheduler, FailedScheduling]
   question: |
-    "We moved the report service to the small cluster this morning. Two of its three Pods came up at once, the third has
-    been Pending ever since. It uses 300 MB on a bad day. Can you get all three running? We cannot buy machines. At
-    least two Pods must stay available while you work."
+    "We moved the report service to the small cluster this morning. Two of its three Pods started, but the third is
+    still Pending. Each Pod uses up to 300 MB of memory and must keep that much reserved. Can you get all three running
+    without adding nodes? At least two Pods must stay available while you work."
   cluster:
     nodes:
       - {name: node-1, memory: 4Gi}
@@ -29,7 +30,7 @@ spec:
         get: deployment/report
         where:
           status.availableReplicas: {atLeast: 2}
-      say: At least two of them were available all the while
+      say: At least two Pods stayed available throughout
     - now:
         get: pods
         selector: app=report
@@ -38,19 +39,22 @@ spec:
           spec.resources.requests.memory: {not: {atLeast: 300M}}
           metadata.deletionTimestamp: {exists: false}
         count: 0
-      say: Every Pod still reserves the memory of a bad day
+      say: Every Pod still requests enough memory for its peak usage
     - now: {get: nodes, count: {max: 2}}
-      say: No machine was bought
+      say: No node was added
   hints:
-    - A Pod that is Pending has no node yet. `kubectl describe pod` ends with what the scheduler says about it.
-    - Compare what the Pod asks for with what `kubectl describe node` lists under "Allocated resources".
-    - A request is a reservation, whatever the program really uses. 2500Mi fits only once on a node of 4 GiB.
+    - A Pending Pod usually has no node yet. The Events at the end of `kubectl describe pod` show the scheduler's
+      reason.
+    - Compare the Pod's resource requests with "Allocated resources" in `kubectl describe node`.
+    - A request reserves memory, however little the container uses. A node with 4 GiB has room for only one request of
+      2500Mi.
     - "Lower `resources.requests.memory` in the Deployment: `kubectl edit deployment report`."
   solution:
     - set resources deployment/report --requests=memory=400Mi
   because: |
-    The scheduler adds up requests, not use. Three times 2500Mi do not fit on two nodes of 4 GiB, though they are nearly
-    idle. A request near the real use leaves room for the third Pod.
+    The scheduler compares the sum of the requests with a node's allocatable resources. It ignores actual usage. Three
+    requests of 2500Mi do not fit on two nodes of 4 GiB, even though the nodes are nearly idle. A request close to the
+    actual usage leaves room for the third Pod.
   otherSolutions:
     - say: A request in bytes, and a limit
       run: kubectl set resources deployment/report --requests=memory=314572800 --limits=memory=1Gi
@@ -62,9 +66,9 @@ spec:
     - say: A request of 0
       run: kubectl set resources deployment/report --requests=memory=0 --limits=memory=0
       misses: Every Pod
-    - say: Less than the program needs
+    - say: A request below the peak usage
       run: kubectl set resources deployment/report --requests=memory=100Mi
       misses: Every Pod
-    - say: Two Pods are enough
+    - say: The Deployment is scaled down to two replicas
       run: kubectl scale deployment/report --replicas=2
       misses: Three Pods

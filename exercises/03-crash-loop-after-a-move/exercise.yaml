@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: crash-loop-after-a-move
 spec:
-  title: The billing service crashes again and again
+  title: The billing service is in CrashLoopBackOff
+  tags: [CrashLoopBackOff, logs, environment variables, Deployment]
   question: |
-    "Billing ran for a year in the old cluster. I copied its manifest by hand, and here it says CrashLoopBackOff. I have
-    deleted the Pod five times, that does not help. The database is at db.billing.example.com, if you need that. Do not
-    change the program."
+    "The billing service ran for a year in the old cluster. I copied its manifest by hand, and now its Pod is in
+    CrashLoopBackOff. I have deleted the Pod five times, but that does not help. Its database is at
+    db.billing.example.com. Please get it running without changing its image or command."
   cluster:
     nodes: 2
   until: 2m
@@ -21,28 +22,30 @@ spec:
         where:
           status.availableReplicas: 1
           status.unavailableReplicas: {exists: false}
-      say: The Pod of billing stays up
+      say: The billing Pod keeps running
     - now:
         get: deployment/billing
         where:
           spec.template.spec.containers[0].command[2]:
             matches: '^if \[ -z "\$DATABASE_HOST" \]; then\s+echo .*\s+exit 1\s+fi\s+echo .* \$DATABASE_HOST"\s+sleep infinity\s*$'
           spec.template.spec.containers[0].image: busybox:1.36
-      say: It is still the program that you were given
+      say: The image and the command are unchanged
     - command:
         run: kubectl logs deployment/billing
         prints: {matches: 'database at db\.billing\.example\.com\.?$'}
-      say: It works with the right data
+      say: The application uses the correct database
   hints:
-    - The program starts and ends by itself, so the cluster does what it should. What does the program say?
-    - "`kubectl logs` shows what a container printed, and `kubectl logs --previous` what the one before it printed."
-    - It wants to know where its database is, from an environment variable that nobody has set here.
-    - Set DATABASE_HOST in the Deployment, for instance with `kubectl set env`.
+    - The container starts and then exits on its own, so look at the application. What does it log?
+    - "`kubectl logs` shows a container's output. `kubectl logs --previous` shows the output from before the last
+      restart."
+    - The application reads the database address from an environment variable that is not set.
+    - Set DATABASE_HOST in the Deployment, for example with `kubectl set env`.
   solution:
     - set env deployment/billing DATABASE_HOST=db.billing.example.com
   because: |
-    CrashLoopBackOff is no cause: it says that a container ended and that the kubelet waits before the next start. The
-    cause is in the log. A new Pod from the same template has the same fault; the template has to change.
+    CrashLoopBackOff is a symptom: the container keeps exiting, and the kubelet waits longer before each restart. The
+    cause is in the container's log. Deleting the Pod does not help, because the ReplicaSet creates the replacement from
+    the same Pod template. You have to fix the template.
   otherSolutions:
     - say: The variable comes from a ConfigMap
       run:
@@ -50,21 +53,21 @@ spec:
         - >-
           kubectl patch deployment/billing -p 'spec: {template: {spec: {containers: [{name: billing, envFrom:
           [{configMapRef: {name: billing}}]}]}}}'
-    - say: It comes from a Secret
+    - say: The variable comes from a Secret
       run:
         - kubectl create secret generic db --from-literal=host=db.billing.example.com
         - >-
           kubectl patch deployment/billing -p 'spec: {template: {spec: {containers: [{name: billing, env: [{name:
           DATABASE_HOST, valueFrom: {secretKeyRef: {name: db, key: host}}}]}]}}}'
   mistakes:
-    - say: Any value, so that it stops complaining
+    - say: An arbitrary value that only stops the crash
       run: kubectl set env deployment/billing DATABASE_HOST=localhost
-      misses: It works with
-    - say: The program is replaced by sleep
+      misses: The application uses
+    - say: The command is replaced with sleep
       run: >-
         kubectl patch deployment/billing -p 'spec: {template: {spec: {containers: [{name: billing, command: [sh, -c,
         sleep infinity]}]}}}'
-      misses: It is still
-    - say: The address is written into the program
+      misses: The image and the command
+    - say: The address is hard-coded in the command
       run: sed 's/if \[ -z/DATABASE_HOST=db.billing.example.com; &/' start.yaml | kubectl apply -f -
-      misses: It is still
+      misses: The image and the command

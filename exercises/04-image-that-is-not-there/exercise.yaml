@@ -4,9 +4,10 @@ metadata:
   name: image-that-is-not-there
 spec:
   title: The new landing page does not start
+  tags: [ImagePullBackOff, ErrImagePull, image, Events]
   question: |
-    "I typed the Deployment of the landing page from my notes, and its Pods have been at 0/1 for minutes. It should be
-    plain nginx, version 1.27. What have I done?"
+    "I typed the Deployment for the landing page from my notes, and its two Pods have shown READY 0/1 for several
+    minutes. They should run plain nginx, version 1.27. Can you find my mistake and fix it?"
   cluster:
     nodes: 2
   steps:
@@ -26,27 +27,28 @@ spec:
           spec.template.spec.containers[0].image: {matches: '(^|/)nginx:1\.27([.-]|$)'}
           status.updatedReplicas: {field: status.replicas}
           spec.template.spec.containers[0].command: {not: {contains: {matches: '^(sleep|tail)\b'}}}
-      say: Both run nginx 1.27, and so will their successors
+      say: Both Pods and the Pod template use nginx 1.27
   hints:
-    - The column STATUS of `kubectl get pods` names the step at which a Pod hangs.
-    - "`kubectl describe pod` ends with Events. One of them is what the registry answered."
-    - Read the name of the image letter by letter, up to the colon and after it.
-    - The tag is 1.72, and there is no such nginx. `kubectl set image` corrects it.
+    - The STATUS column of `kubectl get pods` shows the step at which a Pod is stuck.
+    - The Events at the end of `kubectl describe pod` include the registry's response.
+    - "Check the image reference carefully: the name before the colon and the tag after it."
+    - The tag 1.72 does not exist. Fix it in the Deployment with `kubectl set image`.
   solution:
     - set image deployment/landing-page web=nginx:1.27
   because: |
-    ErrImagePull is the failed try, ImagePullBackOff the wait before the next one. A kubelet cannot know that a tag is a
-    slip of the pen, so it goes on trying, and the Deployment waits.
+    ErrImagePull means that an image pull failed. ImagePullBackOff means that the kubelet is waiting before the next
+    attempt. The kubelet cannot tell a typo from a temporary failure, so it retries indefinitely, and the Deployment
+    never becomes available.
   otherSolutions:
-    - say: The full name of a smaller variant
+    - say: The fully qualified name of a smaller image variant
       run: kubectl set image deployment/landing-page web=docker.io/library/nginx:1.27-alpine
-    - say: A new Deployment, whose container has another name
+    - say: A new Deployment with a different container name
       run: >-
         kubectl delete deployment landing-page && kubectl create deployment landing-page --image=nginx:1.27 --replicas=2
   mistakes:
-    - say: The newest version
+    - say: The latest tag
       run: kubectl set image deployment/landing-page web=nginx
-      misses: Both run
-    - say: The Pods are corrected, and their template is not
+      misses: Both Pods and the Pod
+    - say: The Pods are fixed, but the Pod template is not
       run: kubectl set image pods -l app=landing-page web=nginx:1.27
-      misses: Both run
+      misses: Both Pods and the Pod

@@ -3,12 +3,12 @@ kind: Exercise
 metadata:
   name: forbidden-to-the-dashboard
 spec:
-  title: The status page says "forbidden"
+  title: The status page gets "Forbidden" from the API
+  tags: [RBAC, Role, RoleBinding, ServiceAccount, Forbidden]
   question: |
-    "Our status page should list the Pods of the namespace shop and show their logs. It runs there as the ServiceAccount
-    status-page, and all it hears is `forbidden`. Please no cluster-admin: security reads along, and it must not be able
-    to delete anything. Give it read access only, not to Secrets or other namespaces, and give other accounts no new
-    permissions."
+    "Our status page should list the Pods in the namespace shop and show their logs. It runs there as the ServiceAccount
+    status-page, but every API request fails with `forbidden`. Please do not use cluster-admin. Give it read-only
+    access, with no access to Secrets or other namespaces, and give other accounts no new permissions."
   cluster:
     nodes: 1
   until: 30s
@@ -18,62 +18,63 @@ spec:
   checkDurability: true
   expect:
     - access: {as: "system:serviceaccount:shop:status-page", verb: list, resource: pods, namespace: shop}
-      say: The status page may list Pods in shop
+      say: The status page can list Pods in shop
     - access: {as: "system:serviceaccount:shop:status-page", verb: get, resource: pods/log, namespace: shop}
-      say: It may read their logs
+      say: It can read their logs
     - command:
         run: kubectl auth can-i --list -n shop --as=system:serviceaccount:shop:status-page
         prints: {not: {matches: '(?m)^(?!selfsubject).*(create|delete|patch|update|impersonate|\*)[a-z ]*\] *$'}}
-      say: It may not delete, create or change anything
+      say: It cannot create, update or delete anything
     - command:
         run: kubectl auth can-i --list -n shop --as=system:serviceaccount:shop:status-page
         prints: {not: {matches: '(?m)^(secrets|\*)'}}
-      say: It may not read Secrets
+      say: It cannot read Secrets
     - command:
         run: >-
           for namespace in $(kubectl get namespaces -o jsonpath='{.items[*].metadata.name}'); do
           [ $namespace = shop ] ||
           kubectl auth can-i --list -n $namespace --as=system:serviceaccount:shop:status-page; done
         prints: {not: {matches: '(?m)^(pods|secrets|configmaps|services|deployments|\*)'}}
-      say: It sees nothing of other namespaces
+      say: It has no access to other namespaces
     - command:
         run: kubectl auth can-i --list -n shop --as=system:serviceaccount:shop:default
         prints: {not: {matches: '(?m)^(pods|\*)'}}
       say: Other ServiceAccounts in shop have no new permissions
   hints:
-    - "Ask the cluster in the page's name: `kubectl auth can-i list pods -n shop
-      --as=system:serviceaccount:shop:status-page`."
-    - A Role says what may be done, a RoleBinding says who may do it. `kubectl -n shop get role,rolebinding -o wide`
-      shows both.
-    - The binding names a ServiceAccount in another namespace. And compare the Role's resources with what the page
-      wants.
-    - "Put `namespace: shop` into the binding's subject, and add the resource `pods/log` to the Role."
+    - "Impersonate the ServiceAccount to test its permissions:
+      `kubectl auth can-i list pods -n shop --as=system:serviceaccount:shop:status-page`."
+    - In RBAC, a Role lists permissions and a RoleBinding grants them to subjects.
+      `kubectl -n shop get role,rolebinding -o wide` shows both.
+    - The RoleBinding refers to a ServiceAccount in another namespace. Also compare the Role's resources with what the
+      page needs.
+    - "Set `namespace: shop` in the RoleBinding's subject, and add the resource `pods/log` to the Role."
   solution:
     - apply -f solution.yaml
   because: |
-    A ServiceAccount is known by its name and its namespace: default/status-page is somebody else. And logs are a
-    subresource with a right of its own; who may read Pods may not yet read what they print.
+    A ServiceAccount is identified by its namespace and its name, so default/status-page and shop/status-page are
+    different accounts. Logs are a subresource, pods/log, and need a separate permission: permission to read Pods does
+    not include their logs.
   otherSolutions:
-    - say: The built-in role view, in this namespace
+    - say: The built-in ClusterRole view, bound in this namespace
       run: kubectl create rolebinding page -n shop --clusterrole=view --serviceaccount=shop:status-page
-    - say: A ClusterRole of its own, bound in this namespace
+    - say: A custom ClusterRole, bound in this namespace
       run: >-
         kubectl create clusterrole logs --verb=get,list --resource=pods,pods/log && kubectl create rolebinding page -n
         shop --clusterrole=logs --user=system:serviceaccount:shop:status-page
   mistakes:
-    - say: The role view in the whole cluster
+    - say: The ClusterRole view, bound cluster-wide
       run: kubectl create clusterrolebinding page --clusterrole=view --serviceaccount=shop:status-page
-      misses: It sees nothing
-    - say: The role edit
+      misses: It has no
+    - say: The ClusterRole edit
       run: kubectl create rolebinding page -n shop --clusterrole=edit --serviceaccount=shop:status-page
-      misses: It may not delete
+      misses: It cannot create
     - say: All verbs for Deployments as well
       run: >-
         kubectl create role all -n shop --verb='*' --resource=deployments && kubectl create rolebinding all -n shop
         --role=all --serviceaccount=shop:status-page && kubectl apply -f solution.yaml
-      misses: It may not delete
+      misses: It cannot create
     - say: Permission to run commands in Pods as well
       run: >-
         kubectl apply -f solution.yaml && kubectl create role exec -n shop --verb=create --resource=pods/exec && kubectl
         create rolebinding exec -n shop --role=exec --serviceaccount=shop:status-page
-      misses: It may not delete
+      misses: It cannot create

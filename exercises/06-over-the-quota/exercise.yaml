@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: over-the-quota
 spec:
-  title: Two of four Pods do not even exist
+  title: Two of four Pods are never created
+  tags: [ResourceQuota, requests, CPU, ReplicaSet, FailedCreate]
   question: |
-    "I scaled our search to four. There are two Pods, and no others, not even Pending ones. The nodes are half empty!
-    The platform team says our share of the cluster stays as it is, and that search never uses more than 200m of CPU.
-    Keep a CPU request of at least 50m, and do not throttle it below 200m."
+    "I scaled the Deployment search in the namespace team-search to four replicas, but only two Pods exist. The others
+    are not even Pending, and the nodes are half empty. The platform team will not increase our share of the cluster.
+    Each Pod uses at most 200m of CPU. Keep a CPU request of at least 50m, and do not set a limit below 200m."
   cluster:
     nodes: 3
   steps:
@@ -29,7 +30,7 @@ spec:
         namespace: team-search
         where:
           spec.hard[requests.cpu]: "1"
-      say: The team's share is what it was
+      say: The team's share of the cluster is unchanged
     - now:
         get: pods
         namespace: team-search
@@ -38,25 +39,27 @@ spec:
           spec.containers[0].resources.requests.cpu: {not: {atLeast: 50m}}
           metadata.deletionTimestamp: {exists: false}
         count: 0
-      say: Every Pod still reserves CPU for its work
+      say: Every Pod still requests at least 50m of CPU
     - now:
         get: deployment/search
         namespace: team-search
         where:
           spec.template.spec.containers[0].resources.limits.cpu: {not: {above: 0, below: 200m}}
-      say: No CPU limit throttles it
+      say: No CPU limit is below 200m
   hints:
-    - No Pod, so nothing to describe. Who should have made it? A Deployment has a ReplicaSet make its Pods.
-    - "`kubectl -n team-search describe replicaset` says why it could not."
-    - "`kubectl -n team-search describe resourcequota` shows what the team has, and what is used of it."
-    - Four Pods share one CPU if none requests more than 250m. `kubectl set resources` changes requests.
+    - There is no Pod to describe, so look at its owner. A Deployment manages a ReplicaSet, which creates the Pods.
+    - "`kubectl -n team-search describe replicaset` shows why the Pods could not be created."
+    - "`kubectl -n team-search describe resourcequota` shows the namespace's quota and how much of it is used."
+    - Four Pods fit into a quota of one CPU if each requests at most 250m. Change the request with
+      `kubectl set resources`.
   solution:
     - set resources deployment/search -n team-search --requests=cpu=200m
   because: |
-    A quota is checked when an object is created, long before the scheduler. What would exceed it is refused, and the
-    refusal is told to whoever asked: here the ReplicaSet, which writes an event and tries again later.
+    The API server enforces a ResourceQuota during admission, before the Pod is stored or scheduled. It rejects a Pod
+    that would exceed the quota and returns the error to the client. Here the client is the ReplicaSet controller, which
+    records a FailedCreate event and retries later.
   otherSolutions:
-    - say: Exactly a quarter of the share
+    - say: Exactly a quarter of the quota
       run: kubectl set resources deployment/search -n team-search --requests=cpu=0.25
     - say: Only a limit, which becomes the request
       run: >-
@@ -69,6 +72,6 @@ spec:
     - say: A request of 0
       run: kubectl set resources deployment/search -n team-search --requests=cpu=0
       misses: Every Pod
-    - say: A limit below what it uses
+    - say: A limit below the actual usage
       run: kubectl set resources deployment/search -n team-search --requests=cpu=60m --limits=cpu=60m
       misses: No CPU limit

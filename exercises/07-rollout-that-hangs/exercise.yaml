@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: rollout-that-hangs
 spec:
-  title: A release that does not get on
+  title: A stuck rollout
+  tags: [Deployment, rollout, rollback, ReplicaSet, revision]
   question: |
-    "I have just released version 8 of the checkout, and the rollout hangs. I need ten minutes of peace to look into it.
-    Bring back what ran before, please, and without a moment in which customers cannot pay: two Pods at least, always."
+    "I just rolled out version 8 of the checkout service, and the rollout is stuck. Please restore the previous version
+    while I investigate. Customers must be able to pay throughout, so at least two Pods have to stay available at all
+    times."
   cluster:
     nodes: 2
     registries:
@@ -27,30 +29,31 @@ spec:
           status.availableReplicas: 3
           status.replicas: 3
           spec.template.spec.containers[0].image: registry.example.com/checkout:7
-      say: Three Pods of checkout run the version from before, and no other
+      say: Three Pods of checkout run the previous version, and no others exist
     - always:
         get: deployment/checkout
         where:
           status.availableReplicas: {atLeast: 2}
-      say: At least two Pods were available all the while
+      say: At least two Pods stayed available throughout
   hints:
-    - "`kubectl rollout status deployment/checkout` says what it waits for."
-    - The old Pods still run, since a Deployment takes them away only when new ones are ready. Deleting anything would
-      make it worse.
-    - "`kubectl rollout history deployment/checkout` lists the versions that a Deployment remembers."
-    - "`kubectl rollout undo` goes back to the one before."
+    - "`kubectl rollout status deployment/checkout` shows what the rollout is waiting for."
+    - The old Pods are still running, because a rolling update removes them only when new ones are ready. Do not delete
+      anything.
+    - "`kubectl rollout history deployment/checkout` lists the Deployment's revisions."
+    - "`kubectl rollout undo` rolls back to the previous revision."
   solution:
     - rollout undo deployment/checkout
   because: |
-    Every template of a Deployment has a ReplicaSet, and the old ones stay with no Pods. To undo is to scale the one
-    before up again, under the same rules as every rollout: no more Pods are missing than maxUnavailable allows.
+    A Deployment has one ReplicaSet for each revision of its Pod template, and keeps the old ones scaled to zero. A
+    rollback restores the previous template and scales its ReplicaSet up. It follows the same rules as any rollout, so
+    no more Pods are unavailable than maxUnavailable allows.
   otherSolutions:
     - say: The old image is set again
       run: kubectl set image deployment/checkout checkout=registry.example.com/checkout:7
     - say: The old manifest is applied
       run: kubectl apply -f start.yaml
   mistakes:
-    - say: The Deployment is made anew
+    - say: The Deployment is deleted and recreated
       run:
         - kubectl delete deployment checkout
         - kubectl apply -f start.yaml

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: impatient-probe
 spec:
-  title: A healthy program is killed every half minute
+  title: A healthy container restarts every 30 seconds
+  tags: [liveness probe, startup probe, Unhealthy, CrashLoopBackOff]
   question: |
-    "The recommendation engine reads its model for 45 seconds and then runs for weeks, on my laptop. Here it is
-    restarted over and over, and its log shows no error at all. Keep the liveness probe, please: last year the program
-    hung for a night. The probe must still detect a hang within about 15 minutes."
+    "On my laptop, the recommendation engine loads its model for 45 seconds and then runs for weeks. In the cluster it
+    restarts constantly, and its log shows no error. Please keep the liveness probe: last year the application hung for
+    a whole night. The probe must still detect a hang within about 15 minutes."
   cluster:
     nodes: 1
   until: 3m
@@ -25,7 +26,7 @@ spec:
           anyOf:
             - spec.template.spec.containers[0].readinessProbe.exec.command: {contains: {contains: model-is-read}}
             - spec.template.spec.containers[0].startupProbe.exec.command: {contains: {contains: model-is-read}}
-      say: The engine has read its model and is available
+      say: The engine has loaded its model and is available
     - now:
         get: deployment/recommendations
         where:
@@ -44,25 +45,26 @@ spec:
               spec.template.spec.containers[0].livenessProbe.failureThreshold: {atMost: 15}
             - spec.template.spec.containers[0].livenessProbe.periodSeconds: {atMost: 180}
               spec.template.spec.containers[0].livenessProbe.failureThreshold: {atMost: 5}
-      say: A program that hangs is still found by a liveness probe, within minutes
+      say: A liveness probe still detects a hang within about 15 minutes
   hints:
-    - Somebody ends the container. `kubectl describe pod` says who, and why, under Events.
-    - "The probe fails while the model is read. Work out when it gives up: initialDelaySeconds, periodSeconds,
-      failureThreshold."
-    - A startupProbe holds the liveness probe back until it has succeeded once. That is better than a long
-      initialDelaySeconds, which counts after each restart, too.
+    - Something kills the container. The Events in `kubectl describe pod` show which component does, and why.
+    - The liveness probe fails while the model loads. Work out when it triggers a restart from initialDelaySeconds,
+      periodSeconds and failureThreshold.
+    - A startup probe disables the liveness probe until it has succeeded once. That is better than a long
+      initialDelaySeconds, which applies in full after every restart.
     - "Add a startupProbe with the same command, `periodSeconds: 5` and `failureThreshold: 30`."
   solution:
     - patch deployment recommendations --patch '{"spec":{"template":{"spec":{"containers":[{"name":"engine","startupProbe":{"exec":{"command":["cat","/tmp/model-is-read"]},"periodSeconds":5,"failureThreshold":30}}]}}}}'
   because: |
-    A liveness probe does not ask whether a program is ready but whether it is worth keeping. Three failures in a row,
-    five seconds apart, end this one after 20 seconds, and it needs 45. The log shows no error since there is none.
+    When a liveness probe fails failureThreshold times in a row, the kubelet restarts the container. Here three
+    failures, five seconds apart, kill it after 20 seconds, but it needs 45 seconds to start. The log shows no error
+    because the application is healthy. A startup probe protects containers that start slowly.
   otherSolutions:
-    - say: The probe begins later
+    - say: A longer initial delay
       run: >-
         kubectl patch deployment/recommendations -p 'spec: {template: {spec: {containers: [{name: engine, livenessProbe:
         {initialDelaySeconds: 60}}]}}}'
-    - say: The probe has more patience, and another command
+    - say: A higher failure threshold and a different command
       run: >-
         kubectl patch deployment/recommendations -p 'spec: {template: {spec: {containers: [{name: engine, livenessProbe:
         {failureThreshold: 15, exec: {command: [sh, -c, test -f /tmp/model-is-read]}}}]}}}'
@@ -71,13 +73,13 @@ spec:
       run: >-
         kubectl patch deployment/recommendations -p 'spec: {template: {spec: {containers: [{name: engine, livenessProbe:
         {exec: {command: ["true"]}}}]}}}'
-      misses: A program that hangs
-    - say: A probe that begins after a day
+      misses: A liveness probe
+    - say: An initial delay of one day
       run: >-
         kubectl patch deployment/recommendations -p 'spec: {template: {spec: {containers: [{name: engine, livenessProbe:
         {initialDelaySeconds: 86400}}]}}}'
-      misses: A program that hangs
-    - say: Without a readiness probe it looks well between two restarts
+      misses: A liveness probe
+    - say: The readiness probe is removed, so the Pod is Ready between restarts
       run: >-
         kubectl patch deployment/recommendations -p 'spec: {template: {spec: {containers: [{name: engine,
         readinessProbe: null}]}}}'
@@ -86,4 +88,4 @@ spec:
       run: >-
         kubectl patch deployment/recommendations -p 'spec: {template: {spec: {containers: [{name: engine, livenessProbe:
         {periodSeconds: 120, failureThreshold: 60}}]}}}'
-      misses: A program that hangs
+      misses: A liveness probe

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: drain-that-is-refused
 spec:
-  title: A machine that cannot be emptied
+  title: A node drain never finishes
+  tags: [drain, PodDisruptionBudget, PDB, eviction, cordon]
   question: |
-    "The technician comes for the memory of node-2, so it has to be empty. `kubectl drain node-2 --ignore-daemonsets`
-    says that it cannot evict a Pod, and says so again every five seconds. The login must not go below two Pods for a
-    moment, that is what the rule is there for. Leave the PodDisruptionBudget as it is, and leave node-2 cordoned."
+    "A technician is coming to replace the memory in node-2, so the node has to be drained. Every five seconds,
+    `kubectl drain node-2 --ignore-daemonsets` reports that it cannot evict a Pod. The login service must have at least
+    two available Pods at all times. Do not change the PodDisruptionBudget, and leave node-2 cordoned."
   cluster:
     nodes: 2
   steps:
@@ -19,7 +20,7 @@ spec:
         get: node/node-2
         where:
           spec.unschedulable: true
-      say: node-2 takes no new Pods
+      say: node-2 is cordoned
     - now:
         get: pods
         namespace: "*"
@@ -27,43 +28,43 @@ spec:
           spec.nodeName: node-2
           metadata.ownerReferences[0].kind: ReplicaSet
         count: 0
-      say: No Pod of an application is left on node-2
+      say: No application Pods are left on node-2
     - always:
         get: deployment/login
         where:
           status.availableReplicas: {atLeast: 2}
-      say: At least two Pods of login were available all the while
+      say: At least two Pods of login stayed available throughout
     - always:
         get: poddisruptionbudget/login
         where:
           spec.minAvailable: 2
           spec.selector.matchLabels.app: login
-      say: The rule that protects login is what it was
+      say: The PodDisruptionBudget is unchanged
   hints:
-    - A drain evicts Pods, and an eviction asks first whether it may. `kubectl get poddisruptionbudget` shows who can
-      say no.
-    - Look at ALLOWED DISRUPTIONS. Two Pods must be there, and how many are there?
-    - To take one away and keep two, there have to be three.
-    - Scale login to three, wait until the third is ready, and drain node-2 again.
+    - A drain uses the Eviction API, which rejects an eviction that would violate a PodDisruptionBudget (PDB). Look at
+      `kubectl get poddisruptionbudget`.
+    - Look at ALLOWED DISRUPTIONS. The PDB requires two available Pods. How many are there?
+    - To evict one Pod and keep two available, you need three replicas.
+    - Scale login to three replicas, wait until the third Pod is ready, and drain node-2 again.
   solution:
     - cordon node-2
     - scale deployment/login --replicas=3
     - drain node-2 --ignore-daemonsets
   because: |
-    A PodDisruptionBudget of two on two Pods allows no disruption at all, so no drain ever ends. One Pod more than the
-    budget demands gives the drain room: it evicts one, waits for its successor, and goes on.
+    A PDB with minAvailable 2 allows no voluntary disruption of a Deployment with two replicas, so the drain retries
+    forever. With one extra replica, the drain can evict a Pod, wait until its replacement is ready, and continue.
   otherSolutions:
-    - say: A rollout moves the Pods
+    - say: A rollout replaces the Pods on the cordoned node
       run: kubectl cordon node-2 && kubectl rollout restart deployment/login
-    - say: Two Pods more, for the time of the drain
+    - say: Two extra replicas during the drain
       run:
         - kubectl scale deployment/login --replicas=4
         - kubectl drain node-2 --ignore-daemonsets
         - kubectl scale deployment/login --replicas=2
   mistakes:
-    - say: The budget is deleted
+    - say: The PDB is deleted
       run: kubectl delete poddisruptionbudget login && kubectl drain node-2 --ignore-daemonsets
-      misses: The rule
-    - say: The budget is not asked
+      misses: The PodDisruptionBudget is unchanged
+    - say: The drain bypasses the PDB
       run: kubectl drain node-2 --ignore-daemonsets --disable-eviction
       misses: At least two

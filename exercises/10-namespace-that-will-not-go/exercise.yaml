@@ -3,10 +3,11 @@ kind: Exercise
 metadata:
   name: namespace-that-will-not-go
 spec:
-  title: A namespace that has been Terminating since yesterday
+  title: A namespace is stuck in Terminating
+  tags: [Namespace, Terminating, finalizers, ConfigMap]
   question: |
-    "I deleted the namespace old-shop, and the command still hangs. The backup tool that we had there is gone for good;
-    everything in that namespace may go, too. How do I get rid of it?"
+    "I deleted the namespace old-shop yesterday, and it is still Terminating. We have permanently removed the backup
+    tool that ran there, and we need nothing from that namespace. Can you delete it completely, with everything in it?"
   cluster:
     nodes: 1
   steps:
@@ -19,22 +20,25 @@ spec:
     - now:
         get: namespace/old-shop
         count: 0
-      say: The namespace old-shop is gone
+      say: The namespace old-shop is deleted
     - now:
         get: configmaps
         namespace: old-shop
         count: 0
-      say: Nothing of it is left behind
+      say: None of its objects are left behind
   hints:
-    - "`kubectl get namespace old-shop -o yaml`: its conditions say what the deletion waits for."
-    - Something is left in it. `kubectl get all` does not show every kind; which one do the conditions name?
-    - A finalizer is a promise that somebody will still tidy up. Whoever made this one does not run any more.
-    - "Remove `metadata.finalizers` from the ConfigMap: `kubectl edit`, or a patch that sets it to null."
+    - The conditions in `kubectl get namespace old-shop -o yaml` show what the deletion is waiting for.
+    - The namespace still contains an object. `kubectl get all` does not list every kind. Which kind do the conditions
+      name?
+    - A finalizer blocks an object's deletion until a controller has cleaned up and removed the finalizer. That
+      controller no longer runs.
+    - Remove `metadata.finalizers` from the ConfigMap, with `kubectl edit` or a patch that sets the field to null.
   solution:
     - 'patch configmap backup-state -n old-shop --type=merge -p ''{"metadata":{"finalizers":null}}'''
   because: |
-    A namespace goes when all that is in it is gone, and an object goes when its last finalizer is removed. That is the
-    work of the program that added it. Without that program it is yours, once you know that nothing is left to tidy up.
+    A namespace is deleted only after all of its objects, and an object only after its last finalizer is removed.
+    Normally the controller that added a finalizer removes it. If that controller is gone, remove the finalizer
+    yourself, after checking that nothing is left to clean up.
   otherSolutions:
     - say: A JSON patch
       run: >-
@@ -43,9 +47,9 @@ spec:
     - say: The ConfigMap is replaced by one without the finalizer
       run: kubectl create configmap backup-state -n old-shop --dry-run=client -o yaml | kubectl replace -f -
   mistakes:
-    - say: Deleting by force
+    - say: A forced deletion
       run: kubectl delete configmap backup-state -n old-shop --force --grace-period=0 --wait=false
       misses: The namespace
-    - say: The finalizers of the namespace, not of what is in it
+    - say: The namespace's finalizers are removed instead of the ConfigMap's
       run: "kubectl patch namespace old-shop --type=merge -p 'metadata: {finalizers: null}'"
-      misses: Nothing of it
+      misses: None of its

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: secret-next-door
 spec:
-  title: The Secret is there, and is not found
+  title: A Pod cannot find a Secret that exists
+  tags: [Secret, Namespace, CreateContainerConfigError]
   question: |
-    "The database in the namespace orders does not start: secret "postgres" not found. But I see it right here in
-    `kubectl get secrets`! The password has to stay `correct-horse`, there is data behind it. Keep it in a Secret."
+    "The database in the namespace orders does not start. The error is `secret "postgres" not found`, but
+    `kubectl get secrets` lists that Secret. The password must remain `correct-horse`, because the existing data was
+    initialized with it. Keep the password in a Secret."
   cluster:
     nodes: 1
   steps:
@@ -32,29 +34,30 @@ spec:
             - spec.template.spec.containers[0].env[POSTGRES_PASSWORD]: {exists: false}
               spec.template.spec.containers[0].env[POSTGRES_PASSWORD_FILE]: {exists: true}
               spec.template.spec.volumes: {some: {secret: {exists: true}}}
-      say: The password stands in a Secret, not in the Deployment
+      say: The password is in a Secret, not in the Deployment
     - command:
         run: >-
           kubectl exec -n orders deployment/postgres --
           sh -c 'echo "<${POSTGRES_PASSWORD:-$(cat $POSTGRES_PASSWORD_FILE)}>"'
         prints: <correct-horse>
-      say: It is the password that the data was made with
+      say: The password is unchanged
   hints:
-    - "`kubectl get secrets` shows one namespace. Which one, and where does the database run?"
-    - A Pod reads Secrets of its own namespace only, and no reference can name another one.
-    - There has to be a Secret "postgres" with the key "password" in orders, too.
+    - "`kubectl get secrets` lists only one namespace. Which one is it, and where does the database run?"
+    - A Pod can only reference Secrets in its own namespace.
+    - The namespace orders also needs a Secret named postgres with the key `password`.
     - "`kubectl create secret generic postgres -n orders --from-literal=password=correct-horse`"
   solution:
     - apply -f solution.yaml
   because: |
-    Namespaces are the border of what may be read: who may create Pods in one can read all of its Secrets, and must not
-    read those next door. So a Secret that two namespaces need exists twice.
+    Secrets are namespaced, and the namespace is a security boundary. A user who can create Pods in a namespace can read
+    all of its Secrets through those Pods, so references across namespaces are not allowed. If two namespaces need the
+    same Secret, each needs a copy.
   otherSolutions:
     - say: The Secret is copied
       run: >-
         kubectl create secret generic postgres -n orders --from-literal=password=$(kubectl get secret postgres -o
         jsonpath='{.data.password}' | base64 -d)
-    - say: Another Secret, taken as a whole
+    - say: A different Secret, loaded with envFrom
       run:
         - kubectl create secret generic login -n orders --from-literal=POSTGRES_PASSWORD=correct-horse
         - >-
@@ -67,9 +70,9 @@ spec:
         secret, mountPath: /secret}], env: [{name: POSTGRES_PASSWORD, $patch: delete}, {name: POSTGRES_PASSWORD_FILE,
         value: /secret/password}]}]}}}'
   mistakes:
-    - say: The password is written into the Deployment
+    - say: The password is hard-coded in the Deployment
       run: kubectl set env deployment/postgres -n orders POSTGRES_PASSWORD=correct-horse
-      misses: The password
-    - say: The encoded password is encoded once more
+      misses: The password is in a Secret
+    - say: The password is base64-encoded twice
       run: kubectl create secret generic postgres -n orders --from-literal=password=Y29ycmVjdC1ob3JzZQ==
-      misses: It is the password
+      misses: The password is unchanged

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: front-door-without-a-sign
 spec:
-  title: The site answers 404, and not ours
+  title: The site returns 404 from outside the cluster
+  tags: [Ingress, IngressClass, ingress controller, Service]
   question: |
-    "Inside the cluster the site works. From outside, http://node-1/ says `404 Not Found`, and that is not our page. We
-    took the Ingress over from the old cluster, which had another controller. This one is nginx. All paths must work
-    through an Ingress; the Service stays a ClusterIP."
+    "The site works inside the cluster. From outside, http://node-1/ returns a `404 Not Found` page that is not ours. We
+    copied the Ingress from the old cluster, which had a different ingress controller. This cluster uses nginx. All
+    paths must work through an Ingress, and the Service must remain of type ClusterIP."
   cluster:
     nodes: 1
     addons: [ingress]
@@ -17,7 +18,7 @@ spec:
   checkDurability: true
   expect:
     - request: {from: outside, to: "http://node-1/"}
-      say: Somebody outside gets the site from http://node-1/
+      say: An external client gets the site from http://node-1/
     - now:
         get: ingresses
         where:
@@ -32,17 +33,18 @@ spec:
         get: service/site
         where:
           spec.type: ClusterIP
-      say: The Service itself is not open to the outside
+      say: The Service is still of type ClusterIP
   hints:
-    - A 404 comes from somebody. The ingress controller answers so when no Ingress that it minds fits the request.
-    - "`kubectl get ingress` has no ADDRESS for site. No controller feels responsible for it."
+    - The 404 comes from the ingress controller. It responds that way when none of the Ingresses that it handles matches
+      the request.
+    - "`kubectl get ingress` shows no ADDRESS for site, so no controller handles that Ingress."
     - Compare its CLASS with `kubectl get ingressclass`.
     - "Set `spec.ingressClassName` to nginx."
   solution:
     - 'patch ingress site -p ''{"spec":{"ingressClassName":"nginx"}}'''
   because: |
-    An Ingress is a wish. The controller of its class fulfils it, and nobody complains when there is none of that class:
-    the object is valid, and stays without an address.
+    An Ingress only describes the desired routing. The ingress controller for its IngressClass implements it. If no
+    controller handles that class, you get no error: the object is valid, but never gets an address.
   otherSolutions:
     - say: A new Ingress, which gets the default class
       run: kubectl delete ingress site && kubectl create ingress site --rule='/*=site:80'
@@ -51,12 +53,12 @@ spec:
     - say: A second Ingress with another name
       run: kubectl create ingress public --class=nginx --rule='/*=site:80'
   mistakes:
-    - say: The Service is opened instead
+    - say: The Service is exposed as a NodePort instead
       run: "kubectl patch service site -p 'spec: {type: NodePort}'"
-      misses: The Service itself
-    - say: The right class, for another host
+      misses: The Service is still
+    - say: The correct class, but a different host
       run: kubectl delete ingress site && kubectl create ingress site --class=nginx --rule='www.example.com/*=site:80'
-      misses: Somebody outside
+      misses: An external client
     - say: Only the exact path /
       run: sed 's/traefik/nginx/; s/Prefix/Exact/' start.yaml | kubectl apply -f -
       misses: Other paths

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: claim-without-a-volume
 spec:
-  title: A wiki that waits for its disk
+  title: The wiki is Pending on nodes with free capacity
+  tags: [PersistentVolumeClaim, PVC, StorageClass, Pending, dynamic provisioning]
   question: |
-    "The wiki is Pending. There is plenty of CPU and memory, so what is it waiting for? It came with its manifests from
-    the cloud, where it had a fast disk. Any disk will do here, with 2 GiB. There is nothing on it yet."
+    "The wiki's Pod is Pending, although the nodes have plenty of CPU and memory. We brought its manifests from the
+    cloud, where it had a fast disk. Here any persistent volume of 2 GiB will do, writable at /data. There is no data to
+    keep yet. Can you get it running?"
   cluster:
     nodes: 1
     addons: [default-storageclass, storage-provisioner]
@@ -23,7 +25,7 @@ spec:
         where:
           status.phase: Bound
           status.capacity.storage: {atLeast: 2Gi}
-      say: The claim that is mounted at /data has a volume of 2 GiB
+      say: The PVC mounted at /data is bound to a volume of at least 2 GiB
     - now:
         get: deployment/wiki
         where:
@@ -32,36 +34,37 @@ spec:
           spec.template.spec.containers[0].image: example.com/wiki:1
           spec.template.spec.containers[0].volumeMounts: {some: {mountPath: /data, readOnly: {not: true}}}
           spec.template.spec.volumes: {some: {persistentVolumeClaim.claimName: {exists: true}}}
-      say: The wiki is available, and can write to it
+      say: The wiki is available and can write to the volume
   hints:
-    - "`kubectl describe pod` says what the scheduler misses. It is no node."
-    - "`kubectl describe pvc wiki` says who should make the volume. Is there such a StorageClass?"
-    - The class of a claim cannot be changed once it is made. Without data on it, the claim can be made anew.
-    - Delete the claim, and create it again with `storageClassName` standard, or without that field.
+    - "`kubectl describe pod` shows why the scheduler cannot place the Pod. The nodes are not the problem."
+    - "`kubectl describe pvc wiki` shows the StorageClass that the PersistentVolumeClaim (PVC) requests. Does it exist?"
+    - You cannot change the StorageClass of an existing PVC. This one holds no data, so you can recreate it.
+    - Delete the PVC and create it again, with `storageClassName` set to standard or omitted.
   solution:
     - delete pvc wiki
     - apply -f solution.yaml
   because: |
-    A claim names a StorageClass, and the provisioner of that class makes the volume. Nobody provides "premium-ssd"
-    here, so the claim waits for ever, and the Pod with it.
+    A PVC names a StorageClass, and the provisioner of that class creates a PersistentVolume for it. This is called
+    dynamic provisioning. The class premium-ssd does not exist here, so the PVC stays Pending, and so does the Pod that
+    uses it.
   otherSolutions:
-    - say: A volume of that class, made by hand
+    - say: A manually created PersistentVolume of that class
       run: >-
         echo '{apiVersion: v1, kind: PersistentVolume, metadata: {name: disk}, spec: {storageClassName: premium-ssd,
         capacity: {storage: 5Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /data/wiki}}}' | kubectl apply -f -
-    - say: A larger claim
+    - say: A larger PVC
       run: kubectl delete pvc wiki && sed s/2Gi/3000Mi/ solution.yaml | kubectl apply -f -
-    - say: A second claim
+    - say: A second PVC
       run: >-
         echo '{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: pages}, spec: {accessModes:
         [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}}' | kubectl apply -f - && kubectl patch deployment/wiki
         -p 'spec: {template: {spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: pages}}]}}}'
   mistakes:
-    - say: An emptyDir in place of the claim
+    - say: An emptyDir instead of the PVC
       run: >-
         kubectl patch deployment/wiki -p 'spec: {template: {spec: {volumes: [{name: data, persistentVolumeClaim: null,
         emptyDir: {}}]}}}'
       misses: The wiki is
-    - say: A claim that is too small
+    - say: A PVC that is too small
       run: kubectl delete pvc wiki && sed s/2Gi/2Mi/ solution.yaml | kubectl apply -f -
-      misses: The claim
+      misses: The PVC mounted

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: door-closed-to-friends
 spec:
-  title: Since the audit, the web cannot reach the stock
+  title: Requests to the stock service time out
+  tags: [NetworkPolicy, podSelector, labels, ingress rules]
   question: |
-    "After the audit somebody wrote a NetworkPolicy for the stock service: only the web may ask it. Now nobody can, the
-    web included: its requests just time out. Open the door for the web again, and only for the web."
+    "After the audit we added a NetworkPolicy so that only the Pod web can reach the stock service. Now every request to
+    it times out, including those from web. Please allow traffic from web again, and from no other Pod in any
+    namespace."
   cluster:
     nodes: 2
   steps:
@@ -15,23 +17,25 @@ spec:
   checkDurability: true
   expect:
     - request: {from: web, to: stock}
-      say: The web gets an answer from http://stock
+      say: The Pod web gets a response from http://stock
     - request: {from: visitor, to: stock, answered: false}
-      say: A visitor gets none
+      say: The Pod visitor is blocked
     - request: {from: batch, to: stock, answered: false}
-      say: Other Pods get none
+      say: Other Pods are blocked
     - request: {from: partners/web, to: stock.default, answered: false}
-      say: Pods of other namespaces get none, whatever their labels
+      say: Pods in other namespaces are blocked, whatever their labels
   hints:
-    - A connection that is refused comes back at once; one that a policy drops times out. `kubectl get networkpolicy`.
-    - "`kubectl describe networkpolicy stock`: whom does it select, and whom does it let in?"
-    - It lets in Pods with the label `role=frontend`. `kubectl get pods --show-labels`
-    - Change the policy to `role=web`, or give the Pod web the label that the policy wants.
+    - A refused connection fails immediately, while traffic that a NetworkPolicy drops times out. Start with
+      `kubectl get networkpolicy`.
+    - Run `kubectl describe networkpolicy stock`. Which Pods does it apply to, and which Pods does it allow traffic
+      from?
+    - It allows Pods with the label `role=frontend`. Compare that with `kubectl get pods --show-labels`.
+    - Change the policy to allow `role=web`, or give the Pod web the label that the policy selects.
   solution:
     - label pod web role=frontend --overwrite
   because: |
-    Once a policy selects a Pod, only what some policy allows reaches it. Policies know Pods by labels and not by names,
-    and a label that nobody bears lets nobody in.
+    Once a NetworkPolicy with ingress rules selects a Pod, that Pod is isolated: it accepts only traffic that some
+    policy allows. Policies select Pods by label, not by name, so a selector that matches no Pod allows no traffic.
   otherSolutions:
     - say: The policy is changed
       run: "sed 's/role: frontend/role: web/' start.yaml | kubectl apply -f -"
@@ -43,10 +47,10 @@ spec:
   mistakes:
     - say: The policy is deleted
       run: kubectl delete networkpolicy stock
-      misses: A visitor
-    - say: The policy is deleted, and the visitor, too
+      misses: The Pod visitor
+    - say: Both the policy and the Pod visitor are deleted
       run: kubectl delete networkpolicy stock && kubectl delete pod visitor --wait=false
-      misses: A visitor
+      misses: The Pod visitor
     - say: The policy allows all Pods but the visitor
       run: >-
         kubectl patch networkpolicy stock -p 'spec: {ingress: [{from: [{podSelector: {matchExpressions: [{key: role,
@@ -56,4 +60,4 @@ spec:
       run: >-
         kubectl patch networkpolicy stock -p 'spec: {ingress: [{from: [{namespaceSelector: {}, podSelector:
         {matchLabels: {role: web}}}]}]}'
-      misses: Pods of other
+      misses: Pods in other

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: machine-for-one-purpose
 spec:
-  title: The new machine stands idle
+  title: A Pod is Pending while the new node is idle
+  tags: [taint, toleration, NoSchedule, Pending, scheduler]
   question: |
-    "We bought a big machine for the nightly forecast, and the forecast is Pending, with that machine idle! It is called
-    big-1, and it is reserved: nothing else may run there, now or later. The forecast needs its eight CPUs."
+    "We added a large node, big-1, for the nightly forecast. The node is idle, but the forecast's Pod is Pending. Please
+    get it running there. It must keep its request of eight CPUs, and big-1 must stay reserved at all times, so that no
+    other workload is scheduled on it."
   cluster:
     nodes:
       - {name: node-1, cpu: 2}
@@ -33,34 +35,35 @@ spec:
         get: deployment/forecast
         where:
           spec.template.spec.containers[0].resources.requests.cpu: {atLeast: 8}
-      say: It still asks for eight CPUs
+      say: It still requests eight CPUs
     - always:
         get: node/big-1
         where:
           spec.taints[reserved-for].effect: {oneOf: [NoSchedule, NoExecute]}
-      say: big-1 was reserved all the while
+      say: big-1 stayed reserved throughout
   hints:
-    - "`kubectl describe pod` ends with one line in which the scheduler says of each node why not."
-    - A taint keeps Pods away from a node. `kubectl describe node big-1` shows it.
-    - Do not take the taint away. A Pod can say that it does not mind it, which is called a toleration.
-    - "Add to the template's spec: `tolerations: [{key: reserved-for, operator: Equal, value: forecast, effect:
-      NoSchedule}]`."
+    - The last event in `kubectl describe pod` lists the scheduler's reasons for rejecting the nodes.
+    - A taint keeps Pods off a node. `kubectl describe node big-1` shows the node's taints.
+    - Do not remove the taint. A Pod with a matching toleration can be scheduled on a tainted node.
+    - "Add this to the Pod template's spec:
+      `tolerations: [{key: reserved-for, operator: Equal, value: forecast, effect: NoSchedule}]`."
   solution:
     - patch deployment forecast -p '{"spec":{"template":{"spec":{"tolerations":[{"key":"reserved-for","operator":"Equal","value":"forecast","effect":"NoSchedule"}]}}}}'
   because: |
-    A taint says "not here", a toleration "I may". It does not draw the Pod to that node: this one goes there since it
-    fits nowhere else. To draw it there as well, add a nodeSelector.
+    A NoSchedule taint excludes every Pod that does not tolerate it. A toleration allows a Pod on the node, but does not
+    require that node: the forecast runs on big-1 only because it fits nowhere else. To require the node, add a
+    nodeSelector or node affinity as well.
   otherSolutions:
     - say: A toleration for the key alone
       run: >-
         kubectl patch deployment/forecast -p 'spec: {template: {spec: {tolerations: [{key: reserved-for, operator:
         Exists}]}}}'
-    - say: The Pod names its node, so no scheduler is asked
+    - say: nodeName is set, which bypasses the scheduler
       run: "kubectl patch deployment/forecast -p 'spec: {template: {spec: {nodeName: big-1}}}'"
   mistakes:
-    - say: The taint is taken away
+    - say: The taint is removed
       run: kubectl taint nodes big-1 reserved-for-
-      misses: big-1 was
+      misses: big-1 stayed reserved
     - say: A nodeSelector without a toleration
       run: >-
         kubectl patch deployment/forecast -p 'spec: {template: {spec: {nodeSelector: {kubernetes.io/hostname: big-1}}}}'

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: after-the-maintenance
 spec:
-  title: After the maintenance nothing new starts
+  title: New Pods stay Pending after maintenance
+  tags: [cordon, uncordon, SchedulingDisabled, Pending, Node]
   question: |
-    "All machines got new disks last night, one after another, and are back. What runs, runs. But whatever I start now
-    stays Pending, with 0 of 3 nodes available. `kubectl get nodes` says Ready three times. All three must accept new
-    Pods again; do not disturb the running ones."
+    "We replaced the disks of all three nodes last night, one node at a time. The existing Pods are fine, but every new
+    Pod stays Pending with `0/3 nodes are available`, although `kubectl get nodes` shows all three as Ready. All three
+    must accept new Pods again. Do not disrupt the running Pods."
   cluster:
     nodes: 3
   steps:
@@ -30,36 +31,37 @@ spec:
           spec.unschedulable: {not: true}
           spec.taints: {not: {some: {effect: {oneOf: [NoSchedule, NoExecute]}}}}
         count: {min: 3}
-      say: Whatever comes next can be scheduled on all three nodes
+      say: New Pods can be scheduled on all three nodes
     - always:
         get: deployment/news
         where:
           status.availableReplicas: {atLeast: 2}
-      say: What ran before was not disturbed
+      say: The existing workload was not disrupted
   hints:
-    - Read the whole column STATUS of `kubectl get nodes`.
-    - Before somebody works on a machine, no new Pods should go there. How is that done, and who undoes it?
-    - "`kubectl cordon` marks a node as unschedulable, and `kubectl drain` does so, too. Nothing undoes it by itself."
-    - "`kubectl uncordon node-1`, and the others."
+    - Read the entire STATUS column of `kubectl get nodes`.
+    - Before maintenance, an administrator stops new Pods from being scheduled on the node. How is that done, and how is
+      it undone?
+    - Both `kubectl cordon` and `kubectl drain` mark a node as unschedulable. Nothing reverts that automatically.
+    - Run `kubectl uncordon node-1`, and do the same for the other nodes.
   solution:
     - uncordon node-1
     - uncordon node-2
     - uncordon node-3
   because: |
-    Ready says that the kubelet works; whether new Pods may come is another field, spec.unschedulable. It stays set
-    through restarts, so the last step of every maintenance is to uncordon.
+    The Ready condition shows that the kubelet is healthy. A separate field, spec.unschedulable, controls whether the
+    node accepts new Pods. It survives reboots, so the last step of any maintenance is to uncordon the node.
   otherSolutions:
-    - say: All nodes by a label
+    - say: All nodes are uncordoned with a label selector
       run: kubectl uncordon -l kubernetes.io/os=linux
-    - say: The field itself
+    - say: spec.unschedulable is patched directly
       run: "for node in $(kubectl get nodes -o name); do kubectl patch $node -p 'spec: {unschedulable: false}'; done"
   mistakes:
-    - say: Only one node
+    - say: Only one node is uncordoned
       run: kubectl uncordon node-1
-      misses: Whatever comes
+      misses: New Pods can
     - say: The new Pods tolerate the cordon
       run: "kubectl patch deployment/weather -p 'spec: {template: {spec: {tolerations: [{operator: Exists}]}}}'"
-      misses: Whatever comes
+      misses: New Pods can
     - say: The other nodes are deleted
       run: kubectl uncordon node-1 && kubectl delete node node-2 node-3
-      misses: Whatever
+      misses: New Pods can

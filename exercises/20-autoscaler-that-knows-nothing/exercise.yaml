@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: autoscaler-that-knows-nothing
 spec:
-  title: The autoscaler shows <unknown>
+  title: The HorizontalPodAutoscaler shows <unknown>
+  tags: [HorizontalPodAutoscaler, HPA, requests, CPU, metrics-server]
   question: |
-    "We made an autoscaler for the API for the big sale tomorrow, and under TARGETS it says `<unknown>/70%`. `kubectl
-    top pods` works, so there are numbers. One Pod of it has about 100m of CPU to do on a normal day. Keep the
-    HorizontalPodAutoscaler's target and its maximum."
+    "We created a HorizontalPodAutoscaler (HPA) for the Deployment api before tomorrow's sale, but TARGETS shows
+    `<unknown>/70%`. Metrics are available: `kubectl top pods` works. On a normal day, each Pod uses about 100m of CPU.
+    Please make the HPA work, and keep its target and its maximum number of replicas."
   cluster:
     nodes: 2
     addons: [metrics-server]
@@ -21,19 +22,19 @@ spec:
         get: horizontalpodautoscaler/api
         where:
           status.conditions[ScalingActive].status: "True"
-      say: The autoscaler works out how busy the API is
+      say: The HPA can calculate the CPU utilization of api
     - now:
         get: horizontalpodautoscaler/api
         where:
           spec.metrics[0].resource.target.averageUtilization: 70
           spec.maxReplicas: {atLeast: 8}
           spec.scaleTargetRef.name: api
-      say: It still aims at 70 percent, with up to eight Pods
+      say: It still targets 70 percent, with up to eight replicas
     - now:
         get: deployment/api
         where:
           status.availableReplicas: {atLeast: 2}
-      say: The API is available
+      say: The Deployment api is available
     - now:
         get: pods
         selector: app=api
@@ -41,28 +42,28 @@ spec:
           spec.containers[0].resources.requests.cpu: {not: {atLeast: 50m}}
           metadata.deletionTimestamp: {exists: false}
         count: 0
-      say: A normal day does not look like a rush to it
+      say: Normal load does not look like a traffic spike to the HPA
   hints:
-    - "`kubectl describe hpa api` has conditions. Which one is False, and why?"
-    - 70 percent of what? Usage alone is a number, and a percentage needs a whole.
-    - The whole is what the containers request. What does the API request?
+    - Look at the conditions in `kubectl describe hpa api`. Which one is False, and why?
+    - The target is a percentage, but the metrics report absolute usage. What is it a percentage of?
+    - Utilization is a percentage of the containers' CPU requests. What do the Pods of api request?
     - "`kubectl set resources deployment api --requests=cpu=100m`"
   solution:
     - set resources deployment/api --requests=cpu=100m
   because: |
-    Utilization is usage divided by the request. Without a request there is nothing to divide by, so the autoscaler
-    leaves the Deployment as it is, and says so in its condition ScalingActive.
+    The HPA calculates utilization as usage divided by the request. Without a CPU request, utilization is undefined. The
+    HPA then leaves the number of replicas unchanged and sets its ScalingActive condition to False.
   otherSolutions:
     - say: Only a limit, which becomes the request
       run: kubectl set resources deployment/api --limits=cpu=0.2
-    - say: A LimitRange fills in the request
+    - say: A LimitRange supplies a default request
       run: >-
         echo '{apiVersion: v1, kind: LimitRange, metadata: {name: cpu}, spec: {limits: [{type: Container,
         defaultRequest: {cpu: 150m}}]}}' | kubectl apply -f - && kubectl rollout restart deployment/api
   mistakes:
-    - say: A request of memory
+    - say: A memory request instead of a CPU request
       run: kubectl set resources deployment/api --requests=memory=100Mi
-      misses: The autoscaler
-    - say: A request of next to nothing
+      misses: The HPA can
+    - say: A CPU request that is far too small
       run: kubectl set resources deployment/api --requests=cpu=1m
-      misses: A normal day
+      misses: Normal load does

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: killed-at-work
 spec:
-  title: Thumbnails end with code 137
+  title: A container exits with code 137
+  tags: [OOMKilled, limits, memory, CrashLoopBackOff]
   question: |
-    "The thumbnail service restarts a few seconds after every start. The developers swear that it does not crash. They
-    say that it needs 150 MiB for its tables, and that they `saved a little` in the last release. It must keep a memory
-    limit, below 300 MiB."
+    "The thumbnail service restarts a few seconds after every start, and the developers are sure that it does not crash.
+    They say that it needs 150 MiB of memory, and that they reduced its resources in the last rollout. Please fix it. It
+    must keep a memory limit below 300 MiB."
   cluster:
     nodes: 1
     images:
@@ -30,7 +31,7 @@ spec:
           status.unavailableReplicas: {exists: false}
           spec.template.spec.containers[0].image: example.com/thumbnails:6
           spec.template.spec.containers[0].resources.limits.memory: {not: {above: 0, below: 150Mi}}
-      say: The thumbnail service stays up
+      say: The thumbnail service keeps running
     - now:
         get: pods
         selector: app=thumbnails
@@ -38,29 +39,30 @@ spec:
           spec.containers[0].resources.limits.memory: {not: {above: 0, below: 300Mi}}
           metadata.deletionTimestamp: {exists: false}
         count: 0
-      say: It still has a limit, and one below 300 MiB
+      say: It still has a memory limit below 300 MiB
   hints:
-    - "137 is 128 + 9: signal 9, which nobody can catch. So somebody else ended it."
-    - "`kubectl describe pod` shows under Last State why the container ended."
-    - Who uses more memory than its limit is killed by the kernel. Compare the limit with what the program needs.
+    - Exit code 137 is 128 + 9. The process was killed by signal 9, SIGKILL, so it did not exit on its own.
+    - Last State in `kubectl describe pod` shows why the container terminated.
+    - The kernel kills a container that exceeds its memory limit. Compare the limit with what the application needs.
     - "`kubectl set resources deployment thumbnails --limits=memory=200Mi`"
   solution:
     - set resources deployment/thumbnails --limits=memory=200Mi
   because: |
-    A limit on CPU makes a program slow, a limit on memory ends it: memory cannot be taken back. OOMKilled stands in the
-    Pod's status and never in the program's log, since the program does not live to write it.
+    A container that reaches its CPU limit is throttled. A container that exceeds its memory limit is killed by the
+    kernel's out-of-memory (OOM) killer. OOMKilled appears in the Pod's status but not in the log, because a process
+    cannot handle SIGKILL.
   otherSolutions:
     - say: 200 MiB in bytes
       run: kubectl set resources deployment/thumbnails --limits=memory=209715200
     - say: A fraction of a GiB
       run: kubectl set resources deployment/thumbnails --limits=memory=0.2Gi
   mistakes:
-    - say: A limit of 0, which is none
+    - say: A limit of 0, which means no limit
       run: kubectl set resources deployment/thumbnails --limits=memory=0 --requests=memory=0
       misses: It still has
-    - say: 150 MB are less than 150 MiB
+    - say: A limit of 150M, which is less than 150Mi
       run: kubectl set resources deployment/thumbnails --limits=memory=150M
       misses: The thumbnail
-    - say: Another program
+    - say: A different image
       run: kubectl set image deployment/thumbnails thumbnails=nginx:1.27
       misses: The thumbnail

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: waiting-for-a-friend
 spec:
-  title: A Pod that never gets past Init
+  title: A Pod is stuck in Init:0/1
+  tags: [init containers, Service, DNS, logs]
   question: |
-    "The booking service says Init:0/1 and nothing more. It waits until the database can be reached, that is on purpose.
-    But the database runs, look: mariadb-0, Running! The booking service has been in use for years; leave it as it is."
+    "The Pod of the booking service has been stuck in Init:0/1 since it was created. By design, it waits until its
+    database is reachable, but the database Pod mariadb-0 is Running. The booking service has worked for years, so
+    please fix this without changing it."
   cluster:
     nodes: 2
     addons: [dns]
@@ -25,29 +27,30 @@ spec:
         where:
           spec.template.spec.initContainers[wait-for-database].command[2]: >-
             until nslookup database; do echo waiting for database; sleep 5; done
-      say: It still waits for its database first
+      say: It still waits for its database before it starts
     - request: {from: mariadb-0, to: "database:80"}
-      say: What booking waits for is there
+      say: The host that booking waits for is reachable
     - now:
         get: endpointslices
         where:
           endpoints: {some: {addresses: {contains: {get: pod/mariadb-0, field: status.podIP}}}}
-      say: The name leads to mariadb-0
+      say: That hostname points to mariadb-0
   hints:
-    - Init containers run before all others, and have logs of their own. `kubectl logs POD -c wait-for-database`
-    - It asks for a name, again and again. Which one?
-    - Pods have no names that others could ask for. A Service has one. `kubectl get services`
-    - "Make a Service called database, for the Pods with the label app=mariadb: `kubectl expose pod mariadb-0
-      --name=database --port=80`."
+    - "Init containers run before the app containers and have separate logs: `kubectl logs POD -c wait-for-database`."
+    - The init container looks up a hostname in a loop. Which one?
+    - The cluster DNS resolves Service names, not Pod names. Look at `kubectl get services`.
+    - "Create a Service named database for the Pods with the label app=mariadb:
+      `kubectl expose pod mariadb-0 --name=database --port=80`."
   solution:
     - apply -f solution.yaml
   because: |
-    A name in the cluster's DNS is a Service's name. Somebody made the database and forgot its Service, so the loop in
-    the init container asks for a name that nobody has, and ends as soon as somebody has it.
+    The cluster DNS has a record for every Service. The database was deployed without a Service, so the lookup in the
+    init container kept failing. Once the Service exists, the init container completes and the kubelet starts the app
+    container.
   otherSolutions:
     - say: A headless Service
       run: kubectl expose pod mariadb-0 --name=database --port=80 --cluster-ip=None
-    - say: A Service of another name, and an alias
+    - say: A Service with a different name, and an ExternalName alias
       run: >-
         kubectl expose pod mariadb-0 --name=mariadb --port=80 && kubectl create service externalname database
         --external-name=mariadb.default.svc.cluster.local
@@ -57,7 +60,7 @@ spec:
       misses: It still waits
     - say: A Service that selects nothing
       run: kubectl create service clusterip database --tcp=80
-      misses: What booking
-    - say: Another Pod answers in place of the database
+      misses: The host that
+    - say: An unrelated Pod responds instead of the database
       run: kubectl run database --image=nginx:1.27 --port=80 --expose
-      misses: The name
+      misses: That hostname points

@@ -3,10 +3,11 @@ kind: Exercise
 metadata:
   name: release-without-a-gap
 spec:
-  title: A release that nobody may notice
+  title: A rollout without downtime
+  tags: [Deployment, rollout, RollingUpdate, Recreate, maxUnavailable]
   question: |
-    "Please bring tickets to version 1.28 of nginx. Careful: at the last release everything was away for half a minute,
-    while a concert went on sale. This time at least two Pods have to be there at every moment."
+    "Please upgrade the Deployment tickets to nginx 1.28. Be careful: during the last rollout, the site was down for 30
+    seconds just as a concert went on sale. This time, at least two of its three Pods must be available at all times."
   cluster:
     nodes: 2
   steps:
@@ -21,28 +22,28 @@ spec:
           status.availableReplicas: 3
           status.replicas: 3
           spec.template.spec.containers[0].image: {matches: '(^|/)nginx:1\.28([.-]|$)'}
-      say: Three Pods run nginx 1.28, and none runs another
+      say: Three Pods run nginx 1.28, and none runs another version
     - always:
         get: deployment/tickets
         where:
           status.availableReplicas: {atLeast: 2}
-      say: At least two Pods were available at every moment
+      say: At least two Pods stayed available throughout
   hints:
-    - Do not begin yet. How does this Deployment replace its Pods? `kubectl describe deployment tickets`
-    - The strategy Recreate ends all old Pods before the first new one begins.
-    - There is a strategy that waits for new Pods before it takes old ones away. Choose it first, and change the image
-      after that.
+    - "Before you change the image, check how this Deployment replaces its Pods: `kubectl describe deployment tickets`."
+    - The Recreate strategy terminates all old Pods before it creates any new ones.
+    - The RollingUpdate strategy waits for new Pods before it removes old ones. Change the strategy first, then the
+      image.
     - "`kubectl patch deployment tickets -p '{\"spec\":{\"strategy\":{\"type\":\"RollingUpdate\"}}}'`, then `kubectl set
       image deployment/tickets web=nginx:1.28`."
   solution:
     - 'patch deployment tickets -p ''{"spec":{"strategy":{"type":"RollingUpdate"}}}'''
     - set image deployment/tickets web=nginx:1.28
   because: |
-    Recreate is for programs of which two versions must never run side by side. RollingUpdate takes an old Pod away only
-    when a new one is ready; with three replicas and its defaults, no Pod is ever missing. A change of the strategy
-    alone starts no rollout, since the template stays the same.
+    Use Recreate only if two versions of an application must never run at the same time. With three replicas and the
+    default settings, RollingUpdate removes an old Pod only when a new one is ready. Changing the strategy does not
+    trigger a rollout, because the Pod template stays the same.
   otherSolutions:
-    - say: Strategy and image in one change, without a fourth Pod
+    - say: Strategy and image in one change, without a surge Pod
       run: >-
         sed 's/{type: Recreate}/{type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}/; s/1.27/1.28/'
         start.yaml | kubectl apply -f -
@@ -51,10 +52,10 @@ spec:
         kubectl patch deployment tickets -p 'spec: {strategy: null}' && kubectl set image deployment/tickets
         web=nginx:1.28.0
   mistakes:
-    - say: Only the image
+    - say: Only the image is changed
       run: kubectl set image deployment/tickets web=nginx:1.28
       misses: At least two
-    - say: A rolling update that may take all Pods at once
+    - say: A rolling update that allows all Pods to be unavailable
       run: >-
         kubectl patch deployment tickets -p 'spec: {strategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable:
         100%}}}' && kubectl set image deployment/tickets web=nginx:1.28

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: running-and-never-ready
 spec:
-  title: Running, and still 0/1
+  title: A Pod is Running but never Ready
+  tags: [readiness probe, Ready, Service, EndpointSlice]
   question: |
-    "The help pages run, `kubectl logs` looks fine, and I can even open them with a port-forward. But the Service has no
-    endpoints, and READY says 0/1. They are plain nginx. Keep a readiness probe, the platform team insists on one."
+    "The Pod for our help pages is Running, its logs look fine, and I can open the pages with a port-forward. But READY
+    shows 0/1, and the Service on node port 30090 has no endpoints. The Pod should stay plain nginx. The platform team
+    requires a readiness probe that really checks the server, so keep one."
   cluster:
     nodes: 1
   steps:
@@ -15,7 +17,7 @@ spec:
   checkDurability: true
   expect:
     - request: {from: outside, to: "node-1:30090"}
-      say: The help pages can be read at port 30090 of the node
+      say: The help pages are reachable on node port 30090
     - now:
         get: deployment/help
         where:
@@ -28,19 +30,21 @@ spec:
             - spec.template.spec.containers[0].readinessProbe.exec.command:
                 contains: {matches: curl|wget|nginx|\bnc\b}
                 not: {contains: {matches: '\btrue\b|^echo\b|exit 0|nginx -v'}}
-      say: Their Pod is plain nginx, has a readiness probe that asks it, and is ready
+      say: The Pod runs plain nginx, has a readiness probe that checks it, and is Ready
   hints:
-    - Running says that the process lives, READY that it may get requests. Who decides that?
-    - "`kubectl describe pod` shows what the probe asks for, and under Events what it hears."
-    - The probe asks for a page that these pages do not have. Which one do they have for certain?
+    - Running means that the container has started. Ready means that the Pod can receive traffic. What determines
+      readiness?
+    - "`kubectl describe pod` shows the probe's request, and its Events show the response."
+    - The probe requests a path that nginx does not serve. Which path is certain to exist?
     - "Change the probe's path from /healthz to /."
   solution:
     - patch deployment help -p '{"spec":{"template":{"spec":{"containers":[{"name":"web","readinessProbe":{"httpGet":{"path":"/"}}}]}}}}'
   because: |
-    A failed readiness probe ends nothing. It only keeps the Pod out of every Service until it succeeds, and so this Pod
-    runs without a restart, and without a request. A 404 is a failure: only codes from 200 to 399 are none.
+    A failed readiness probe does not restart the container. It marks the Pod as not Ready, so Services send it no
+    traffic until the probe succeeds. An HTTP probe succeeds only for status codes from 200 to 399, so a 404 is a
+    failure.
   otherSolutions:
-    - say: The probe only connects
+    - say: A TCP probe
       run: >-
         kubectl patch deployment/help -p 'spec: {template: {spec: {containers: [{name: web, readinessProbe: {httpGet:
         null, tcpSocket: {port: 80}}}]}}}'
@@ -53,15 +57,15 @@ spec:
       run: >-
         kubectl patch deployment/help -p 'spec: {template: {spec: {containers: [{name: web, readinessProbe: {httpGet:
         null, exec: {command: ["true"]}}}]}}}'
-      misses: Their Pod
-    - say: The Service takes Pods that are not ready
+      misses: The Pod runs
+    - say: The Service publishes Pods that are not ready
       run: "kubectl patch service help -p 'spec: {publishNotReadyAddresses: true}'"
-      misses: Their Pod
-    - say: A probe that ignores the answer
+      misses: The Pod runs
+    - say: A probe that ignores the response
       run: >-
         kubectl patch deployment/help -p 'spec: {template: {spec: {containers: [{name: web, readinessProbe: {httpGet:
         null, exec: {command: [sh, -c, "curl -f localhost/healthz || true"]}}}]}}}'
-      misses: Their Pod
+      misses: The Pod runs
     - say: The page for the probe is created by hand
       run: kubectl exec deployment/help -- touch /usr/share/nginx/html/healthz
-      misses: Their Pod
+      misses: The Pod runs

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: report-that-is-not-written
 spec:
-  title: No report since the holidays
+  title: The sales report CronJob no longer runs
+  tags: [CronJob, Job, suspend, schedule]
   question: |
-    "The sales report should be written every minute, and the last one is from before the holidays. Nobody has changed
-    the program. I would like to see one now, and then they should come by themselves again. Do not change the program."
+    "The CronJob sales-report should write a report every minute, but the last one is from before the holidays. Please
+    get it running on that schedule again, and wait until one scheduled report has been written. Do not change the Job's
+    command."
   cluster:
     nodes: 1
   until: 2m30s
@@ -26,35 +28,35 @@ spec:
         where:
           spec.schedule: {matches: '^((\*|0-59|0/1)(/1)?( +(\*|\?|\*/1)){4}|@every (1m|1m0s|60s))$'}
           spec.suspend: {not: true}
-      say: One is due every minute
+      say: The CronJob is scheduled to run every minute
     - now:
         get: cronjob/sales-report
         where:
           spec.jobTemplate.spec.template.spec.containers[0].command: {contains: echo sales are fine}
-      say: The program is unchanged
+      say: The command is unchanged
   hints:
-    - A CronJob makes a Job at every date of its schedule. `kubectl get cronjobs,jobs`
-    - Read the columns of the CronJob one by one. It has not run late; it has not run at all.
-    - SUSPEND is True. Somebody wanted peace over the holidays.
+    - A CronJob creates a Job at each time in its schedule. Look at `kubectl get cronjobs,jobs`.
+    - "Read each column for the CronJob. Its Jobs are not late or failing: none are being created."
+    - SUSPEND is True. The CronJob was suspended for the holidays and never resumed.
     - "Set `spec.suspend` to false, and wait for the next minute."
   solution:
     - 'patch cronjob sales-report -p ''{"spec":{"suspend":false}}'''
   because: |
-    A suspended CronJob keeps its schedule and makes no Jobs. Of the dates that it missed, only the last is made up for,
-    unless startingDeadlineSeconds says that it is too late.
+    A suspended CronJob keeps its schedule but creates no Jobs. When you resume it, the controller starts only the most
+    recent missed run, and only if startingDeadlineSeconds has not passed.
   otherSolutions:
-    - say: One by hand, and the field is removed
+    - say: One manual Job, and the suspend field is removed
       run: >-
         kubectl create job now --from=cronjob/sales-report && kubectl patch cronjob sales-report -p 'spec: {suspend:
         null}'
-    - say: Another spelling of every minute
+    - say: A different cron expression for every minute
       run: >-
         kubectl patch cronjob sales-report -p 'spec: {suspend: false, schedule: "*/1 * * * *"}'
   mistakes:
-    - say: Only one by hand
+    - say: Only one manual Job
       run: kubectl create job now --from=cronjob/sales-report
       misses: A report
-    - say: Every hour
+    - say: An hourly schedule
       run: >-
         kubectl patch cronjob sales-report -p 'spec: {suspend: false, schedule: "1 * * * *"}'
-      misses: One is due
+      misses: The CronJob is scheduled

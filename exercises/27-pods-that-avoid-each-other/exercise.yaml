@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: pods-that-avoid-each-other
 spec:
-  title: Three replicas, two machines
+  title: The third replica is Pending on two idle nodes
+  tags: [affinity, podAntiAffinity, topologySpreadConstraints, Pending, scheduler]
   question: |
-    "For the election night I need three Pods of results instead of two. The third one is Pending, though both machines
-    are bored. Restart them as you like until tonight. They should be spread as well as it goes, so that one dead
-    machine never takes all of them."
+    "For election night I scaled the Deployment results from two replicas to three. The third Pod is Pending, although
+    both nodes are almost idle. You may restart the Pods until tonight. They must be spread across both nodes, so that a
+    single node failure cannot take down all of them."
   cluster:
     nodes: 2
   steps:
@@ -33,7 +34,7 @@ spec:
           status.phase: Running
           metadata.ownerReferences[0].kind: ReplicaSet
           metadata.deletionTimestamp: {exists: false}
-      say: At least one is on node-1
+      say: At least one of them runs on node-1
     - now:
         get: pods
         selector: app=results
@@ -42,19 +43,22 @@ spec:
           status.phase: Running
           metadata.ownerReferences[0].kind: ReplicaSet
           metadata.deletionTimestamp: {exists: false}
-      say: At least one is on node-2
+      say: At least one of them runs on node-2
   hints:
-    - "`kubectl describe pod` of the one that is Pending: which rule do both nodes break?"
-    - The Deployment has a podAntiAffinity. Read what it demands of two Pods and one hostname.
-    - "`required…` is a must, `preferred…` a wish. With a must, three Pods need three machines."
-    - "Replace the rule by a wish, or by `topologySpreadConstraints` with `maxSkew: 1` for kubernetes.io/hostname."
+    - Run `kubectl describe pod` on the Pending Pod. Which rule excludes both nodes?
+    - The Pod template has a podAntiAffinity rule. What does it require of Pods on the same node?
+    - A `required…` rule is a hard constraint, and a `preferred…` rule is a soft one. With this hard constraint, three
+      Pods need three nodes.
+    - "Replace the rule with a preferred one, or with `topologySpreadConstraints` and `maxSkew: 1` for
+      kubernetes.io/hostname."
   solution:
     - apply -f solution.yaml
   because: |
-    A required rule is kept even if a Pod never runs for it. maxSkew says how uneven the nodes may be: with 1, two and
-    one is fine, and three and none is not.
+    The scheduler never violates a required anti-affinity rule, even if a Pod stays Pending as a result. A topology
+    spread constraint limits the imbalance instead: maxSkew 1 allows two Pods on one node and one on the other, but not
+    three and none.
   otherSolutions:
-    - say: A wish in place of the rule
+    - say: Preferred instead of required anti-affinity
       run: >-
         kubectl patch deployment/results -p 'spec: {template: {spec: {affinity: {podAntiAffinity:
         {requiredDuringSchedulingIgnoredDuringExecution: null, preferredDuringSchedulingIgnoredDuringExecution:
@@ -63,14 +67,14 @@ spec:
     - say: No rule, since the scheduler spreads by default
       run: "kubectl patch deployment/results -p 'spec: {template: {spec: {affinity: null}}}'"
   mistakes:
-    - say: All on one machine
+    - say: All Pods on one node
       run: "kubectl patch deployment/results -p 'spec: {template: {spec: {affinity: null, nodeName: node-1}}}'"
-      misses: At least one is on node-2
-    - say: Back to two
+      misses: At least one of them runs on node-2
+    - say: The Deployment is scaled back to two replicas
       run: kubectl scale deployment/results --replicas=2
       misses: Three Pods
     - say: All on one node, and a bare Pod on the other
       run: >-
         kubectl patch deployment/results -p 'spec: {template: {spec: {affinity: null, nodeName: node-1}}}' && kubectl
         run extra --image=nginx:1.27 --labels=app=results --overrides='{"spec": {"nodeName": "node-2"}}'
-      misses: At least one is on node-2
+      misses: At least one of them runs on node-2

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: identity-that-is-missing
 spec:
-  title: A Deployment without a single Pod
+  title: A Deployment has no Pods
+  tags: [ServiceAccount, ReplicaSet, FailedCreate, admission]
   question: |
-    "I installed the invoice archive from a manifest that the vendor sent. `kubectl get pods` finds nothing of it, there
-    is no Pod that I could describe. They say it must run under its own account, `archive`, or their support is void."
+    "I installed the invoice archive from the vendor's manifest. The Deployment exists, but `kubectl get pods` shows no
+    Pod that I could describe. Can you get it running? The vendor only supports it if it runs as the ServiceAccount
+    `archive`."
   cluster:
     nodes: 1
   steps:
@@ -26,28 +28,29 @@ spec:
         where:
           spec.serviceAccountName: archive
           metadata.ownerReferences[0].kind: ReplicaSet
-      say: It runs under its own account
+      say: It runs as the ServiceAccount archive
   hints:
-    - Who makes the Pods of a Deployment? Ask that one why there are none.
-    - "`kubectl describe replicaset` tells under Events what the apiserver answered."
-    - A Pod is refused if its ServiceAccount does not exist. `kubectl get serviceaccounts`
-    - "`kubectl create serviceaccount archive`. After many failed tries the next one may take a while."
+    - A Deployment does not create Pods directly. Look at the object that does.
+    - The Events in `kubectl describe replicaset` show the API server's response.
+    - The API server rejects a Pod whose ServiceAccount does not exist. Check `kubectl get serviceaccounts`.
+    - Run `kubectl create serviceaccount archive`. After many failures, the controller's next attempt may take a while.
   solution:
     - apply -f solution.yaml
   because: |
-    Every Pod has an identity, which is a ServiceAccount, and the apiserver looks for it when the Pod is created. The
-    ReplicaSet tries again by itself, and waits longer after each failure.
+    Every Pod runs as a ServiceAccount, which is its identity in the API. An admission controller checks that the
+    ServiceAccount exists when the Pod is created. The ReplicaSet controller keeps reconciling, and retries with
+    exponential backoff: it waits longer after each failure.
   otherSolutions:
-    - say: A restart ends the wait
+    - say: A rollout restart avoids the backoff
       run: kubectl create serviceaccount archive && kubectl rollout restart deployment/archive
-    - say: An account without a token
+    - say: A ServiceAccount without an automounted token
       run: >-
         echo '{apiVersion: v1, kind: ServiceAccount, metadata: {name: archive}, automountServiceAccountToken: false}' |
         kubectl apply -f -
   mistakes:
-    - say: The default account
+    - say: The default ServiceAccount
       run: kubectl set serviceaccount deployment/archive default
-      misses: It runs under
-    - say: The account in another namespace
+      misses: It runs as
+    - say: The ServiceAccount is created in another namespace
       run: kubectl create serviceaccount archive -n kube-system
       misses: The archive

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: neighbour-with-the-same-name
 spec:
-  title: Every other customer sees a test page
+  title: Half of the customers see a test page
+  tags: [Service, selector, labels, EndpointSlice]
   question: |
-    "Since Jo tries out the new front page in our namespace, every other customer lands there! Jo's Deployment is called
-    front-test and must go on running. But the Service front is for customers, and they should see front only."
+    "Since Jo started testing the new front page in our namespace, half of our customers see the test page. Jo's
+    Deployment, front-test, must keep running. The Service front should send customers only to the Deployment front,
+    including after future rollouts."
   cluster:
     nodes: 2
   steps:
@@ -20,9 +22,9 @@ spec:
           spec.selector:
             partOf: {get: deployment/front, field: spec.template.metadata.labels}
             not: {partOf: {get: deployment/front-test, field: spec.template.metadata.labels}}
-      say: The Service front sends customers to the front page only, also after its next release
+      say: The Service selects only Pods of the Deployment front, including future ones
     - request: {from: outside, to: "node-1:30080/"}
-      say: Customers get an answer
+      say: Customers get a response
     - now:
         get: deployment/front
         where: {status.availableReplicas: {atLeast: 1}}
@@ -30,26 +32,26 @@ spec:
     - now:
         get: deployment/front-test
         where: {status.availableReplicas: 1}
-      say: Jo's test page runs on
+      say: Jo's test page is still running
   hints:
-    - "`kubectl get endpointslices` shows how many Pods the Service front knows. Whose are they?"
-    - A Service does not ask who made a Pod. Compare its selector with `kubectl get pods --show-labels`.
-    - Both have app=front. Which label do only the customers' Pods have?
+    - "`kubectl get endpointslices` lists the endpoints of the Service front. Which Pods do they belong to?"
+    - A Service ignores which Deployment owns a Pod. Compare its selector with `kubectl get pods --show-labels`.
+    - The Pods of both Deployments have the label app=front. Which label do only the production Pods have?
     - "Add `track: stable` to the Service's selector."
   solution:
     - 'patch service front -p ''{"spec":{"selector":{"app":"front","track":"stable"}}}'''
   because: |
-    Whatever bears the labels belongs to the Service. That is how a canary release works, on purpose; by accident it is
-    a test page for every other customer. The more exact selector makes the difference.
+    A Service sends traffic to every ready Pod that matches its selector, whatever the Pod's owner. A canary deployment
+    uses this on purpose. Here it happened by accident, and a more specific selector excludes the test Pods.
   otherSolutions:
-    - say: Only the track, and a second Pod for the customers
+    - say: A selector with only the track label, and a second production Pod
       run: kubectl set selector service front track=stable && kubectl scale deployment/front --replicas=2
     - say: Jo's Pods get another label
       run: kubectl delete deployment front-test && kubectl create deployment front-test --image=nginx:1.28
   mistakes:
-    - say: The other track
+    - say: The Service selects the test track
       run: "kubectl patch service front -p 'spec: {selector: {track: test}}'"
-      misses: The Service front
-    - say: Jo's page is scaled to nothing
+      misses: The Service selects
+    - say: Jo's Deployment is scaled to zero
       run: kubectl scale deployment/front-test --replicas=0
       misses: Jo's test

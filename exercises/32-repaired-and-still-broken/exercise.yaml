@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: repaired-and-still-broken
 spec:
-  title: The mistake is mended, and the Pod does not care
+  title: A StatefulSet does not recover after a rollback
+  tags: [StatefulSet, RollingUpdate, rollback, ImagePullBackOff]
   question: |
-    "I gave our queue an image that does not exist, noticed it at once, and put the old one back. That was a while ago,
-    and queue-2 still asks for the wrong image. The StatefulSet is right, I have checked three times! Leave the other
-    two alone, they hold messages."
+    "I updated the StatefulSet queue to an image that does not exist, noticed immediately, and restored the old image.
+    That was a while ago, but queue-2 is still trying to pull the wrong image. I have checked that the StatefulSet is
+    correct. All three Pods must be ready. Do not restart queue-0 or queue-1: they hold messages."
   cluster:
     nodes: 2
     registries:
@@ -36,28 +37,29 @@ spec:
           status.phase: Running
           status.containerStatuses[0].restartCount: 0
           metadata.deletionTimestamp: {exists: false}
-      say: queue-0 was left alone
+      say: queue-0 was not disrupted
     - always:
         get: pod/queue-1
         where:
           status.phase: Running
           status.containerStatuses[0].restartCount: 0
           metadata.deletionTimestamp: {exists: false}
-      say: queue-1 was left alone
+      say: queue-1 was not disrupted
   hints:
-    - "`kubectl get statefulset queue -o yaml` and `kubectl get pod queue-2 -o yaml`: which image stands where?"
-    - A StatefulSet replaces one Pod at a time, and waits until that one is ready before it does anything else.
-    - It waits for a Pod that can never become ready. Who could end this?
-    - "`kubectl delete pod queue-2`. Its successor comes from the template as it is now."
+    - Compare the images in `kubectl get statefulset queue -o yaml` and `kubectl get pod queue-2 -o yaml`.
+    - The StatefulSet controller updates one Pod at a time, and waits until that Pod is ready before it continues.
+    - The controller is waiting for a Pod that can never become ready. You have to intervene.
+    - Run `kubectl delete pod queue-2`. The controller recreates the Pod from the current template.
   solution:
     - delete pod queue-2
   because: |
-    A StatefulSet keeps an order, and a broken Pod holds up the order: also the update that would repair it. That is a
-    known limit of its rolling updates, and the way out is to delete the broken Pod by hand.
+    With the default policy, OrderedReady, a Pod that is not ready blocks all further updates, including the one that
+    would fix it. This is a known limitation of StatefulSet rolling updates. After you revert the template, you must
+    delete the broken Pod manually.
   otherSolutions:
     - say: The Pod's image is corrected in place
       run: kubectl set image pod/queue-2 queue=registry.example.com/queue:3
-    - say: Down to two and up again
+    - say: The StatefulSet is scaled down to two and up again
       run:
         - kubectl scale statefulset/queue --replicas=2
         - kubectl scale statefulset/queue --replicas=3
@@ -65,6 +67,6 @@ spec:
     - say: All Pods are deleted
       run: kubectl delete pods -l app=queue
       misses: queue-0
-    - say: Two are enough
+    - say: The StatefulSet is scaled down to two replicas
       run: kubectl scale statefulset/queue --replicas=2
       misses: All three

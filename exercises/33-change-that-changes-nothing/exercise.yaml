@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: change-that-changes-nothing
 spec:
-  title: A new version that nobody gets
+  title: A new image is never rolled out
+  tags: [Deployment, rollout, paused, Pod template]
   question: |
-    "I released nginx 1.28 for the menu an hour ago. `kubectl set image` said `image updated`, and every Pod still has
-    1.27. No error, no event, nothing. Does this cluster ignore me?"
+    "I updated the Deployment menu to nginx 1.28 an hour ago. `kubectl set image` printed `image updated`, but both Pods
+    still run 1.27, and I see no error or event. Please get 1.28 rolled out, and make sure that the next update does not
+    get stuck in the same way."
   cluster:
     nodes: 2
   until: 90s
@@ -31,19 +33,20 @@ spec:
         get: deployment/menu
         where:
           spec.paused: {not: true}
-      say: The next release will not get stuck in the same way
+      say: The next rollout will not get stuck in the same way
   hints:
-    - "`kubectl rollout status deployment/menu` does not end. Which of the two Pods does it count as updated?"
-    - "`kubectl describe deployment menu`: read the conditions, and what they give as a reason."
-    - Somebody has paused the rollout. That is meant for several changes that should become one release.
+    - "`kubectl rollout status deployment/menu` never finishes. How many Pods does it report as updated?"
+    - Read the conditions and their reasons in `kubectl describe deployment menu`.
+    - The Deployment is paused. Pausing lets you combine several changes into one rollout.
     - "`kubectl rollout resume deployment/menu`"
   solution:
     - rollout resume deployment/menu
   because: |
-    A paused Deployment takes every change of its template and acts on none. It still replaces lost Pods and can be
-    scaled, with the old template, so it looks quite alive.
+    The API server stores changes to the Pod template of a paused Deployment, but the controller does not roll them out.
+    Scaling still works, and the existing ReplicaSet still replaces deleted Pods from the old template, so the
+    Deployment looks healthy.
   otherSolutions:
-    - say: The field itself
+    - say: spec.paused is patched directly
       run: "kubectl patch deployment menu -p 'spec: {paused: null}'"
     - say: A new Deployment
       run: kubectl delete deployment menu && kubectl create deployment menu --image=nginx:1.28 --replicas=2
@@ -51,6 +54,6 @@ spec:
     - say: The Pods are deleted
       run: kubectl delete pods -l app=menu
       misses: Both Pods
-    - say: The Pods get the image by hand
+    - say: The image is changed directly in the Pods
       run: kubectl set image pods -l app=menu nginx=nginx:1.28
-      misses: The next release
+      misses: The next rollout

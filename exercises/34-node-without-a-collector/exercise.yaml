@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: node-without-a-collector
 spec:
-  title: One machine writes no logs
+  title: The log collector is missing on one node
+  tags: [DaemonSet, taint, toleration, NoSchedule]
   question: |
-    "We collect logs on every machine, with a DaemonSet. From gpu-1 there are none, and `kubectl get daemonset` says
-    that all is well: 2 wanted, 2 ready. But we have three machines! gpu-1 is reserved for calculations; that has to
-    stay so."
+    "We run a log collector on every node with a DaemonSet, but we get no logs from gpu-1. `kubectl get daemonset` looks
+    healthy, with 2 desired and 2 ready, but we have three nodes. Please run the collector on all three. gpu-1 is
+    reserved for compute workloads and must stay reserved."
   cluster:
     nodes:
       - {name: node-1}
@@ -25,35 +26,36 @@ spec:
           status.desiredNumberScheduled: 3
           status.numberReady: 3
           status.updatedNumberScheduled: 3
-      say: The collector is ready on all three machines
+      say: The collector is ready on all three nodes
     - always:
         get: node/gpu-1
         where:
           spec.taints[reserved-for].effect: {oneOf: [NoSchedule, NoExecute]}
-      say: gpu-1 was reserved all the while
+      say: gpu-1 stayed reserved throughout
   hints:
-    - A DaemonSet wants a Pod on every node on which its Pod may run. What is different about gpu-1?
+    - A DaemonSet runs one Pod on every eligible node. What is different about gpu-1?
     - "`kubectl describe node gpu-1` shows a taint."
-    - Collectors belong on every machine, whatever it is reserved for. So their Pods have to tolerate every taint.
-    - "A toleration with `operator: Exists` and no key tolerates all. It goes into the template's spec."
+    - A log collector belongs on every node, including reserved ones, so its Pods should tolerate every taint.
+    - "A toleration with `operator: Exists` and no key matches all taints. Add it to the Pod template's spec."
   solution:
     - 'patch daemonset log-collector -p ''{"spec":{"template":{"spec":{"tolerations":[{"operator":"Exists"}]}}}}'''
   because: |
-    A node that the Pod does not tolerate is not counted among those wanted. So nothing is missing, as far as the
-    DaemonSet knows, and only who counts the machines notices.
+    The DaemonSet controller excludes nodes with taints that the Pod does not tolerate, so they are not counted in
+    DESIRED. The actual state matches the desired state, and nothing reports a problem. You only notice by comparing
+    DESIRED with the number of nodes.
   otherSolutions:
     - say: A toleration for just this taint
       run: >-
         kubectl patch daemonset/log-collector -p 'spec: {template: {spec: {tolerations: [{key: reserved-for, value:
         calculations, effect: NoSchedule}]}}}'
-    - say: One for every taint of this effect
+    - say: A toleration for every taint with this effect
       run: >-
         kubectl patch daemonset/log-collector -p 'spec: {template: {spec: {tolerations: [{operator: Exists, effect:
         NoSchedule}]}}}'
   mistakes:
-    - say: The taint is taken away
+    - say: The taint is removed
       run: kubectl taint nodes gpu-1 reserved-for-
-      misses: gpu-1 was
+      misses: gpu-1 stayed reserved
     - say: A toleration for another effect
       run: >-
         kubectl patch daemonset/log-collector -p 'spec: {template: {spec: {tolerations: [{operator: Exists, effect:

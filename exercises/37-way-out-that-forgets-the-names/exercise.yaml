@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: way-out-that-forgets-the-names
 spec:
-  title: The way to the bank is open, and still closed
+  title: An egress policy blocks an allowed destination
+  tags: [NetworkPolicy, egress, DNS, CoreDNS]
   question: |
-    "Security wants the till to talk to the bank service and to nobody else. I wrote that policy, and now the till does
-    not reach the bank either: `could not resolve host`. Without the policy everything works. It has to stay, though."
+    "The security team wants the Pod till to reach the bank service and no other application. I wrote a NetworkPolicy
+    for that, and now till cannot reach the bank either: `could not resolve host`. Everything works without the policy,
+    but the restriction has to stay. Other Pods must not be affected."
   cluster:
     nodes: 2
     addons: [dns]
@@ -16,35 +18,35 @@ spec:
   checkDurability: true
   expect:
     - request: {from: till, to: bank}
-      say: The till gets an answer from http://bank
+      say: The Pod till gets a response from http://bank
     - request: {from: till, to: news, answered: false}
-      say: It gets none from http://news
+      say: It cannot reach http://news
     - request: {from: bank, to: news}
-      say: Others still do
+      say: Other Pods can still reach http://news
     - request: {from: default/till, to: "pod/ads:80", namespace: marketing, answered: false}
-      say: The till reaches no Pod of another application's namespace
+      say: The Pod till cannot reach applications in other namespaces
     - now:
         get: pod/ads
         namespace: marketing
         where:
           status.phase: Running
-      say: The Pod ads in marketing still runs
+      say: The Pod ads in marketing is still running
   hints:
-    - The error is about a name, not about a connection. Whom does a Pod ask for names?
-    - "`kubectl describe networkpolicy till` lists where the till may go. Is that one among them?"
-    - The name servers are Pods in kube-system with the label k8s-app=kube-dns, at port 53 over UDP and TCP.
-    - Add a second entry under `egress` that allows port 53, to those Pods or to everybody.
+    - The error is about name resolution, not about the connection to the bank. Where does a Pod send DNS queries?
+    - "`kubectl describe networkpolicy till` lists the allowed destinations. Is the DNS server one of them?"
+    - The DNS servers are Pods in kube-system with the label k8s-app=kube-dns. They listen on port 53, over UDP and TCP.
+    - Add a second rule under `egress` that allows port 53, to those Pods or to any destination.
   solution:
     - apply -f solution.yaml
   because: |
-    Before a program connects to a name it asks for the address, and that is a connection, too. Whoever limits the way
-    out of a Pod has to allow the name servers, or must do without names.
+    Before a client connects to a hostname, it sends a DNS query, which is also egress traffic. A NetworkPolicy that
+    restricts egress must allow DNS explicitly, or the Pod cannot resolve any name.
   otherSolutions:
-    - say: Port 53 anywhere
+    - say: Port 53 to any destination
       run: >-
         kubectl patch networkpolicy till --type=json -p
         '[{"op":"add","path":"/spec/egress/-","value":{"ports":[{"port":53,"protocol":"UDP"}]}}]'
-    - say: A second policy for the name servers
+    - say: A second policy for DNS
       run: >-
         echo '{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: names}, spec: {podSelector:
         {matchLabels: {app: till}}, policyTypes: [Egress], egress: [{to: [{namespaceSelector: {}, podSelector:
@@ -54,13 +56,13 @@ spec:
       run: >-
         kubectl patch networkpolicy till --type=json -p
         '[{"op":"add","path":"/spec/egress/-","value":{"ports":[{"port":53}]}}]'
-      misses: The till gets
-    - say: The policy is deleted, and the news, too
+      misses: The Pod till gets
+    - say: Both the policy and the Service news are deleted
       run: kubectl delete networkpolicy/till service/news
-      misses: Others
+      misses: Other Pods can
     - say: The policy allows all other namespaces
       run: >-
         kubectl patch networkpolicy till --type=json -p '[{"op": "add", "path": "/spec/egress/-", "value": {"to":
         [{"namespaceSelector": {"matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "NotIn",
         "values": ["default"]}]}}]}}]'
-      misses: The till reaches
+      misses: The Pod till cannot

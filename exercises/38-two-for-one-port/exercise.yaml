@@ -3,10 +3,11 @@ kind: Exercise
 metadata:
   name: two-for-one-port
 spec:
-  title: The second proxy finds no place
+  title: The second proxy Pod cannot be scheduled
+  tags: [hostPort, NodePort, Pending, FailedScheduling]
   question: |
-    "We have one machine and want two Pods of the proxy on it, so that one is left when the other one crashes. The
-    second is Pending, with a complaint about ports. Customers come to port 30088 of node-1 nowadays, if that matters."
+    "We have one node and want two proxy Pods on it, so that one keeps serving if the other crashes. The second Pod is
+    Pending, with an event about ports. Customers now connect to port 30088 on node-1, and that must keep working."
   cluster:
     nodes: 1
   steps:
@@ -23,21 +24,21 @@ spec:
           status.unavailableReplicas: {exists: false}
       say: Two Pods of the proxy are available
     - request: {from: outside, to: "node-1:30088"}
-      say: Customers get an answer at port 30088
+      say: Customers get a response on port 30088
   hints:
-    - "What does the scheduler say? `kubectl describe pod`, of the one that is Pending."
-    - Pods have addresses of their own, so two of them may both listen at port 80. A port of the machine exists once.
-    - "Look for hostPort in the Deployment. Does anybody still need it, with the Service that there is?"
-    - Remove the hostPort. The old Pod holds that port until it has ended, and this Deployment ends it first.
+    - Run `kubectl describe pod` on the Pending Pod, and read the scheduler's event.
+    - Each Pod has its own IP address, so two Pods can both listen on port 80. A port on the node can be used only once.
+    - Look for hostPort in the Deployment. Is it still needed, given the existing Service?
+    - Remove the hostPort. The old Pod holds that port until it terminates, and this Deployment terminates it first.
   solution:
     - 'patch deployment proxy --type=json -p ''[{"op":"remove","path":"/spec/template/spec/containers/0/ports/0/hostPort"}]'''
   because: |
-    hostPort ties a Pod to a port of its machine, so there can be one Pod per machine and no more. A Service of type
-    NodePort has a port on every machine as well, and hands requests to any number of Pods.
+    A hostPort reserves a port on the node, so only one such Pod fits on each node. A NodePort Service also opens a port
+    on every node, but forwards the traffic to any number of Pods.
   otherSolutions:
     - say: No ports at all
       run: "kubectl patch deployment/proxy -p 'spec: {template: {spec: {containers: [{name: nginx, ports: null}]}}}'"
-    - say: A hostPort of 0, which is none
+    - say: A hostPort of 0, which means none
       run: >-
         kubectl patch deployment/proxy -p 'spec: {template: {spec: {containers: [{name: nginx, ports: [{containerPort:
         80, hostPort: 0}]}]}}}'
@@ -47,6 +48,6 @@ spec:
         kubectl patch deployment/proxy -p 'spec: {template: {spec: {containers: [{name: nginx, ports: [{containerPort:
         80, hostPort: 8080}]}]}}}'
       misses: Two Pods
-    - say: One is enough
+    - say: The Deployment is scaled down to one replica
       run: kubectl scale deployment/proxy --replicas=1
       misses: Two Pods

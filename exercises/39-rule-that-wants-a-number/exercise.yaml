@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: rule-that-wants-a-number
 spec:
-  title: Nobody can start anything in this namespace
+  title: No Pod can be created in a namespace
+  tags: [LimitRange, ResourceQuota, limits, admission, FailedCreate]
   question: |
-    "Since the platform team has given us a budget for memory, nothing new starts in team-media, neither my Deployment
-    nor anybody's. We have used nothing of it! Could you see to it that it works for everybody, and not just for mine?
-    The ResourceQuota has to stay as it is."
+    "Since the platform team added a ResourceQuota for memory, no new Pods are created in the namespace team-media,
+    although none of the quota is used. My Deployment player is affected, and so is every other workload. Please fix it
+    for the whole namespace, so that we do not have to edit each Deployment. Do not change the ResourceQuota."
   cluster:
     nodes: 2
   steps:
@@ -19,40 +20,40 @@ spec:
         get: deployment/player
         namespace: team-media
         where: {status.availableReplicas: 1}
-      say: The player is available
+      say: The Deployment player is available
     - command:
         run: kubectl run try -n team-media --image=nginx --dry-run=server -o json
         where:
           spec.containers[0].resources.limits.memory: {atLeast: 16Mi, atMost: 1Gi}
-      say: Others in the namespace find room, and need not change their Deployments
+      say: Other Pods fit into the quota without changes to their manifests
     - always:
         get: resourcequota/budget
         namespace: team-media
         where:
           spec.hard[limits.memory]: 2Gi
-      say: The budget is what it was
+      say: The ResourceQuota is unchanged
   hints:
-    - "`kubectl -n team-media describe replicaset` says why there is no Pod."
-    - Who shares out a budget has to know what everybody takes. These Pods do not say it.
-    - You could add a limit to every Deployment. Or there is an object that fills it in where it is missing.
-    - "Make a LimitRange in team-media, with `type: Container` and a `default` for memory of 256Mi or so."
+    - "`kubectl -n team-media describe replicaset` shows why there is no Pod."
+    - To enforce a quota on memory limits, the API server needs every container's limit. These Pods do not specify one.
+    - You could add a limit to every Deployment, but there is also an object that sets defaults for a namespace.
+    - "Create a LimitRange in team-media, with `type: Container` and a `default` memory limit of about 256Mi."
   solution:
     - apply -f solution.yaml
     - rollout restart deployment/player -n team-media
   because: |
-    With a quota on limits.memory every container must have such a limit, or its Pod is refused. A LimitRange writes its
-    default into Pods as they are created, before the quota is asked.
+    If a ResourceQuota covers limits.memory, the API server rejects every Pod with a container that has no memory limit.
+    A LimitRange adds its defaults to new Pods during admission, before the quota is checked.
   otherSolutions:
     - say: A maximum, which becomes the default
       run: sed 's/default:/max:/' solution.yaml | kubectl apply -f -
-    - say: The default is the second rule
+    - say: The default is in the second entry of the LimitRange
       run: >-
         echo '{apiVersion: v1, kind: LimitRange, metadata: {name: rules}, spec: {limits: [{type: Pod, max: {memory:
         1Gi}}, {type: Container, default: {memory: 100M}}]}}' | kubectl apply -n team-media -f -
   mistakes:
     - say: A limit for this Deployment only
       run: kubectl set resources deployment/player -n team-media --limits=memory=128Mi
-      misses: Others
-    - say: A default that takes the whole budget
+      misses: Other Pods fit
+    - say: A default that uses the whole quota
       run: sed s/256Mi/2Gi/ solution.yaml | kubectl apply -f -
-      misses: Others
+      misses: Other Pods fit

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: name-from-next-door
 spec:
-  title: It works in staging
+  title: A Service name resolves only in staging
+  tags: [DNS, ExternalName, Service, Namespace]
   question: |
-    "The kiosk asks http://prices, and in staging that works, since both live in one namespace there. Here prices
-    belongs to another team, in the namespace finance, and the kiosk cannot find it. The address is compiled into the
-    kiosk; I cannot change that before Friday. Do not start any more Pods."
+    "The Pod kiosk calls http://prices. That works in staging, where both run in the same namespace. Here prices belongs
+    to another team and runs in the namespace finance, and the kiosk cannot resolve it. The URL is compiled into the
+    kiosk, and I cannot change it before Friday. Please make it work without running any additional Pods."
   cluster:
     nodes: 2
     addons: [dns]
@@ -19,43 +20,44 @@ spec:
     - command:
         run: kubectl exec kiosk -- curl -s http://prices/
         prints: {contains: Welcome to nginx}
-      say: The kiosk gets an answer from http://prices
+      say: The kiosk gets a response from http://prices
     - request: {from: kiosk, to: "http://prices.finance/"}
-      say: So does everybody who asks for the service in finance
+      say: The Service in finance still responds at http://prices.finance
     - now:
         get: pods
         namespace: "*"
         where:
           metadata.namespace: {not: kube-system}
         count: {max: 2}
-      say: There is no second copy of it
+      say: No additional Pods are running
   hints:
     - "From the kiosk, try `prices.finance`: `kubectl exec kiosk -- curl -s http://prices.finance`."
-    - A short name is looked for in the Pod's own namespace. So there has to be a Service `prices` here.
-    - A selector finds only Pods of its own namespace. But there is a type of Service that is nothing but another name.
-    - "Make a Service `prices` in default, with `type: ExternalName` and `externalName:
-      prices.finance.svc.cluster.local`."
+    - DNS resolves a short Service name in the Pod's own namespace, so you need a Service named `prices` there.
+    - A selector only matches Pods in the Service's namespace. However, one type of Service is just a DNS alias.
+    - "Create a Service `prices` in default, with `type: ExternalName` and
+      `externalName: prices.finance.svc.cluster.local`."
   solution:
     - apply -f solution.yaml
   because: |
-    An ExternalName is an alias in the cluster's DNS, with no address and no rules. The kiosk asks for the short name
-    and is told the long one. What is asked for in HTTP is still "prices", which some servers mind.
+    An ExternalName Service is a CNAME record in the cluster DNS. It has no cluster IP and no endpoints. The kiosk looks
+    up the short name and gets the address of the Service in finance. The HTTP Host header is still "prices", which some
+    servers reject.
   otherSolutions:
-    - say: An alias with a dot at its end
+    - say: An alias with a trailing dot
       run: sed s/cluster.local/cluster.local./ solution.yaml | kubectl apply -f -
-    - say: The kiosk also searches the other namespace
+    - say: The kiosk gets a DNS search domain for the other namespace
       run: >-
         kubectl delete pod kiosk --now && kubectl run kiosk --image=curlimages/curl:8.10.1
         --overrides='{"spec":{"dnsConfig":{"searches":["finance.svc.cluster.local"]}}}' --command -- sleep infinity
   mistakes:
-    - say: A selector, which does not look into other namespaces
+    - say: A Service with a selector, which cannot match Pods in other namespaces
       run: kubectl create service clusterip prices --tcp=80
       misses: The kiosk
     - say: A copy under another label
       run: kubectl run prices --image=nginx:1.27 --port=80 --expose
-      misses: There is no second
+      misses: No additional Pods
     - say: A copy in a third namespace
       run: >-
         kubectl create namespace copy && kubectl run prices -n copy --image=nginx:1.27 --port=80 --expose && kubectl
         create service externalname prices --external-name=prices.copy.svc.cluster.local
-      misses: There is no
+      misses: No additional Pods

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: badge-for-jane
 spec:
-  title: A certificate that is not issued
+  title: A new user's certificate is not issued
+  tags: [CertificateSigningRequest, CSR, authentication, certificates]
   question: |
-    "Jane is new in the team `developers`. Yesterday she asked the cluster for a certificate, and she still has none.
-    Can you let her in? Look closely before you sign anything, please: there is a second request, and I know of no other
-    new colleague. Deny any request that is not hers."
+    "Jane has joined the group `developers`. Yesterday she submitted a CertificateSigningRequest (CSR) for a client
+    certificate, but it has not been issued. Can you approve it? Please inspect the requests first: there is a second
+    one, and I know of no other new colleague. Deny any request that is not hers."
   cluster:
     nodes: 1
   steps:
@@ -19,7 +20,7 @@ spec:
         get: csr/new-colleague
         where:
           status.conditions[Approved].status: "True"
-      say: Jane gets her certificate
+      say: Jane's request is approved
     - never:
         get: csr/for-the-weekend
         where:
@@ -29,22 +30,22 @@ spec:
         get: csr/for-the-weekend
         where:
           status.conditions[Denied].status: "True"
-      say: It has got an answer, too
+      say: The other request was denied
   hints:
-    - "`kubectl get csr` lists the requests. Their condition is Pending until a person decides."
-    - What a request asks for stands in `spec.request`. `kubectl get csr NAME -o jsonpath='{.spec.request}' | base64 -d |
-      openssl req -noout -subject` shows it.
-    - CN is the name of the user, and O the group. One request is for the group `admins`.
+    - "`kubectl get csr` lists the requests. They stay Pending until an administrator approves or denies them."
+    - The requested identity is encoded in `spec.request`. To read it, run `kubectl get csr NAME -o
+      jsonpath='{.spec.request}' | base64 -d | openssl req -noout -subject`.
+    - In the subject, CN is the username and O is the group. One request is for the group `admins`.
     - "`kubectl certificate approve new-colleague`, and `kubectl certificate deny for-the-weekend`."
   solution:
     - certificate approve new-colleague
     - certificate deny for-the-weekend
   because: |
-    `kubectl certificate approve` writes only a condition. Then a controller signs the request with the key of the
-    cluster, and whoever has the certificate is the user and the groups that stand in it, until it expires. A certificate
-    cannot be taken back, so the decision is made before.
+    `kubectl certificate approve` only adds a condition to the CSR. A controller then signs the request with the key of
+    the cluster's certificate authority. The certificate authenticates its holder as the user and groups in its subject
+    until it expires. Kubernetes cannot revoke certificates, so check a request before you approve it.
   otherSolutions:
-    - say: The conditions are written by hand
+    - say: The conditions are patched directly
       run: >-
         kubectl patch csr new-colleague --subresource=approval --type=merge -p 'status: {conditions: [{type: Approved,
         status: "True", reason: Known}]}' && kubectl patch csr for-the-weekend --subresource=approval --type=merge -p
@@ -56,7 +57,7 @@ spec:
   mistakes:
     - say: Both are approved
       run: kubectl certificate approve new-colleague for-the-weekend
-      misses: The other request
+      misses: The other request was never
     - say: Both are denied
       run: kubectl certificate deny new-colleague for-the-weekend
-      misses: Jane gets
+      misses: Jane's request is approved

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: disk-that-must-be-changed
 spec:
-  title: Which machine does the technician need?
+  title: Find the node that runs a Pod
+  tags: [Node, nodeName, hostIP, JSONPath, kubectl get]
   question: |
-    "The disk under `ledger-1` makes strange noises. A technician comes tomorrow, and she needs the name and the address of
-    that machine. Write both into the file machine.txt. And do not disturb the ledger: it is the end of the year."
+    "The disk of the node that runs `ledger-1` is failing. A technician is coming tomorrow and needs that node's name
+    and IP address. Write both to the file machine.txt, and mention no other node. Do not disrupt the ledger: we are
+    closing the financial year."
   cluster:
     nodes: 4
   steps:
@@ -22,34 +24,35 @@ spec:
         lacks:
           - {get: nodes, field: metadata.name}
           - {get: nodes, field: "status.addresses[InternalIP].address"}
-      say: The file has the name and the address of that machine, and of no other
+      say: The file contains the name and IP address of that node only
     - always:
         get: statefulset/ledger
         where:
           status.readyReplicas: 3
-      say: All three ledgers ran all the while
+      say: All three ledger Pods stayed ready throughout
   hints:
-    - "`kubectl get pods -o wide` has a column for the machine."
-    - "`kubectl get nodes -o wide` has one for its address, INTERNAL-IP."
+    - "`kubectl get pods -o wide` has a NODE column."
+    - "`kubectl get nodes -o wide` shows each node's address in the INTERNAL-IP column."
     - "`kubectl get pod ledger-1 -o jsonpath='{.spec.nodeName} {.status.hostIP}' > machine.txt`"
   files:
     machine.txt:
       - {get: pod/ledger-1, field: spec.nodeName}
       - {get: pod/ledger-1, field: status.hostIP}
   because: |
-    The scheduler writes the machine's name into `spec.nodeName`, and the kubelet reports the address as `status.hostIP`. Names
-    that end in a number say nothing about the machine: ledger-1 may be anywhere.
+    When the scheduler binds a Pod to a node, `spec.nodeName` is set. The kubelet reports the node's address in
+    `status.hostIP`. The number in the name of a StatefulSet's Pod is its ordinal index and is unrelated to the node:
+    ledger-1 can run anywhere.
   otherSolutions:
     - say: A sentence
       run: >-
         kubectl get pod ledger-1 -o jsonpath='Please go to {.status.hostIP}. It is called {.spec.nodeName}.' >
         machine.txt
-    - say: The row of that machine
+    - say: The table row for that node
       run: kubectl get node $(kubectl get pod ledger-1 -o jsonpath='{.spec.nodeName}') -o wide > machine.txt
   mistakes:
-    - say: The table of all machines
+    - say: The table of all nodes
       run: kubectl get nodes -o wide > machine.txt
       misses: The file
-    - say: The address of the Pod
+    - say: The IP address of the Pod
       run: kubectl get pod ledger-1 -o wide > machine.txt
       misses: The file

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: command-in-one-piece
 spec:
-  title: A program that the image has, and that is not found
+  title: A container fails with "executable file not found"
+  tags: [command, args, CrashLoopBackOff, container runtime]
   question: |
-    "I only want a Pod with some tools that sleeps for a day, so that I can exec into it. It says that there is no such
-    executable. But busybox has sleep, I have used it a hundred times! Keep the busybox image."
+    "I want a toolbox Pod that sleeps for a day, so that I can use its tools with `kubectl exec`. The container fails
+    because its executable is not found, but I know that busybox includes sleep. Can you fix it? Keep the busybox
+    image."
   cluster:
     nodes: 1
   steps:
@@ -19,37 +21,36 @@ spec:
           status.availableReplicas: 1
           status.updatedReplicas: 1
           status.replicas: 1
-      say: The toolbox stays up
+      say: The toolbox keeps running
     - command:
         run: kubectl exec deployment/toolbox -- sh -c 'echo tools | wc -c'
         prints: "6"
-      say: Its tools can be used
+      say: Its tools work with kubectl exec
     - now:
         get: deployment/toolbox
         where:
           spec.template.spec.containers[0].image: {contains: busybox}
-      say: It is still busybox
+      say: It still uses the busybox image
     - command:
         run: kubectl get deployment toolbox -o jsonpath='{..command} {..args}'
         prints:  # A single sleep of less than about a day. A loop may sleep for any time.
           not: {matches: '^(?!.*\b(while|until)\b).*sleep\W+(\d{1,4}s?|[1-7]\d{4}s?|\d{1,3}m|1?\dh)\b'}
       say: Its command does not exit within a day
   hints:
-    - "`kubectl describe pod` has the runtime's message. Read what stands between its quotes."
-    - No shell reads `command`. The first item of the list is the program's file name, spaces included.
-    - >-
-      Make it two items: `command: [sleep, "86400"]`.
+    - "`kubectl describe pod` shows the container runtime's error. Look closely at the quoted name."
+    - "`command` is not run through a shell. The first list item is the name of the executable, including any spaces."
+    - "Split it into two items: `command: [sleep, \"86400\"]`."
   solution: >-
     patch deployment/toolbox -p 'spec: {template: {spec: {containers: [{name: tools, command: [sleep, "86400"]}]}}}'
   because: |
-    The runtime looked for a file called "sleep 86400". Splitting a line into words, variables and pipes are the work of
-    a shell; a container has one only if its command is `sh -c` and the line.
+    The container runtime looked for an executable named "sleep 86400". Word splitting, pipes and redirection are shell
+    features. To use them, run a shell explicitly, with `sh -c` followed by the command line.
   otherSolutions:
-    - say: A shell reads the line
+    - say: The command runs in a shell
       run: >-
         kubectl patch deployment/toolbox -p 'spec: {template: {spec: {containers: [{name: tools, command: [sh, -c],
         args: [sleep 86400]}]}}}'
-    - say: The image's own shell waits for input
+    - say: The image's default shell waits for input
       run: >-
         kubectl patch deployment/toolbox -p 'spec: {template: {spec: {containers: [{name: tools, command: null, stdin:
         true, tty: true}]}}}'
@@ -62,12 +63,12 @@ spec:
         kubectl patch deployment/toolbox -p 'spec: {template: {spec: {containers: [{name: tools, command: [sh, -c,
         "while true; do sleep 600; done"]}]}}}'
   mistakes:
-    - say: The same line as an argument
+    - say: The same string in args
       run: >-
         kubectl patch deployment/toolbox -p 'spec: {template: {spec: {containers: [{name: tools, command: null, args:
         [sleep 86400]}]}}}'
       misses: The toolbox
-    - say: No command, so the shell ends at once
+    - say: No command, so the shell exits immediately
       run: >-
         kubectl patch deployment/toolbox -p 'spec: {template: {spec: {containers: [{name: tools, command: null}]}}}'
       misses: The toolbox

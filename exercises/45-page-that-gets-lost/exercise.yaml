@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: page-that-gets-lost
 spec:
-  title: The menu is written, and never served
+  title: nginx does not serve the init container's page
+  tags: [init containers, emptyDir, volumeMounts, volumes]
   question: |
-    "An init container writes today's menu, and nginx should serve it. The init container ends without an error, and the
-    Pod guest still gets `Welcome to nginx` from http://canteen. Where did my page go?"
+    "An init container writes today's menu, and nginx should serve it. The init container completes successfully, but
+    the Pod guest still gets `Welcome to nginx` from http://canteen. Please fix it for future Pods too. The menu must
+    still come only from the init container."
   cluster:
     nodes: 1
   steps:
@@ -16,35 +18,36 @@ spec:
     - command:
         run: kubectl exec guest -- curl -s http://canteen
         prints: Today there is soup
-      say: The guest reads the menu at http://canteen
+      say: The Pod guest gets the menu from http://canteen
     - now:
         get: deployment/canteen
         where:
           spec.template.spec.containers[0].volumeMounts:
             some: {name: {field: "spec.template.spec.initContainers[0].volumeMounts[0].name"}}
-      say: The next Pod gets its page from the init container, too
+      say: Future Pods also get the page from the init container
     - command:
         run: >-
           kubectl get deployment canteen -o jsonpath='{.spec.template.spec.containers}';
           kubectl get configmaps -o yaml
         prints: {not: {contains: soup}}
-      say: Only the init container knows today's menu
+      say: The menu comes only from the init container
   hints:
-    - Every container has files of its own, also within one Pod. What do they share?
+    - Each container has its own filesystem, even within one Pod. How can containers share files?
     - "`kubectl describe pod` lists the Mounts of each container. nginx serves /usr/share/nginx/html."
-    - Mount the volume `pages` in the container web, too, at /usr/share/nginx/html.
+    - Also mount the volume `pages` in the container web, at /usr/share/nginx/html.
   solution: >-
     patch deployment/canteen -p 'spec: {template: {spec: {containers: [{name: web, volumeMounts: [{name: pages,
     mountPath: /usr/share/nginx/html}]}]}}}'
   because: |
-    A volume belongs to the Pod, and a container sees it only if it mounts it, at a path of its own choice. An emptyDir
-    lives as long as the Pod, so it carries files from an init container to those that follow.
+    A volume belongs to the Pod, but a container can only access it through a volumeMount. Each container chooses its
+    own mount path. An emptyDir exists as long as the Pod does, so it can pass files from an init container to the app
+    containers.
   otherSolutions:
-    - say: Only the one file, and only for reading
+    - say: A read-only mount of the single file
       run: >-
         kubectl patch deployment/canteen -p 'spec: {template: {spec: {containers: [{name: web, volumeMounts: [{name:
         pages, mountPath: /usr/share/nginx/html/index.html, subPath: index.html, readOnly: true}]}]}}}'
-    - say: A volume in memory
+    - say: A memory-backed emptyDir
       run: >-
         kubectl patch deployment/canteen -p 'spec: {template: {spec: {volumes: [{name: pages, emptyDir: {medium:
         Memory}}], containers: [{name: web, volumeMounts: [{name: pages, mountPath: /usr/share/nginx/html}]}]}}}'
@@ -56,22 +59,22 @@ spec:
   mistakes:
     - say: The page is written by hand
       run: kubectl exec deployment/canteen -- sh -c 'echo Today there is soup > /usr/share/nginx/html/index.html'
-      misses: The next Pod
-    - say: The volume is mounted where nginx does not look
+      misses: Future Pods also
+    - say: The volume is mounted outside nginx's document root
       run: >-
         kubectl patch deployment/canteen -p 'spec: {template: {spec: {containers: [{name: web, volumeMounts: [{name:
         pages, mountPath: /pages}]}]}}}'
-      misses: The guest
+      misses: The Pod guest
     - say: Mounted at the wrong path, then copied once by hand
       run:
         - >-
           kubectl patch deployment/canteen -p 'spec: {template: {spec: {containers: [{name: web, volumeMounts: [{name:
           pages, mountPath: /pages}]}]}}}'
         - kubectl exec deployment/canteen -- cp /pages/index.html /usr/share/nginx/html/index.html
-      misses: The guest
+      misses: The Pod guest
     - say: The web container writes the menu itself
       run: >-
         kubectl patch deployment/canteen -p 'spec: {template: {spec: {containers: [{name: web, volumeMounts: [{name:
         pages, mountPath: /pages}], lifecycle: {postStart: {exec: {command: [sh, -c, "echo Today there is soup >
         /usr/share/nginx/html/index.html"]}}}}]}}}'
-      misses: Only the init
+      misses: The menu comes

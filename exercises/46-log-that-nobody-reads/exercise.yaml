@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: log-that-nobody-reads
 spec:
-  title: An old program that logs into a file
+  title: A legacy application logs to a file
+  tags: [sidecar, logs, volumeMounts, emptyDir]
   question: |
-    "`kubectl logs` shows nothing for the cash register, and so our log collector gets nothing. It writes to
-    /logs/sales.log, and we may not change it. Could a second container, called reader, print that file as it grows?"
+    "`kubectl logs` shows nothing for the Deployment register, so our log collector gets nothing either. The application
+    writes to /logs/sales.log, and we cannot change it. Please add a second container named reader that prints each new
+    line of that file exactly once."
   cluster:
     nodes: 1
   steps:
@@ -27,26 +29,26 @@ spec:
           status.replicas: 1
           spec.template.spec.containers[register].command[2]: >-
             while true; do echo sold one ticket at $(date +%T) >> /logs/sales.log; sleep 10; done
-      say: The Pod stays up, and the register is as it was
+      say: The Pod keeps running, and the container register is unchanged
   hints:
-    - >-
-      `kubectl logs` shows what a container prints, and nothing else. `kubectl exec deployment/register -- cat
-      /logs/sales.log` shows the file.
-    - The file lies on a volume, which another container of the same Pod can mount.
-    - Add a container reader with the image busybox:1.36, that mount, and the command `tail -F /logs/sales.log`.
+    - "`kubectl logs` shows only a container's stdout and stderr. To see the file, run
+      `kubectl exec deployment/register -- cat /logs/sales.log`."
+    - The file is on a volume, which another container in the same Pod can mount.
+    - Add a container named reader with the image busybox:1.36, the same volume mount, and the command
+      `tail -F /logs/sales.log`.
   solution: >-
     patch deployment/register -p 'spec: {template: {spec: {containers: [{name: reader, image: "busybox:1.36", command:
     [tail, -F, /logs/sales.log], volumeMounts: [{name: logs, mountPath: /logs}]}]}}}'
   because: |
-    A container that helps another one in the same Pod is called a sidecar. They share volumes and an address, and come
-    and go together, so the old program gets a new ability without a change.
+    A sidecar is a container that supports the main container of a Pod. Both can mount the same volumes, and they share
+    the Pod's network and lifecycle. This sidecar streams the log file to stdout, so the application needs no change.
   otherSolutions:
-    - say: A sidecar among the init containers
+    - say: A native sidecar in initContainers
       run: >-
         kubectl patch deployment/register -p 'spec: {template: {spec: {initContainers: [{name: reader, restartPolicy:
         Always, image: "busybox:1.36", command: [sh, -c, "touch /logs/sales.log; tail -f /logs/sales.log"],
         volumeMounts: [{name: logs, mountPath: /logs}]}]}}}'
-    - say: Another image, and another path
+    - say: A different image and mount path
       run: >-
         kubectl patch deployment/register -p 'spec: {template: {spec: {containers: [{name: reader, image: "alpine:3.20",
         command: [sh, -c, "sleep 2; tail -n +1 -f /in/sales.log"], volumeMounts: [{name: logs, mountPath: /in, readOnly:
@@ -62,11 +64,11 @@ spec:
         kubectl patch deployment/register -p 'spec: {template: {spec: {containers: [{name: reader, image:
         "busybox:1.36", command: [tail, -F, /logs/sales.log]}]}}}'
       misses: The log
-    - say: cat ends at the end of the file
+    - say: cat exits at the end of the file
       run: >-
         kubectl patch deployment/register -p 'spec: {template: {spec: {containers: [{name: reader, image:
         "busybox:1.36", command: [cat, /logs/sales.log], volumeMounts: [{name: logs, mountPath: /logs}]}]}}}'
-      misses: The Pod stays
+      misses: The Pod keeps
     - say: The reader prints the first line again and again
       run: >-
         kubectl patch deployment/register -p 'spec: {template: {spec: {containers: [{name: reader, image:

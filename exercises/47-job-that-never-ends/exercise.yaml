@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: job-that-never-ends
 spec:
-  title: The export is done, and its Job is not
+  title: A Job never completes after its work is done
+  tags: [Job, sidecar, init containers, restartPolicy]
   question: |
-    "The export says `done` after ten seconds, and its Job stays at 0/1 for ever. That began when we added the proxy
-    through which it has to send. The proxy must stay, and must run while the export does. The manifest is export.yaml."
+    "The export logs `done` after ten seconds, but its Job stays at 0/1 completions. This started when we added the
+    proxy that the export sends its data through. The proxy must stay, and must run while the export runs. The Job
+    should complete on its own, now and in future runs. Its manifest is export.yaml."
   cluster:
     nodes: 1
   steps:
@@ -38,7 +40,7 @@ spec:
         get: job/export
         where:
           spec.template.spec.containers[export].command[2]: {matches: localhost && echo done}
-      say: It still sends through the proxy
+      say: The export still sends its data through the proxy
     - now:
         get: job/export
         where:
@@ -48,26 +50,25 @@ spec:
               spec.template.spec.containers: {some: {image: {contains: nginx}}}
             - spec.template.spec.containers: {some: {image: {contains: nginx}, command: {exists: true}}}
             - spec.template.spec.containers: {some: {image: {contains: nginx}, args: {exists: true}}}
-      say: The next run also has the proxy, and completes without help
+      say: Future runs also have the proxy and complete on their own
     - command:
         run: kubectl logs job/export -c export
         prints: {matches: '(?m)^done$', not: {contains: Connection refused}}
-      say: The log of the export shows that the proxy answered
+      say: The export's log shows that the proxy responded
   hints:
-    - "`kubectl get pods` says 1/2. When is a Pod finished?"
-    - >-
-      There are containers that the kubelet starts first, keeps running, and stops when the others have ended: `kubectl
-      explain pod.spec.initContainers.restartPolicy`.
-    - >-
-      Move the proxy to `initContainers`, with `restartPolicy: Always`. A Job's template cannot be changed, so replace
-      the Job.
+    - "`kubectl get pods` shows READY 1/2. When does a Pod count as finished?"
+    - The kubelet can start a container first, keep it running, and stop it after the others exit. See
+      `kubectl explain pod.spec.initContainers.restartPolicy`.
+    - "Move the proxy to `initContainers`, with `restartPolicy: Always`. A Job's Pod template is immutable, so recreate
+      the Job."
   script: >-
     kubectl patch --local -f export.yaml -o yaml -p 'spec: {template: {spec: {containers: [{name: proxy, $patch:
     delete}], initContainers: [{name: proxy, image: "nginx:1.27", restartPolicy: Always}]}}}' | kubectl replace --force
     -f -
   because: |
-    A Pod has succeeded when all of its containers have, and a server never ends. An init container with restartPolicy
-    Always is a sidecar: it starts before the others, does not count for the result, and is stopped after them.
+    A Pod succeeds only when all of its containers have exited successfully, and a proxy never exits. An init container
+    with restartPolicy Always is a native sidecar: it starts before the app containers, is stopped after them, and does
+    not affect the Pod's result.
   otherSolutions:
     - say: The export also waits until the proxy listens
       run: >-
@@ -84,11 +85,11 @@ spec:
         /dev/null http://localhost && echo done; touch /s/end"]}, {name: proxy, volumeMounts: [{name: s, mountPath:
         /s}], command: [sh, -c, "nginx; until [ -f /s/end ]; do sleep 1; done"]}]}}}' | kubectl replace --force -f -
   mistakes:
-    - say: A plain init container, for which the export waits for ever
+    - say: A regular init container, which blocks the export forever
       run: |-
         sed 's/^        - name: proxy/      initContainers:\n&/' export.yaml | kubectl replace --force -f -
       misses: The Job
-    - say: A deadline ends it, as failed
+    - say: A deadline makes the Job fail
       run: "kubectl patch job export -p 'spec: {activeDeadlineSeconds: 20}'"
       misses: The Job
     - say: The proxy is removed and the failure ignored
@@ -96,10 +97,10 @@ spec:
         kubectl patch --local -f export.yaml -o yaml -p 'spec: {template: {spec: {containers: [{name: proxy, $patch:
         delete}, {name: export, command: [sh, -c, "sleep 10; wget -q -O /dev/null http://localhost && echo done;
         true"]}]}}}' | kubectl replace --force -f -
-      misses: The log
+      misses: The export's log
     - say: The proxy exits at once, and the failure is ignored
       run: >-
         kubectl patch --local -f export.yaml -o yaml -p 'spec: {template: {spec: {containers: [{name: proxy, command:
         ["true"]}, {name: export, command: [sh, -c, "sleep 10; wget -q -O /dev/null http://localhost && echo done;
         true"]}]}}}' | kubectl replace --force -f -
-      misses: The log
+      misses: The export's log

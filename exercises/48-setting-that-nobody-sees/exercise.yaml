@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: setting-that-nobody-sees
 spec:
-  title: The sale is over, and the shop does not know
+  title: A ConfigMap change has no effect
+  tags: [ConfigMap, environment variables, rollout restart, Deployment]
   question: |
-    "I set DISCOUNT to 0 in the ConfigMap prices, and the checkout still gives 50 percent! Every minute costs money. But
-    do not close the checkout for it, and keep the number in the ConfigMap."
+    "I set DISCOUNT to 0 in the ConfigMap prices, but the checkout still gives a 50 percent discount, and we are losing
+    money. Please get the new value into all of its Pods. The checkout must stay available throughout, and the value
+    must still come from a ConfigMap."
   cluster:
     nodes: 1
   steps:
@@ -18,7 +20,7 @@ spec:
     - command:
         run: for pod in $(kubectl get pods -l app=checkout -o name); do kubectl exec $pod -- printenv DISCOUNT; done
         prints: {matches: ^0(\s+0)+$}
-      say: No Pod of the checkout gives a discount
+      say: No checkout Pod gives a discount
     - now:
         get: deployment/checkout
         where:
@@ -31,17 +33,18 @@ spec:
         get: deployment/checkout
         where:
           status.availableReplicas: {atLeast: 1}
-      say: The checkout was open all the while
+      say: The checkout stayed available throughout
   hints:
     - Compare the ConfigMap with `kubectl exec deployment/checkout -- printenv DISCOUNT`.
-    - A process gets its environment when it starts, and a changed ConfigMap starts nothing.
+    - Environment variables are set when a container starts, and changing a ConfigMap does not restart containers.
     - "`kubectl rollout restart deployment/checkout` replaces the Pods one by one."
   solution: rollout restart deployment/checkout
   because: |
-    Variables are copied into a container once. Only a changed template starts a rollout, which is why Kustomize puts a
-    hash into the names of ConfigMaps, and Helm charts put one into an annotation.
+    The kubelet reads environment variables from a ConfigMap only when it starts a container, and only a change to the
+    Pod template triggers a rollout. That is why Kustomize appends a content hash to the names of generated ConfigMaps,
+    and why many Helm charts put a checksum in a Pod annotation.
   otherSolutions:
-    - say: One Pod after the other is deleted
+    - say: The Pods are deleted one at a time
       run: for pod in $(kubectl get pods -o name); do kubectl delete $pod; sleep 10; done
     - say: A ConfigMap with a new name
       run: >-
@@ -52,14 +55,14 @@ spec:
   mistakes:
     - say: Only one Pod is replaced
       run: kubectl delete $(kubectl get pods -o name | head -1)
-      misses: No Pod
-    - say: All Pods at once
+      misses: No checkout Pod
+    - say: All Pods are deleted at once
       run: kubectl delete pods -l app=checkout
-      misses: The checkout was
-    - say: The number is written into the Deployment
+      misses: The checkout stayed
+    - say: The value is hard-coded in the Deployment
       run: kubectl set env deployment/checkout DISCOUNT=0
       misses: The discount comes
-    - say: The number is moved to a Secret
+    - say: The value is moved to a Secret
       run: >-
         kubectl create secret generic prices --from-literal=DISCOUNT=0 && kubectl set env deployment/checkout
         --from=secret/prices

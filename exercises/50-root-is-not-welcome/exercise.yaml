@@ -3,10 +3,11 @@ kind: Exercise
 metadata:
   name: root-is-not-welcome
 spec:
-  title: One line for security, and nothing starts
+  title: A container does not start with runAsNonRoot
+  tags: [securityContext, runAsNonRoot, runAsUser, CreateContainerConfigError]
   question: |
-    "Security asked us to add `runAsNonRoot: true`, and since then the clock does not start. The program needs no
-    special privileges, so do not give it any. The setting has to stay."
+    "The security team asked us to add `runAsNonRoot: true` to the Deployment clock, and now its container does not
+    start. The setting has to stay in effect. The application needs no special privileges, so do not give it any."
   cluster:
     nodes: 1
   steps:
@@ -16,7 +17,7 @@ spec:
     - command:
         run: kubectl exec deployment/clock -- id -u
         prints: {above: 0}
-      say: The clock runs, and not as root
+      say: The clock runs as a non-root user
     - now:
         get: deployment/clock
         where:
@@ -24,7 +25,7 @@ spec:
           anyOf:
             - spec.template.spec.securityContext.runAsNonRoot: true
             - spec.template.spec.containers[0].securityContext.runAsNonRoot: true
-      say: The line for security still counts
+      say: runAsNonRoot is still in effect
     - now:
         get: deployment/clock
         where:
@@ -41,31 +42,32 @@ spec:
           spec.template.spec.initContainers: {not: {some: {securityContext.runAsNonRoot: false}}}
       say: It has no additional privileges
   hints:
-    - "`kubectl describe pod` says why the kubelet makes no container."
-    - runAsNonRoot only checks. Who chooses the user, if the image names none?
+    - "`kubectl describe pod` shows why the kubelet does not create the container."
+    - runAsNonRoot only validates the user and does not set one. Which user does a container run as if its image
+      specifies none?
     - "Add `runAsUser: 1000` to the securityContext."
   solution: "patch deployment/clock -p 'spec: {template: {spec: {securityContext: {runAsUser: 1000}}}}'"
   because: |
-    Most images run as root unless they are told otherwise. runAsNonRoot makes the kubelet refuse that; runAsUser, or a
-    USER with a number in the Dockerfile, chooses another user. That user need not exist in the image.
+    Most images run as root by default. With runAsNonRoot, the kubelet refuses to start such a container. Choose another
+    user with runAsUser, or with a numeric USER in the Dockerfile. That user ID does not have to exist in the image.
   otherSolutions:
-    - say: The user stands at the container
+    - say: runAsUser in the container's securityContext
       run: >-
         kubectl patch deployment/clock -p 'spec: {template: {spec: {containers: [{name: clock, securityContext:
         {runAsUser: 65534}}]}}}'
-    - say: Both stand at the container
+    - say: Both fields in the container's securityContext
       run: >-
         kubectl patch deployment/clock -p 'spec: {template: {spec: {securityContext: null, containers: [{name: clock,
         securityContext: {runAsNonRoot: true, runAsUser: 1}}]}}}'
     - say: An image with a numeric USER
       run: kubectl set image deployment/clock clock=nginxinc/nginx-unprivileged:1.27
   mistakes:
-    - say: The container takes back what the Pod says
+    - say: The container overrides the Pod's setting
       run: >-
         kubectl patch deployment/clock -p 'spec: {template: {spec: {containers: [{name: clock, securityContext:
         {runAsNonRoot: false}}]}}}'
-      misses: The line
-    - say: A group in place of a user
+      misses: runAsNonRoot is still
+    - say: A group instead of a user
       run: "kubectl patch deployment/clock -p 'spec: {template: {spec: {securityContext: {runAsGroup: 1000}}}}'"
       misses: The clock
     - say: Another user, but privileged

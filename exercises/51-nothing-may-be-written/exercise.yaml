@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: nothing-may-be-written
 spec:
-  title: Hardened, and crashing
+  title: A container crashes with a read-only filesystem
+  tags: [readOnlyRootFilesystem, securityContext, emptyDir, CrashLoopBackOff]
   question: |
-    "We made the converter's file system read-only, so that an intruder cannot change its programs. Now it crashes at
-    every start. It keeps nothing that would be missed. Can it run, and stay read-only? Do not change its command, and
-    give it no access to the node."
+    "We made the converter's root filesystem read-only, so that an attacker cannot modify its binaries. Now it crashes
+    on every start. It has no data that needs to persist. Can you get it running with a read-only root filesystem? Do
+    not change its command, and do not give it access to the node."
   cluster:
     nodes: 1
   steps:
@@ -21,30 +22,30 @@ spec:
           status.updatedReplicas: 1
           status.replicas: 1
           spec.template.spec.containers[0].command[2]: echo $$ > /tmp/converter.pid && sleep infinity
-      say: The converter stays up, unchanged
+      say: The converter keeps running, with its command unchanged
     - now:
         get: deployment/converter
         where:
           spec.template.spec.containers[0].securityContext.readOnlyRootFilesystem: true
           spec.template.spec.containers[0].securityContext.privileged: {not: true}
           spec.template.spec.volumes: {not: {some: {hostPath: {exists: true}}}}
-      say: It can change neither its image nor its machine
+      say: It cannot write to its root filesystem or to the node
   hints:
     - "`kubectl logs deployment/converter` names the file that it cannot write."
-    - Read-only are the files of the image. Volumes are not.
+    - readOnlyRootFilesystem applies to the files from the image. Mounted volumes can still be writable.
     - Mount an emptyDir at /tmp.
   solution: >-
     patch deployment/converter -p 'spec: {template: {spec: {volumes: [{name: scratch, emptyDir: {}}], containers:
     [{name: converter, volumeMounts: [{name: scratch, mountPath: /tmp}]}]}}}'
   because: |
-    Nearly every program writes somewhere: a process id, a cache, an upload. With a read-only root each such place gets
-    a volume, and so the manifest lists all that the program can change.
+    Most applications write something, such as a PID file, a cache or an upload. With a read-only root filesystem, each
+    of those paths needs a volume. The manifest then lists every place that the container can modify.
   otherSolutions:
-    - say: A small volume in memory
+    - say: A small memory-backed emptyDir
       run: >-
         kubectl patch deployment/converter -p 'spec: {template: {spec: {volumes: [{name: t, emptyDir: {medium: Memory,
         sizeLimit: 1Mi}}], containers: [{name: converter, volumeMounts: [{name: t, mountPath: /tmp}]}]}}}'
-    - say: A directory of a volume
+    - say: A subdirectory of a volume
       run: >-
         kubectl patch deployment/converter -p 'spec: {template: {spec: {volumes: [{name: t, emptyDir: {}}], containers:
         [{name: converter, volumeMounts: [{name: t, mountPath: /tmp, subPath: tmp}]}]}}}'
@@ -54,16 +55,16 @@ spec:
         {securityContext: {runAsUser: 1000, fsGroup: 1000}, volumes: [{name: t, emptyDir: {}}], containers: [{name:
         converter, securityContext: {capabilities: {drop: [ALL]}}, volumeMounts: [{name: t, mountPath: /tmp/}]}]}}}'
   mistakes:
-    - say: The hardening is taken back
+    - say: The root filesystem is made writable again
       run: >-
         kubectl patch deployment/converter -p 'spec: {template: {spec: {containers: [{name: converter, securityContext:
         null}]}}}'
-      misses: It can change
-    - say: The machine's own /tmp
+      misses: It cannot write
+    - say: A hostPath volume for the node's /tmp
       run: >-
         kubectl patch deployment/converter -p 'spec: {template: {spec: {volumes: [{name: t, hostPath: {path: /tmp}}],
         containers: [{name: converter, volumeMounts: [{name: t, mountPath: /tmp}]}]}}}'
-      misses: It can change
+      misses: It cannot write
     - say: A ConfigMap at /tmp, which is read-only too
       run: >-
         kubectl create configmap t && kubectl patch deployment/converter -p 'spec: {template: {spec: {volumes: [{name:
@@ -74,4 +75,4 @@ spec:
         kubectl patch deployment/converter -p 'spec: {template: {spec: {volumes: [{name: scratch, emptyDir: {}}],
         containers: [{name: converter, securityContext: {privileged: true}, volumeMounts: [{name: scratch, mountPath:
         /tmp}]}]}}}'
-      misses: It can change
+      misses: It cannot write

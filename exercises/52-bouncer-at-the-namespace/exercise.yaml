@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: bouncer-at-the-namespace
 spec:
-  title: It runs everywhere but in payments
+  title: A Deployment gets no Pods in one namespace
+  tags: [Pod Security Admission, Pod Security Standards, securityContext, FailedCreate]
   question: |
-    "The same Deployment runs in every other namespace. In payments it was accepted, with a long warning that I did not
-    read, and there is no Pod. The auditors have set up that namespace; we must not touch it."
+    "The Deployment receipts runs in every other namespace. In payments it was accepted with a long warning, which I did
+    not read, and it has no Pods. Can you get it running there? The auditors configured that namespace, so we must not
+    change the Namespace object."
   cluster:
     nodes: 1
   steps:
@@ -26,29 +28,28 @@ spec:
         where:
           metadata.labels[pod-security.kubernetes.io/enforce]: restricted
           metadata.labels[pod-security.kubernetes.io/enforce-version]: {exists: false}
-      say: The namespace was as strict all the while
+      say: The namespace's security settings were never relaxed
   hints:
-    - "`kubectl -n payments describe replicaset` has the warning again, as the reason for a refusal."
-    - >-
-      It names four things, each with the field that is missing. `kubectl get namespace payments --show-labels` shows
-      who demands them.
-    - >-
-      The container's securityContext needs allowPrivilegeEscalation false, capabilities that drop ALL, runAsNonRoot,
-      and the seccompProfile RuntimeDefault. busybox also needs a runAsUser.
+    - "`kubectl -n payments describe replicaset` shows the same message as the reason why the Pods were rejected."
+    - The message lists four violations, each with the field to set. `kubectl get namespace payments --show-labels`
+      shows the enforced level.
+    - In the container's securityContext, set allowPrivilegeEscalation to false, drop ALL capabilities, set
+      runAsNonRoot, and use the seccompProfile RuntimeDefault. busybox also needs runAsUser.
   solution: >-
     patch deployment/receipts -n payments -p 'spec: {template: {spec: {containers: [{name: receipts, securityContext:
     {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, runAsNonRoot: true, runAsUser: 1000, seccompProfile:
     {type: RuntimeDefault}}}]}}}'
   because: |
-    Pod Security admission holds every new Pod against the level in its namespace's label. A Deployment is no Pod, so it
-    only earns a warning; the refusal goes to its ReplicaSet.
+    Pod Security Admission checks every new Pod against the Pod Security Standard in its namespace's label. It enforces
+    the level only on Pods, so creating the Deployment just returns a warning. The ReplicaSet controller gets the error
+    when it creates a Pod.
   otherSolutions:
-    - say: User and profile stand at the Pod
+    - say: The user and the seccomp profile are set at the Pod level
       run: >-
         kubectl patch deployment/receipts -n payments -p 'spec: {template: {spec: {securityContext: {runAsNonRoot: true,
         runAsUser: 7, seccompProfile: {type: RuntimeDefault}}, containers: [{name: receipts, securityContext:
         {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}}]}}}'
-    - say: With the one capability that is allowed
+    - say: The only allowed capability is added
       run: >-
         kubectl patch deployment/receipts -n payments -p 'spec: {template: {spec: {containers: [{name: receipts,
         securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL], add: [NET_BIND_SERVICE]},
@@ -57,7 +58,7 @@ spec:
     - say: The level is lowered
       run: kubectl label namespace payments pod-security.kubernetes.io/enforce=baseline --overwrite
       misses: The namespace
-    - say: Admitted, but the image's user is root
+    - say: The Pod is admitted, but the image runs as root
       run: >-
         kubectl patch deployment/receipts -n payments -p 'spec: {template: {spec: {containers: [{name: receipts,
         securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, runAsNonRoot: true,

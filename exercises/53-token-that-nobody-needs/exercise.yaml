@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: token-that-nobody-needs
 spec:
-  title: A key to the cluster in a web server
+  title: A web server has an API token it does not need
+  tags: [ServiceAccount, automountServiceAccountToken, token, least privilege]
   question: |
-    "The audit found a token for the Kubernetes API in the containers of our blog. We never put it there, and the blog
-    talks to no API. Take it away, please. The inventory does need its own, also in its next Pods."
+    "An audit found a Kubernetes API token in the containers of our blog. We did not put it there, and the blog never
+    calls the API. Please remove it, and keep the blog available. The Deployment inventory does need its token,
+    including in future Pods."
   cluster:
     nodes: 1
   steps:
@@ -38,28 +40,28 @@ spec:
           kubectl run try --image=nginx --dry-run=server -o yaml --overrides="$(kubectl get deployment inventory -o
           jsonpath='{.spec.template}')"
         prints: {contains: "serviceAccountToken:"}
-      say: The next Pod of the inventory gets one
+      say: Future Pods of the inventory still get a token
     - now:
         get: deployment/inventory
         where:
           status.availableReplicas: {atLeast: 1}
       say: The inventory is available
   hints:
-    - "`kubectl describe pod` shows a mount that stands in no manifest of yours."
-    - >-
-      Every Pod gets the token of its ServiceAccount, unless the Pod or the account says no. Both programs use the
-      account default.
-    - "Set `automountServiceAccountToken: false` in the blog's template."
+    - "`kubectl describe pod` shows a volume mount that is not in your manifest."
+    - Every Pod gets a token for its ServiceAccount, unless the Pod or the ServiceAccount opts out. Both applications
+      use the ServiceAccount default.
+    - "Set `automountServiceAccountToken: false` in the blog's Pod template."
   solution: "patch deployment/blog -p 'spec: {template: {spec: {automountServiceAccountToken: false}}}'"
   because: |
-    The apiserver adds the token's volume when a Pod is created. Who breaks into a container has all rights of that
-    account, so a program that needs none should have no token. The Pod's field wins over the account's.
+    The API server adds the token volume when a Pod is created. An attacker in the container gets all permissions of its
+    ServiceAccount, so a workload that does not use the API should have no token. The setting in the Pod takes
+    precedence over the one in the ServiceAccount.
   otherSolutions:
-    - say: An account of its own, without a token
+    - say: A separate ServiceAccount without an automounted token
       run: >-
         echo '{apiVersion: v1, kind: ServiceAccount, metadata: {name: blog}, automountServiceAccountToken: false}' |
         kubectl apply -f - && kubectl set serviceaccount deployment/blog blog
-    - say: No token by default, and the inventory asks for one
+    - say: No token by default, and the inventory opts in
       run: >-
         kubectl patch serviceaccount default -p 'automountServiceAccountToken: false' && kubectl rollout restart
         deployment/blog && kubectl patch deployment/inventory -p 'spec: {template: {spec: {automountServiceAccountToken:
@@ -69,12 +71,12 @@ spec:
         kubectl patch deployment/blog -p 'spec: {template: {spec: {volumes: [{name: none, emptyDir: {}}], containers:
         [{name: web, volumeMounts: [{name: none, mountPath: /var/run/secrets/kubernetes.io/serviceaccount}]}]}}}'
   mistakes:
-    - say: The account that both use gives none
+    - say: Automounting is disabled on the shared ServiceAccount
       run: >-
         kubectl patch serviceaccount default -p 'automountServiceAccountToken: false' && kubectl rollout restart
         deployment/blog
-      misses: The next Pod
-    - say: An account of its own, with a token
+      misses: Future Pods of the inventory
+    - say: A separate ServiceAccount that still mounts a token
       run: kubectl create serviceaccount blog && kubectl set serviceaccount deployment/blog blog
       misses: No Pod
     - say: Automounting is disabled on the shared ServiceAccount only while the blog restarts

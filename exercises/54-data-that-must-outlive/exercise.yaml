@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: data-that-must-outlive
 spec:
-  title: The project ends, and its data must not
+  title: Delete a PVC without losing its data
+  tags: [PersistentVolume, PersistentVolumeClaim, PVC, reclaim policy, Retain]
   question: |
-    "The survey is over: please remove its Deployment and its claim. The law wants the answers kept for ten years,
-    though, so their volume has to stay. Last time somebody did this, the disk was gone a second later."
+    "The survey is over. Please delete the Deployment survey and its PersistentVolumeClaim (PVC), answers. We are
+    legally required to keep the data for ten years, so the PersistentVolume must remain. The last time we did this, the
+    volume was deleted a second later."
   cluster:
     nodes: 1
     addons: [network-disk]
@@ -17,11 +19,11 @@ spec:
     - now:
         get: deployment/survey
         count: 0
-      say: The Deployment survey is gone
+      say: The Deployment survey is deleted
     - now:
         get: pvc/answers
         count: 0
-      say: The claim answers is gone
+      say: The PVC answers is deleted
     - always:
         get: persistentvolumes
         where:
@@ -30,20 +32,22 @@ spec:
             - spec.persistentVolumeReclaimPolicy: Retain
           metadata.name: {matches: ^pvc-}
           metadata.deletionTimestamp: {exists: false}
-      say: The volume with the answers is kept
+      say: The PersistentVolume with the data is kept
       points: 3
   hints:
-    - Delete nothing yet. `kubectl get pv` has a column that says what becomes of a volume without its claim.
-    - The volume got that policy from its StorageClass when it was made. Now it is a field of the volume.
-    - Patch `spec.persistentVolumeReclaimPolicy` of the volume to Retain. Then delete the Deployment and the claim.
+    - Do not delete anything yet. One column of `kubectl get pv` shows what happens to a volume when its PVC is deleted.
+    - The PersistentVolume inherited its reclaim policy from the StorageClass when it was provisioned. Now you have to
+      change it on the volume.
+    - Patch the volume's `spec.persistentVolumeReclaimPolicy` to Retain. Then delete the Deployment and the PVC.
   script:
     - "kubectl patch $(kubectl get pv -o name) -p 'spec: {persistentVolumeReclaimPolicy: Retain}'"
     - kubectl delete deployment/survey pvc/answers
   because: |
-    With the policy Delete, which is the default of a StorageClass, the disk goes with its claim. With Retain the volume
-    becomes Released: it keeps its data, and no other claim gets it until an administrator says so.
+    With the reclaim policy Delete, the default for a StorageClass, deleting the PVC also deletes the volume and its
+    data. With Retain, the volume becomes Released. It keeps its data and cannot be bound again until an administrator
+    reclaims it.
   otherSolutions:
-    - say: The claim is deleted first, while its Pod still protects it
+    - say: The PVC is deleted first, while it is still protected by its Pod
       run:
         - kubectl delete pvc answers --wait=false
         - >-
@@ -54,17 +58,17 @@ spec:
         kubectl get $(kubectl get pv -o name) -o yaml | sed 's/Policy: Delete/Policy: Retain/' | kubectl replace -f - &&
         kubectl delete -f start.yaml
   mistakes:
-    - say: Both are just deleted
+    - say: Both are deleted without changing the reclaim policy
       run: kubectl delete -f start.yaml
-      misses: The volume
-    - say: The class is changed, which is for new volumes
+      misses: The PersistentVolume with
+    - say: The StorageClass is changed, which only affects new volumes
       run: >-
         kubectl get storageclass network-disk -o yaml | sed 's/Policy: Delete/Policy: Retain/' | kubectl replace --force
         -f - && kubectl delete -f start.yaml
-      misses: The volume
-    - say: Another volume is kept
+      misses: The PersistentVolume with
+    - say: A different volume is retained
       run: >-
         echo '{apiVersion: v1, kind: PersistentVolume, metadata: {name: archive}, spec: {capacity: {storage: 1Gi},
         accessModes: [ReadWriteOnce], hostPath: {path: /archive}}}' | kubectl apply -f - && kubectl delete
         deployment/survey pvc/answers
-      misses: The volume
+      misses: The PersistentVolume with

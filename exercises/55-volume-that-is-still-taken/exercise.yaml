@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: volume-that-is-still-taken
 spec:
-  title: The claim is back, and its volume will not have it
+  title: A recreated PVC does not bind to its old volume
+  tags: [PersistentVolume, PersistentVolumeClaim, PVC, Released, claimRef]
   question: |
-    "Somebody deleted the claim of the photo album by accident. Luckily the volume photos was kept. I made the claim
-    again, with the same name and all, and it stays Pending. We need those photos, not an empty disk. The volume must
-    also survive the next accident."
+    "We accidentally deleted the PersistentVolumeClaim (PVC) of the photo album. Fortunately, the PersistentVolume
+    photos was retained. I recreated the PVC with the same name and spec, but it stays Pending. The album needs the
+    existing photos, not an empty volume. The volume must also survive if this happens again."
   cluster:
     nodes: 1
   steps:
@@ -29,7 +30,7 @@ spec:
             get: deployment/album
             field: spec.template.spec.volumes[data].persistentVolumeClaim.claimName
           spec.persistentVolumeReclaimPolicy: Retain
-      say: The claim has the volume with the photos, which is still kept if that happens again
+      say: The PVC is bound to the volume with the photos, which is still protected from deletion
     - now:
         get: deployment/album
         where:
@@ -38,18 +39,19 @@ spec:
           status.replicas: 1
           spec.template.spec.volumes[data].persistentVolumeClaim.claimName: {exists: true}
           spec.template.spec.containers[0].volumeMounts[data].mountPath: /data
-      say: The album is available, and uses the claim
+      say: The album is available and uses the PVC
   hints:
-    - "`kubectl get pv` says Released, not Available."
-    - >-
-      `kubectl get pv photos -o yaml`: the volume remembers its claim. Compare the uid there with that of the new claim.
+    - "`kubectl get pv` shows the volume as Released, not Available."
+    - In `kubectl get pv photos -o yaml`, the volume still references a PVC. Compare that uid with the uid of the new
+      PVC.
     - Remove `spec.claimRef` from the volume, or only its uid.
   solution: "patch pv photos -p 'spec: {claimRef: null}'"
   because: |
-    A claim of the same name is another claim, and might be a stranger's. So a retained volume stays reserved for the
-    one that is gone. Without the uid it waits for any claim of that name; without claimRef, for any claim at all.
+    A new PVC with the same name is a different object with a different UID, and could belong to another user. To
+    protect the data, a retained volume keeps its claimRef to the deleted PVC. Without the uid, the volume can bind to a
+    PVC of that name. Without claimRef, it can bind to any matching PVC.
   otherSolutions:
-    - say: Only the uid is removed, so that no other claim can get it
+    - say: Only the uid is removed, so that no other PVC can bind the volume
       run: kubectl patch pv photos --type=json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'
     - say: A new PersistentVolume for the same directory
       run: kubectl delete pv photos && kubectl apply -f start.yaml
@@ -58,7 +60,7 @@ spec:
       run: >-
         echo '{apiVersion: v1, kind: PersistentVolume, metadata: {name: new}, spec: {storageClassName: manual, capacity:
         {storage: 5Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /data/new}}}' | kubectl apply -f -
-      misses: The claim has
-    - say: The claim names the volume, which still says no
+      misses: The PVC is bound
+    - say: The PVC names the volume, which is still Released
       run: "kubectl patch pvc photos -p 'spec: {volumeName: photos}'"
-      misses: The claim has
+      misses: The PVC is bound

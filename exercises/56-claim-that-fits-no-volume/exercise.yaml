@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: claim-that-fits-no-volume
 spec:
-  title: Two free volumes, and a claim that takes neither
+  title: A PVC is Pending although volumes are Available
+  tags: [PersistentVolume, PersistentVolumeClaim, PVC, access modes, ReadWriteOnce]
   question: |
-    "The administrators have made two volumes for us, and both are Available. Still the claim of the library is Pending.
-    It is a single Pod with 4 GiB of books. The volumes describe real disks, so leave them as they are. The claim is in
-    claim.yaml."
+    "The administrators created two PersistentVolumes for us, and both are Available, but the library's
+    PersistentVolumeClaim (PVC) stays Pending. The library is a single Pod that needs 4 GiB. The volumes describe real
+    disks, so do not change them. The PVC's manifest is claim.yaml."
   cluster:
     nodes: 1
   steps:
@@ -33,7 +34,7 @@ spec:
           status.replicas: 1
           spec.template.spec.volumes[data].persistentVolumeClaim.claimName: {get: pv/large, field: spec.claimRef.name}
           spec.template.spec.containers[0].volumeMounts[data].mountPath: /data
-      say: The library is available, on the volume that has room for its books
+      say: The library is available, on the volume that is large enough
     - always:
         get: persistentvolumes
         where:
@@ -45,26 +46,27 @@ spec:
             - spec.capacity.storage: 10Gi
               spec.accessModes: [ReadWriteOnce]
         count: 2
-      say: The volumes promise what they did before
+      say: The capacity and access modes of the volumes are unchanged
   hints:
-    - A volume must fit a claim in class, size and access modes. Compare claim.yaml with `kubectl get pv`.
-    - ReadWriteMany means many nodes at once. Does one Pod need that?
-    - The access modes of a claim cannot be changed. Delete it, and make it again with ReadWriteOnce.
+    - A volume must match a PVC's storage class, size and access modes. Compare claim.yaml with `kubectl get pv`.
+    - ReadWriteMany lets several nodes mount a volume at the same time. Does a single Pod need that?
+    - The access modes of a PVC are immutable. Delete the PVC and recreate it with ReadWriteOnce.
   script: sed s/ReadWriteMany/ReadWriteOnce/ claim.yaml | kubectl replace --force -f -
   because: |
-    A claim gets the smallest volume that offers all that it asks for, and gets the whole of it. Access modes only
-    describe a disk: writing ReadWriteMany on one does not make it a network file system.
+    A PVC binds to the smallest volume that meets all of its requirements, and gets that whole volume. Access modes only
+    describe what the storage supports: adding ReadWriteMany to a PersistentVolume does not turn a disk into a network
+    filesystem.
   otherSolutions:
-    - say: A claim for all that the volume has
+    - say: A PVC for the volume's full capacity
       run: kubectl delete pvc books && sed 's/Many/Once/; s/4Gi/10Gi/' claim.yaml | kubectl apply -f -
-    - say: A second claim
+    - say: A second PVC
       run: >-
         sed 's/Many/Once/; s/books/shelf/' claim.yaml | kubectl apply -f - && kubectl patch deployment/library -p 'spec:
         {template: {spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: shelf}}]}}}'
   mistakes:
-    - say: The volume is said to be what it is not
+    - say: The volume is given an access mode that its disk does not support
       run: "kubectl patch pv large -p 'spec: {accessModes: [ReadWriteMany]}'"
-      misses: The volumes
-    - say: A claim that is too small for the books
+      misses: The capacity and access
+    - say: A PVC that is too small
       run: kubectl delete pvc books && sed s/4Gi/1Gi/ claim.yaml | kubectl apply -f -
       misses: The library

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: one-disk-for-two
 spec:
-  title: A release that waits for its own predecessor
+  title: A rollout is stuck in ContainerCreating
+  tags: [ReadWriteOnce, Multi-Attach, Recreate, RollingUpdate, PVC]
   question: |
-    "Version 2 of the notebook has been ContainerCreating for minutes, while version 1 runs on. It is like that at
-    nearly every release. A minute without the notebook is fine; having to help by hand each time is not."
+    "The Pod for version 2 of the notebook has been in ContainerCreating for several minutes, while version 1 keeps
+    running. This happens in almost every rollout. Please get version 2 running with the existing notes. A minute of
+    downtime is acceptable, but future rollouts must finish without manual steps."
   cluster:
     nodes: 2
     addons: [network-disk]
@@ -34,7 +36,7 @@ spec:
           spec.template.spec.containers[0].image: example.com/notebook:2
           spec.template.spec.volumes[data].persistentVolumeClaim.claimName: notes
           spec.template.spec.containers[0].volumeMounts[data].mountPath: /data
-      say: Version 2 is available, with the notes
+      say: Version 2 is available, with the existing notes
     - now:
         get: deployment/notebook
         where:
@@ -49,17 +51,18 @@ spec:
                 every:
                   matchExpressions[kubernetes.io/hostname].values[0]: {exists: true}
                   matchExpressions[kubernetes.io/hostname].values[1]: {exists: false}
-      say: The next release will not hang
+      say: The next rollout will not get stuck
   hints:
-    - "`kubectl describe pod` of the new one, and `kubectl get pods -o wide`."
-    - The new Pod waits for the disk, which one node at a time can have. What does the old Pod wait for?
-    - Choose the strategy Recreate. Its field rollingUpdate has to go.
+    - Run `kubectl describe pod` on the new Pod, and compare the nodes in `kubectl get pods -o wide`.
+    - The new Pod needs a volume that can be attached to only one node at a time. When is the old Pod terminated?
+    - Change the Deployment's strategy to Recreate. You also have to remove the rollingUpdate field.
   solution: "patch deployment notebook -p 'spec: {strategy: {type: Recreate, rollingUpdate: null}}'"
   because: |
-    A rolling update keeps the old Pod until the new one is ready, and the new one needs what the old one holds.
-    ReadWriteOnce counts nodes, not Pods, so it goes well whenever both happen to land on the same node.
+    This is a deadlock: the rolling update keeps the old Pod until the new one is ready, and the new Pod needs the
+    volume that the old one uses. ReadWriteOnce limits a volume to one node, not one Pod, so the rollout succeeds
+    whenever both Pods are scheduled on the same node.
   otherSolutions:
-    - say: A rolling update that may do without its one Pod
+    - say: A rolling update that allows its only Pod to be unavailable
       run: "kubectl patch deployment notebook -p 'spec: {strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}}'"
     - say: Both Pods on one node
       run: >-
@@ -71,11 +74,11 @@ spec:
         {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key:
         kubernetes.io/hostname, operator: In, values: [node-1]}]}]}}}}}}'
   mistakes:
-    - say: By hand, once more
+    - say: A manual scale-down, which only helps once
       run:
         - kubectl scale deployment/notebook --replicas=0
         - kubectl scale deployment/notebook --replicas=1
-      misses: The next release
-    - say: Back to version 1
+      misses: The next rollout
+    - say: A rollback to version 1
       run: kubectl rollout undo deployment/notebook
       misses: Version 2

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: address-that-stays-pending
 spec:
-  title: EXTERNAL-IP stays <pending>
+  title: A LoadBalancer's EXTERNAL-IP stays <pending>
+  tags: [Service, LoadBalancer, MetalLB, EXTERNAL-IP]
   question: |
-    "The forum is a Service of type LoadBalancer, exactly like the shop. The shop got an address, the forum gets none.
-    We have no cloud; MetalLB gives out addresses, and the network team has reserved 192.168.49.200 to 192.168.49.207
-    for it. It must not use any others, and the shop must keep its address."
+    "The Services forum and shop are both of type LoadBalancer. The shop got an external IP address, but the forum did
+    not. We run on bare metal, where MetalLB assigns the addresses. The network team has reserved 192.168.49.200 to
+    192.168.49.207 for it. MetalLB must not use any other addresses, and the shop must keep its address."
   cluster:
     nodes: 1
     addons: [metallb]
@@ -28,7 +29,7 @@ spec:
         get: service/shop
         where:
           status.loadBalancer.ingress[0].ip: 192.168.49.200
-      say: The shop had its address all the while
+      say: The shop kept its address throughout
     - now:
         get: configmap/config
         namespace: metallb-system
@@ -42,34 +43,34 @@ spec:
                 - matches: '\.\d+ *- *(?!20[0-7]\b)\d+\b(?!\.)'
       say: MetalLB has enough addresses, and only reserved ones
   hints:
-    - "`kubectl describe service forum` has an event from MetalLB."
-    - "Its pool stands in a ConfigMap: `kubectl -n metallb-system get configmap config -o yaml`."
-    - The pool has one address. Let it end at 192.168.49.207.
+    - "`kubectl describe service forum` shows an event from MetalLB."
+    - "MetalLB's address pool is in a ConfigMap: `kubectl -n metallb-system get configmap config -o yaml`."
+    - The pool contains only one address. Extend the range to 192.168.49.207.
   script: >-
     kubectl get configmap config -n metallb-system -o yaml | sed s/-192.168.49.200/-192.168.49.207/ | kubectl replace -f
     -
   because: |
-    Kubernetes has no load balancer of its own. Such a Service is a request to a cloud or to a program like MetalLB, and
-    stays pending while that is missing or has no address left. Newer versions of MetalLB keep the pool in an
-    IPAddressPool.
+    Kubernetes has no built-in external load balancer. A cloud provider or a controller such as MetalLB assigns the
+    address of a LoadBalancer Service. EXTERNAL-IP stays pending if there is no such controller or if its pool is
+    exhausted. Newer versions of MetalLB define the pool in an IPAddressPool.
   otherSolutions:
-    - say: The pool as a network
+    - say: The pool in CIDR notation
       run: sed 's,200-192.168.49.200,200/29,' start.yaml | kubectl apply -f -
-    - say: Just one address more
+    - say: Only one more address
       run: sed s/-192.168.49.200/-192.168.49.201/ start.yaml | kubectl apply -f -
     - say: A second pool with the other seven addresses
       run: |-
         kubectl -n metallb-system patch configmap config -p '{"data":{"config":"address-pools:\n- name: default\n  protocol: layer2\n  addresses:\n  - 192.168.49.200/32\n- name: more\n  protocol: layer2\n  addresses:\n  - 192.168.49.201-192.168.49.207\n"}}'
   mistakes:
-    - say: The shop gives up its address
+    - say: The shop's address is released
       run: "kubectl patch service shop -p 'spec: {type: NodePort}'"
       misses: The shop
-    - say: Addresses that belong to others
+    - say: Addresses below the reserved range
       run: sed s/49.200-/49.100-/ start.yaml | kubectl apply -f -
       misses: The forum
-    - say: The pool reaches far beyond the reserved range
+    - say: The pool extends far beyond the reserved range
       run: sed s/-192.168.49.200/-192.168.49.250/ start.yaml | kubectl apply -f -
       misses: MetalLB
-    - say: The whole network as the pool
+    - say: A CIDR block that is larger than the reserved range
       run: sed s,192.168.49.200-192.168.49.200,192.168.49.200/28, start.yaml | kubectl apply -f -
       misses: MetalLB

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: from-ingress-to-gateway
 spec:
-  title: The same routes, for the Gateway API
+  title: Migrate an Ingress to the Gateway API
+  tags: [Gateway API, HTTPRoute, Gateway, Ingress]
   question: |
-    "We are moving from Ingress to the Gateway API. The platform team has made a Gateway in the namespace edge; its
-    controller comes next week, so no request passes it yet. Prepare an HTTPRoute called shop that does what our Ingress
-    does. The Ingress stays until then, and the Gateway is not ours to change."
+    "We are migrating from Ingress to the Gateway API. The platform team has created a Gateway in the namespace edge.
+    Its controller will be installed next week, so it serves no traffic yet. Please create an HTTPRoute named shop with
+    the same routing as our Ingress. Do not change or delete the Ingress or the Gateway."
   cluster:
     nodes: 1
   steps:
@@ -21,7 +22,7 @@ spec:
         where:
           spec.parentRefs: {some: {name: public, namespace: edge, sectionName: {oneOf: [http, {exists: false}]}}}
           spec.hostnames: [shop.example.com]
-      say: The route belongs to the Gateway, for the shop's host
+      say: The HTTPRoute references the Gateway and has the shop's hostname
     - command:
         run: kubectl get httproute shop -o json
         where:
@@ -31,7 +32,7 @@ spec:
                 some: {path.value: {oneOf: [/cart, /cart/]}, path.type: {oneOf: [PathPrefix, {exists: false}]}}
               backendRefs[0].name: cart
               backendRefs: {every: {name: cart, port: 8080, namespace: {oneOf: [default, {exists: false}]}}}
-      say: All below /cart goes to the cart
+      say: Requests under /cart are routed to the Service cart
     - command:
         run: kubectl get httproute shop -o json
         where:
@@ -41,12 +42,12 @@ spec:
               matches[0].path.type: {oneOf: [PathPrefix, {exists: false}]}
               backendRefs[0].name: pages
               backendRefs: {every: {name: pages, port: 80, namespace: {oneOf: [default, {exists: false}]}}}
-      say: All else goes to the pages
+      say: All other requests are routed to the Service pages
     - always:
         get: ingress/shop
         where:
           metadata.generation: 1
-      say: The Ingress is still there, unchanged
+      say: The Ingress still exists, unchanged
     - command:
         run: kubectl get gateway public -n edge -o json
         where:
@@ -57,30 +58,30 @@ spec:
       Read `kubectl get ingress shop -o yaml` and `kubectl get gateway -n edge -o yaml`. An HTTPRoute has the same
       apiVersion as the Gateway.
     - Its spec has `parentRefs` (name and namespace of the Gateway), `hostnames`, and `rules`.
-    - >-
-      A rule is `{matches: [{path: {type: PathPrefix, value: /cart}}], backendRefs: [{name: cart, port: NUMBER}]}`.
-      Ports have no names here, so look at the Service.
+    - "A rule looks like `{matches: [{path: {type: PathPrefix, value: /cart}}], backendRefs: [{name: cart, port:
+      NUMBER}]}`. The port must be a number, so look it up in the Service."
   solution: apply -f solution.yaml
   because: |
-    The Gateway API splits an Ingress in two: the Gateway, with ports and certificates, belongs to those who run the
-    cluster, and routes belong to the teams. kubesim has no controller for it, so here the route is read and not tried.
+    The Gateway API splits an Ingress by role. Cluster operators own the Gateway, with its listeners and certificates,
+    and application teams own the routes. kubesim has no Gateway controller, so this exercise checks the HTTPRoute's
+    spec and sends no traffic.
   otherSolutions:
-    - say: One listener is named
+    - say: The route references a specific listener
       run: |-
         sed 's/^      namespace: edge/&\n      sectionName: http/' solution.yaml | kubectl apply -f -
-    - say: The other order, since the longest prefix wins
+    - say: The rules in the opposite order, since the longest prefix takes precedence
       run: >-
         echo '{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: shop}, spec: {parentRefs:
         [{name: public, namespace: edge}], hostnames: [shop.example.com], rules: [{matches: [{path: {value: /}}],
         backendRefs: [{name: pages, port: 80}]}, {matches: [{path: {value: /cart}}], backendRefs: [{name: cart, port:
         8080}]}]}}' | kubectl apply -f -
   mistakes:
-    - say: The Gateway is looked for in our own namespace
+    - say: The parentRef omits the Gateway's namespace
       run: "sed '/namespace: edge/d' solution.yaml | kubectl apply -f -"
-      misses: The route
-    - say: Only /cart itself
+      misses: The HTTPRoute references
+    - say: An exact match for /cart
       run: sed s/PathPrefix/Exact/ solution.yaml | kubectl apply -f -
-      misses: All below
+      misses: Requests under /cart
     - say: The Gateway is changed, too
       run: >-
         kubectl patch gateway public -n edge --type=merge -p 'spec: {gatewayClassName: nginx}' && kubectl apply -f

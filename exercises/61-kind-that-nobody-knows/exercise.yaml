@@ -4,10 +4,11 @@ metadata:
   name: kind-that-nobody-knows
 spec:
   title: No matches for kind "Backup"
+  tags: [CustomResourceDefinition, CRD, custom resources, OpenAPI schema, operator]
   question: |
-    "We are writing a backup tool, and nightly.yaml shows what its users will apply. The cluster does not know that kind
-    yet. Teach it, and apply the file. Each namespace has backups of its own, and a `keep` that is no number must be
-    refused."
+    "We are writing a backup tool, and nightly.yaml is an example of what its users will apply. The API server does not
+    serve that kind yet. Please add the kind to the API and apply the file. Backups must be namespaced, and a `keep`
+    value that is not a number must be rejected."
   cluster:
     nodes: 1
   until: 10s
@@ -35,18 +36,17 @@ spec:
           "photos", "keep": "many"}}' | kubectl create --dry-run=server -f -
         succeeds: false
         prints: {contains: "spec.keep: Invalid value"}
-      say: A Backup that wants to keep "many" is refused for that
+      say: A Backup with keep set to "many" is rejected as invalid
     - command:
         run: >-
           echo '{"apiVersion": "tools.example.com/v1", "kind": "Backup", "metadata": {"name": "try"}, "spec": {"claim":
           "videos", "keep": 3}}' | kubectl create --dry-run=server -f -
       say: A Backup with other valid values is accepted
   hints:
-    - "New kinds are objects themselves: `kubectl explain customresourcedefinition.spec`."
-    - Its name is PLURAL.GROUP. It needs group, names, scope, and one version that is served and stored, with a schema.
-    - >-
-      The openAPIV3Schema is an object with the property spec, which is an object with claim (string) and keep
-      (integer).
+    - You add a kind by creating a CustomResourceDefinition (CRD). See `kubectl explain customresourcedefinition.spec`.
+    - A CRD's name is PLURAL.GROUP. It needs a group, names, a scope, and one version with served, storage and a schema.
+    - The openAPIV3Schema is an object with the property spec. That is an object with the properties claim (string) and
+      keep (integer).
   files:
     backups.yaml: |
       apiVersion: apiextensions.k8s.io/v1
@@ -74,25 +74,26 @@ spec:
     - kubectl apply -f backups.yaml && kubectl wait --for=condition=Established crd/backups.tools.example.com
     - kubectl apply -f nightly.yaml
   because: |
-    A CustomResourceDefinition gives a kind a place in the API, with validation, rights and watches. No backup is made
-    by that: it takes a controller that watches these objects, and both together are called an operator.
+    A CRD adds a resource to the API, with validation, RBAC and watches. The API server only stores the objects. To take
+    backups, you also need a controller: a control loop that watches the objects and reconciles the actual state with
+    their desired state. A CRD with such a controller is called an operator.
   otherSolutions:
-    - say: Any number, within bounds
+    - say: The type number, with a minimum
       run:
         - "sed 's/type: integer/type: number, minimum: 1/' solution.yaml | kubectl apply -f -"
         - kubectl create -f nightly.yaml
-    - say: Another plural
+    - say: A different plural name
       run:
         - sed s/backups/backupplans/ solution.yaml | kubectl apply -f -
         - kubectl apply -f nightly.yaml
   mistakes:
-    - say: One list for the whole cluster
+    - say: A cluster-scoped resource
       run:
         - sed s/Namespaced/Cluster/ solution.yaml | kubectl apply -f -
         - kubectl apply -f nightly.yaml
       misses: The Backup
-    - say: A schema that takes anything
+    - say: A schema that accepts any value
       run:
         - "sed 's/type: integer/x-kubernetes-preserve-unknown-fields: true/' solution.yaml | kubectl apply -f -"
         - kubectl apply -f nightly.yaml
-      misses: A Backup that
+      misses: A Backup with keep

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: order-that-is-refused
 spec:
-  title: A kind without a manual
+  title: A custom resource is rejected
+  tags: [custom resources, CustomResourceDefinition, CRD, kubectl explain, validation]
   question: |
-    "Here one orders a database by applying an object. I copied database.yaml from an old wiki page, and it is refused.
-    I want PostgreSQL with 20 GiB and two copies. The platform team is on holiday; do not change what is theirs."
+    "On our platform, you request a database by creating a Database object. I copied database.yaml from an old wiki
+    page, but the API server rejects it. I need PostgreSQL with 20 GiB of storage and two copies, under the name orders.
+    The platform team is away, so do not change their CustomResourceDefinition (CRD)."
   cluster:
     nodes: 1
   until: 10s
@@ -30,35 +32,37 @@ spec:
           spec.engine: postgresql
           spec.storageGiB: 20
           spec.copies: 2
-      say: The Database orders is what was wanted
+      say: The Database orders has the requested settings
     - always:
         get: crd/databases.platform.example.com
         where:
           metadata.generation: 1
-      say: The platform team's definition is as it was
+      say: The platform team's CRD is unchanged
   hints:
-    - "`kubectl apply -f database.yaml` says what it does not like, and `kubectl api-resources` which kinds there are."
-    - "A custom kind brings its own manual: `kubectl explain database.spec`."
+    - "`kubectl apply -f database.yaml` shows the validation errors, and `kubectl api-resources` lists the available
+      kinds."
+    - "kubectl can show the schema of a custom resource: `kubectl explain database.spec`."
     - "The fields are `engine: postgresql`, `storageGiB: 20` and `copies: 2`."
   script: >-
     sed 's/postgres/postgresql/; s/size: 20Gi/storageGiB: 20/; s/replicas/copies/' database.yaml | kubectl apply -f -
   because: |
-    The schema in a CustomResourceDefinition is both rule and manual. Fields that it does not know are refused, or,
-    without strict validation, dropped without a word.
+    The OpenAPI schema in a CRD is used for both validation and documentation. With strict field validation, which is
+    kubectl's default, the API server rejects unknown fields. Otherwise it prunes them: they are dropped before the
+    object is stored.
   otherSolutions:
-    - say: First the least, then a patch
+    - say: A minimal object, then a patch
       run: >-
         echo '{apiVersion: platform.example.com/v1, kind: Database, metadata: {name: orders}, spec: {engine: postgresql,
         storageGiB: 20}}' | kubectl apply -f - && kubectl patch database orders --type=merge -p 'spec: {copies: 2}'
-    - say: Applied by the server
+    - say: Server-side apply
       run: >-
         sed 's/postgres/postgresql/; s/size: 20Gi/storageGiB: 20/; s/replicas/copies/' database.yaml | kubectl apply
         --server-side -f -
   mistakes:
-    - say: Validation is switched off, and a field is lost
+    - say: Validation is disabled, and a field is pruned
       run: >-
         sed 's/postgres/postgresql/; s/size: 20Gi/storageGiB: 20/' database.yaml | kubectl apply --validate=false -f -
       misses: The Database
-    - say: The definition is made to fit
+    - say: The CRD is changed to match the manifest
       run: sed s/postgresql/postgres/ start.yaml | kubectl apply -f -
       misses: The platform

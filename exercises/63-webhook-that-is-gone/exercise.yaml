@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: webhook-that-is-gone
 spec:
-  title: Since the clean-up no Pod can be made
+  title: No Pods can be created after an uninstall
+  tags: [admission webhook, ValidatingWebhookConfiguration, failurePolicy, FailedCreate]
   question: |
-    "We tried an image scanner, did not like it, and deleted its namespace. Since then no new Pod appears anywhere; the
-    news are waiting for two. The cost report is another matter: we do use that one."
+    "We evaluated an image scanner, decided against it, and deleted its namespace. Since then, no Pod can be created in
+    any namespace, and the Deployment news is missing both of its Pods. Please fix this for the whole cluster. We still
+    use the cost report tool, so do not change its configuration."
   cluster:
     nodes: 1
   steps:
@@ -21,7 +23,7 @@ spec:
           status.availableReplicas: 2
           status.updatedReplicas: 2
           status.replicas: 2
-      say: The news are available
+      say: The Deployment news is available
     - command:
         run: >-
           for namespace in $(kubectl get namespaces -o jsonpath='{.items[*].metadata.name}'); do
@@ -33,23 +35,23 @@ spec:
           metadata.generation: 1
       say: The cost report's webhook is unchanged
   hints:
-    - Try `kubectl run test --image=nginx`, and read whom the apiserver could not reach.
-    - "What tells the apiserver to ask belongs to no namespace: `kubectl get validatingwebhookconfigurations`."
-    - >-
-      Delete the configuration image-scanner. The ReplicaSet tries again after a while, or at once after a `rollout
-      restart`.
+    - Run `kubectl run test --image=nginx`. The error shows what the API server failed to call.
+    - "Admission webhooks are registered in cluster-scoped objects: `kubectl get validatingwebhookconfigurations`."
+    - Delete the configuration image-scanner. The ReplicaSet controller retries after a backoff, or immediately after a
+      `rollout restart`.
   solution:
     - delete validatingwebhookconfiguration image-scanner
     - rollout restart deployment/news
   because: |
-    With failurePolicy Fail, a webhook that does not answer says no. Its configuration is not part of any namespace, so
-    it outlives the program. Uninstall such tools the way they were installed.
+    With failurePolicy Fail, the API server rejects a request if it cannot reach the admission webhook. A webhook
+    configuration is cluster-scoped, so it remains when the webhook's namespace is deleted. Uninstall such tools with
+    the method that installed them.
   otherSolutions:
-    - say: Its silence is ignored
+    - say: failurePolicy is set to Ignore
       run: >-
         kubectl patch validatingwebhookconfiguration image-scanner -p 'webhooks: [{name: image-scanner.example.com,
         failurePolicy: Ignore}]'
-    - say: It is asked about nothing
+    - say: The webhook matches no requests
       run: >-
         kubectl patch validatingwebhookconfiguration image-scanner --type=json -p
         '[{"op":"remove","path":"/webhooks/0/rules"}]'
@@ -61,7 +63,7 @@ spec:
     - say: All webhooks are deleted
       run: kubectl delete validatingwebhookconfigurations --all
       misses: The cost report
-    - say: An exception for the news only
+    - say: Only the Pods of news are exempt
       run: >-
         kubectl patch validatingwebhookconfiguration image-scanner -p 'webhooks: [{name: image-scanner.example.com,
         objectSelector: {matchExpressions: [{key: app, operator: NotIn, values: [news]}]}}]'

@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: policy-without-teeth
 spec:
-  title: A rule that refuses nothing
+  title: An admission policy rejects nothing
+  tags: [ValidatingAdmissionPolicy, admission, validationActions, namespaceSelector, CEL]
   question: |
-    "In production no Deployment may have fewer than two replicas. I wrote a ValidatingAdmissionPolicy for that, and
-    yesterday somebody made one with a single Pod all the same. In the sandbox people may do as they like. The rule is
-    only for production: it must not affect any other namespace."
+    "Deployments in the namespace production must have at least two replicas, both when they are created and when they
+    are updated. I wrote a ValidatingAdmissionPolicy for that, but yesterday a colleague created one with a single
+    replica. Please make the policy work. It must not affect any other namespace, such as sandbox."
   cluster:
     nodes: 1
   until: 10s
@@ -21,39 +22,40 @@ spec:
           kubectl create deployment try -n production --image=nginx --replicas=0 --dry-run=server
         succeeds: false
         prints: {contains: ValidatingAdmissionPolicy}
-      say: One replica or none is rejected in production
+      say: Fewer than two replicas are rejected in production
     - command:
         run: >-
           kubectl create deployment try -n production --image=nginx --replicas=2 --dry-run=server &&
           kubectl create deployment try -n production --image=nginx --replicas=10 --dry-run=server
-      say: Two or more are accepted there
+      say: Two or more replicas are accepted there
     - command:
         run: >-
           for namespace in $(kubectl get namespaces -o jsonpath='{.items[*].metadata.name}'); do
           [ $namespace = production ] || kubectl create deployment try -n $namespace --image=nginx --dry-run=server ||
           exit 1; done
-      say: One is accepted in other namespaces, such as the sandbox
+      say: One replica is accepted in other namespaces, such as sandbox
     - now:
         get: validatingadmissionpolicies
         where:
           spec.matchConstraints.resourceRules: {some: {operations: {contains: {oneOf: [UPDATE, "*"]}}}}
       say: The policy still applies to updates
   hints:
-    - >-
-      A policy says what is right. Its binding says where, and what follows: `kubectl get
-      validatingadmissionpolicybinding -o yaml`.
-    - Two things are wrong in it. Compare its selector with `kubectl get namespaces --show-labels`.
-    - "It must select `stage: prod`, and its validationActions must be Deny. Try it with `--dry-run=server`."
+    - "A policy defines the validation. Its binding defines where it applies and what happens on a violation:
+      `kubectl get validatingadmissionpolicybinding -o yaml`."
+    - The binding has two mistakes. Compare its namespaceSelector with `kubectl get namespaces --show-labels`.
+    - "The binding must select `stage: prod`, and its validationActions must include Deny. Test it with
+      `--dry-run=server`."
   solution: >-
     patch validatingadmissionpolicybinding two-replicas --type=merge -p 'spec: {validationActions: [Deny],
     matchResources: {namespaceSelector: {matchLabels: {stage: prod}}}}'
   because: |
-    Audit only writes into the audit log, and Warn tells the client; both are for trying a rule out. A rule that selects
-    nothing looks just like one that everybody keeps, so try it with something that must fail.
+    Only the action Deny rejects a request. Audit records the violation in the audit log, and Warn returns a warning to
+    the client. A binding that matches no namespace causes no error, so always test a policy with a request that it
+    should reject.
   otherSolutions:
     - say: The namespace gets the label
       run: "sed 's/stage: prod}/stage: production}/; s/Audit/Deny, Audit/' start.yaml | kubectl apply -f -"
-    - say: A second binding, by the namespace's name
+    - say: A second binding that selects the namespace by name
       run: >-
         echo '{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name:
         strict}, spec: {policyName: two-replicas, validationActions: [Deny], matchResources: {namespaceSelector:
@@ -66,19 +68,19 @@ spec:
   mistakes:
     - say: Only a warning
       run: "sed 's/stage: production/stage: prod/; s/Audit/Warn/' start.yaml | kubectl apply -f -"
-      misses: One replica
-    - say: Everywhere
+      misses: Fewer than two
+    - say: The binding applies to every namespace
       run: >-
         kubectl patch validatingadmissionpolicybinding two-replicas --type=merge -p 'spec: {validationActions: [Deny],
         matchResources: null}'
-      misses: One is accepted
+      misses: One replica is accepted
     - say: The binding selects every namespace but the sandbox
       run: >-
         kubectl patch validatingadmissionpolicybinding two-replicas --type=merge -p 'spec: {validationActions: [Deny],
         matchResources: {namespaceSelector: {matchLabels: null, matchExpressions: [{key: kubernetes.io/metadata.name,
         operator: NotIn, values: [sandbox]}]}}}'
-      misses: One is accepted in other
+      misses: One replica is accepted
     - say: The policy rejects only exactly one replica
       run: >-
         sed 's/>= 2/!= 1/; s/Audit/Deny/; s/stage: production/stage: prod/' start.yaml | kubectl apply -f -
-      misses: One replica
+      misses: Fewer than two

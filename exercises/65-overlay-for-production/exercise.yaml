@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: overlay-for-production
 spec:
-  title: The same manifests, a little different
+  title: A Kustomize overlay for production
+  tags: [Kustomize, kustomization, overlay, Deployment]
   question: |
-    "The folder gallery/base describes our gallery, and other teams build on it, so it must stay as it is. In the
-    namespace production we want it with three replicas and nginx 1.28. Say that in
-    gallery/production/kustomization.yaml, and apply it."
+    "The directory gallery/base contains the manifests for our gallery. Other teams build on it, so do not change it. We
+    want to run the gallery in the namespace production, with three replicas and nginx 1.28. Put those changes in the
+    overlay gallery/production/kustomization.yaml, and apply it."
   cluster:
     nodes: 1
   until: 10s
@@ -54,14 +55,14 @@ spec:
               images: {some: {newTag: "1.28"}}
             - patches: {exists: true}
             - patchesStrategicMerge: {exists: true}
-      say: The overlay says so, and builds on the base
+      say: The overlay references the base and contains the changes
     - file:
         path: gallery/base/deployment.yaml
         where:
           spec.replicas: 1
           spec.template.spec.containers[0].image: nginx:1.27
           metadata.namespace: {exists: false}
-      say: The base is as it was
+      say: The Deployment in the base is unchanged
     - file:
         path: gallery/base/kustomization.yaml
         where:
@@ -76,15 +77,16 @@ spec:
     - >-
       A kustomization has the fields `namespace`, `replicas` (a list of name and count) and `images` (a list of name and
       newTag).
-    - The tag needs quotes, or YAML takes it for a number. Then `kubectl apply -k gallery/production`.
+    - Quote the tag, or YAML parses it as a number. Then run `kubectl apply -k gallery/production`.
   script:
     - >-
       printf '%s\n' 'namespace: production' 'replicas: [{name: gallery, count: 3}]' 'images: [{name: nginx, newTag:
       "1.28"}]' >> gallery/production/kustomization.yaml
     - kubectl apply -k gallery/production
   because: |
-    Kustomize has no templates. The base is plain manifests, and an overlay lists only what differs, so a change of the
-    base reaches every stage. The cluster sees nothing but the result.
+    Kustomize does not use templates. A base contains plain manifests, and an overlay lists only the differences, so a
+    change to the base reaches every environment. kubectl builds the final manifests locally and sends only those to the
+    API server.
   otherSolutions:
     - say: A patch in a file
       run: >-
@@ -100,8 +102,8 @@ spec:
       run: >-
         sed -i 's/replicas: 1/replicas: 3/; s/1.27/1.28/' gallery/base/deployment.yaml && kubectl apply -n production -k
         gallery/production
-      misses: The base
-    - say: It is made by hand
+      misses: The Deployment in the base
+    - say: The Deployment is created without Kustomize
       run: kubectl create deployment gallery -n production --image=nginx:1.28 --replicas=3
       misses: The overlay
     - say: The namespace is set in the base

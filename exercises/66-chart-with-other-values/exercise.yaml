@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: chart-with-other-values
 spec:
-  title: A chart, with values of our own
+  title: Install a Helm chart with custom values
+  tags: [Helm, chart, values, release]
   question: |
-    "The vendor ships the guestbook as a Helm chart, in the folder guestbook. Install it with helm as the release party,
-    in a new namespace events, with two Pods and nginx 1.28. Leave the chart as it is: their next version will replace
-    it."
+    "The vendor ships the guestbook as a Helm chart, in the directory guestbook. Use helm to install it as the release
+    party in a new namespace, events, with two replicas and nginx 1.28. Do not edit the chart: the vendor's next version
+    will overwrite it."
   cluster:
     nodes: 1
   until: 10s
@@ -49,32 +50,33 @@ spec:
           status.replicas: 2
           spec.template.spec.containers[0].image: nginx:1.28
           metadata.managedFields: {not: {some: {manager: {matches: ^kubectl}, "fieldsV1[f:spec]": {exists: true}}}}
-      say: Two Pods of party run nginx 1.28 in events, by the values of the release
+      say: Two Pods of party run nginx 1.28 in events, as set by the release's values
     - now:
         get: secrets
         namespace: events
         selector: owner=helm,name=party,status=deployed
-      say: Helm knows the release
+      say: Helm has a record of the release
     - file:
         path: guestbook/values.yaml
         where:
           replicaCount: 1
           image.tag: "1.27"
-      say: The chart's own values are as they were
+      say: The chart's default values are unchanged
     - file:
         path: guestbook/templates/deployment.yaml
         contains: ["replicas: {{ .Values.replicaCount }}", "{{ .Values.image.repository }}:{{ .Values.image.tag }}"]
-      say: Its template is unchanged, too
+      say: The chart's template is unchanged
   hints:
-    - "`helm show values ./guestbook` lists what can be set, and `helm template ./guestbook` prints the manifests."
-    - "`--set NAME=VALUE` or `--values FILE` overrides them. `--create-namespace` makes the namespace."
+    - "`helm show values ./guestbook` lists the configurable values, and `helm template ./guestbook` renders the
+      manifests."
+    - Override values with `--set NAME=VALUE` or `--values FILE`. `--create-namespace` creates the namespace.
     - "`helm install party ./guestbook -n events --create-namespace --set replicaCount=2,image.tag=1.28`"
   script: helm install party ./guestbook -n events --create-namespace --set replicaCount=2,image.tag=1.28
   because: |
-    Helm fills templates with values, applies the result, and keeps both in a Secret of the namespace. That record is
-    what upgrade and rollback start from; it knows nothing of changes made with kubectl.
+    Helm renders the chart's templates with your values, applies the result, and records the release in a Secret in its
+    namespace. Upgrades and rollbacks start from that record, which does not include changes made with kubectl.
   otherSolutions:
-    - say: A file of values
+    - say: A values file
       run: >-
         echo '{replicaCount: 2, image: {tag: "1.28"}}' > ours.yaml && helm upgrade --install party ./guestbook -n events
         --create-namespace -f ours.yaml
@@ -83,12 +85,12 @@ spec:
         helm install party ./guestbook -n events --create-namespace && helm upgrade party ./guestbook -n events --set
         replicaCount=2 --set-string image.tag=1.28
   mistakes:
-    - say: Only rendered and applied
+    - say: The chart is rendered and applied with kubectl
       run: >-
         kubectl create namespace events && helm template party ./guestbook --set replicaCount=2,image.tag=1.28 | kubectl
         apply -n events -f -
-      misses: Helm knows
-    - say: Scaled behind Helm's back
+      misses: Helm has a record
+    - say: The Deployment is scaled with kubectl instead of Helm
       run: >-
         helm install party ./guestbook -n events --create-namespace --set image.tag=1.28 && kubectl scale
         deployment/party -n events --replicas=2

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: one-in-five
 spec:
-  title: The new version, for one customer in five
+  title: A canary deployment for 20 percent of traffic
+  tags: [canary, Deployment, Service, labels, selector]
   question: |
-    "Before everybody gets nginx 1.28, about one request in five to the Service recipes should. Make a second Deployment
-    for that, recipes-canary. We pay for five Pods and want to end with five; fewer than four must never serve."
+    "Before we roll out nginx 1.28 to all users, about one in five requests to the Service recipes should go to that
+    version. Create a second Deployment named recipes-canary for it. We want five Pods in total when you are done. At
+    least four must be serving at all times, and the Service must not be deleted."
   cluster:
     nodes: 2
   steps:
@@ -41,24 +43,23 @@ spec:
         get: deployment/recipes
         where:
           status.availableReplicas: {atLeast: 4}
-      say: At least four Pods served all the while
+      say: At least four Pods of recipes stayed available throughout
     - always:
         get: endpointslices
         selector: kubernetes.io/service-name=recipes
         where:
           endpoints[3]: {exists: true}
           ports: {some: {port: 80}}
-      say: The Service had at least four endpoints all the while
+      say: The Service had at least four endpoints throughout
     - always:
         get: service/recipes
         where:
           metadata.creationTimestamp: {olderThan: 30s}
       say: The Service was never deleted
   hints:
-    - A Service has no weights. It gives each of its Pods about the same share.
-    - >-
-      Which label does the Service select? The canary's Pods need that one, and another one that tells them from the
-      rest.
+    - A Service has no weights. Each of its Pods gets about the same share of the connections.
+    - Which label does the Service select? The canary Pods need that label, plus one that distinguishes them from the
+      stable Pods.
     - >-
       Copy the Deployment as recipes-canary, with `track: canary`, one replica and the new image. Then scale recipes to
       four.
@@ -66,10 +67,11 @@ spec:
     - apply -f solution.yaml
     - scale deployment/recipes --replicas=4
   because: |
-    Two Deployments behind one Service share its connections by their numbers of Pods. That is all a canary needs, and
-    also its limit: one percent would take a hundred Pods, or a gateway that knows weights.
+    Two Deployments behind one Service share its connections in proportion to their ready Pods. That is enough for a
+    simple canary, but the split is coarse: one percent would need a hundred Pods. For finer control, use a gateway that
+    supports weighted routing.
   otherSolutions:
-    - say: Room is made first
+    - say: recipes is scaled down first
       run:
         - kubectl scale deployment/recipes --replicas=4
         - sed s/1.28/1.28-alpine/ solution.yaml | kubectl apply -f -
@@ -83,7 +85,7 @@ spec:
     - say: A canary that the Service does not select
       run: kubectl create deployment recipes-canary --image=nginx:1.28 && kubectl scale deployment/recipes --replicas=4
       misses: The Service
-    - say: One in six
+    - say: Six Pods in total, so the canary gets one request in six
       run: kubectl apply -f solution.yaml
       misses: Four Pods
     - say: The Service selects only the canary for a while

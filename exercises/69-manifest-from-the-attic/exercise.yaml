@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: manifest-from-the-attic
 spec:
-  title: A manifest from 2018
+  title: An old manifest no longer applies
+  tags: [apiVersion, API deprecation, Deployment, Ingress]
   question: |
-    "The museum's site is to be shown again. museum.yaml worked when we last used it, and now kubectl finds `no matches
-    for kind`. Surely there still are Deployments? Bring the file up to date, and apply it."
+    "We want to put the museum's site online again at http://node-1/, with all of its pages. museum.yaml worked in 2018,
+    but now kubectl reports `no matches for kind`. Please update the file for the current Kubernetes version, and apply
+    it."
   cluster:
     nodes: 1
     addons: [ingress]
@@ -50,14 +52,14 @@ spec:
   checkDurability: true
   expect:
     - request: {from: outside, to: "http://node-1/index.html"}
-      say: Visitors get http://node-1/index.html
+      say: External clients get a response from http://node-1/index.html
     - file:
         path: museum.yaml
         where:
           apiVersion: apps/v1
           kind: Deployment
           spec.selector: {exists: true}
-      say: The file has a Deployment of today
+      say: The Deployment in the file uses the current API
     - file:
         path: museum.yaml
         where:
@@ -66,13 +68,13 @@ spec:
           anyOf:
             - spec.rules[0].http.paths[0].backend.service.name: museum
             - spec.defaultBackend.service.name: museum
-      say: It has an Ingress of today
+      say: The Ingress in the file uses the current API
   hints:
-    - "`kubectl api-resources` says in which group and version each kind is served today."
-    - >-
-      Fields have changed, too. A Deployment needs a selector now; see `kubectl explain ingress.spec.rules.http.paths`
-      for the rest.
-    - "`kubectl create ingress museum --rule='/*=museum:80' --dry-run=client -o yaml` prints an Ingress of today."
+    - "`kubectl api-resources` shows the API group and version in which each kind is served."
+    - Some fields have changed too. A Deployment now requires a selector. For the Ingress, see
+      `kubectl explain ingress.spec.rules.http.paths`.
+    - "`kubectl create ingress museum --rule='/*=museum:80' --dry-run=client -o yaml` prints an Ingress in the current
+      format."
   files:
     museum.yaml: |
       apiVersion: apps/v1
@@ -116,10 +118,11 @@ spec:
                       port: {number: 80}
   script: kubectl apply -f museum.yaml
   because: |
-    Beta versions are deprecated and then removed: this one for Deployments in 1.16, for Ingresses in 1.22. Objects in a
-    cluster are converted when it is upgraded, files are not. The apiserver warns some releases ahead.
+    Beta API versions are deprecated and later removed. extensions/v1beta1 was removed for Deployments in Kubernetes
+    1.16, and for Ingresses in 1.22. Objects in a cluster remain available through the new version, but you must update
+    your manifests yourself. The API server returns deprecation warnings for several releases before a removal.
   otherSolutions:
-    - say: kubectl writes the file anew
+    - say: The file is regenerated with kubectl
       run: >-
         { kubectl create deployment museum --image=nginx:1.27 -o yaml; echo ---; kubectl expose deployment museum
         --port=80 -o yaml; echo ---; kubectl create ingress museum --rule='/*=museum:80' -o yaml; } > museum.yaml
@@ -128,13 +131,13 @@ spec:
         { kubectl create deployment museum --image=nginx:1.27 -o yaml; echo ---; kubectl expose deployment museum
         --port=80 -o yaml; echo ---; kubectl create ingress museum --default-backend=museum:80 -o yaml; } > museum.yaml
   mistakes:
-    - say: The objects are made, and the file stays old
+    - say: The objects are created, but the file is not updated
       run: >-
         kubectl create deployment museum --image=nginx:1.27 && kubectl expose deployment museum --port=80 && kubectl
         create ingress museum --rule='/*=museum:80'
-      misses: The file
+      misses: The Deployment in the file
     - say: The path type Exact
       run: >-
         { kubectl create deployment museum --image=nginx:1.27 -o yaml; echo ---; kubectl expose deployment museum
         --port=80 -o yaml; echo ---; kubectl create ingress museum --rule=/=museum:80 -o yaml; } > museum.yaml
-      misses: Visitors
+      misses: External clients get

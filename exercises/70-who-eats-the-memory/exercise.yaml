@@ -3,10 +3,11 @@ kind: Exercise
 metadata:
   name: who-eats-the-memory
 spec:
-  title: Who uses all that memory?
+  title: Find the Pod that uses the most memory
+  tags: [kubectl top, metrics-server, memory, requests]
   question: |
-    "The machine is fuller than it should be. Which Pod of the whole cluster really uses the most memory? Write its name
-    into hungry.txt, and I will talk to its team. Do not end it."
+    "Memory usage on our node is higher than expected. Which Pod, across all namespaces, actually uses the most memory?
+    Write only that Pod's name to hungry.txt, and I will talk to its team. Do not delete the Pod."
   cluster:
     nodes: 1
     addons: [metrics-server]
@@ -29,22 +30,23 @@ spec:
         namespace: lobby
         where:
           metadata.deletionTimestamp: {exists: false}
-      say: It still runs
+      say: The Pod is still running
   hints:
-    - "`kubectl describe node` shows what Pods have reserved. What they use is another question."
-    - "`kubectl top pods` answers it, for one namespace."
+    - "`kubectl describe node` shows the Pods' requests, not their actual usage."
+    - "`kubectl top pods` shows actual usage, by default for one namespace."
     - "`kubectl top pods -A --sort-by=memory`"
   script: kubectl top pods -A --sort-by=memory --no-headers | head -1 > hungry.txt
   because: |
-    Requests are promises that the scheduler adds up; `kubectl top` shows what metrics-server measures. A Pod without a
-    limit may use far more than it requests, and is among the first to be evicted when memory runs out.
+    Requests are reservations that the scheduler uses to place Pods. `kubectl top` shows actual usage, collected by
+    metrics-server. A Pod without a limit can use far more than it requests, and is then among the first that the
+    kubelet evicts under memory pressure.
   otherSolutions:
-    - say: With its namespace
+    - say: The name with its namespace
       run: echo lobby/greeter > hungry.txt
     - say: A sentence
       run: echo 'It is greeter, with 1400Mi.' > hungry.txt
   mistakes:
-    - say: The first of one namespace
+    - say: The top Pod of only one namespace
       run: kubectl top pods --sort-by=memory --no-headers | head -1 > hungry.txt
       misses: The file
     - say: The whole table

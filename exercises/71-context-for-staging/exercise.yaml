@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: context-for-staging
 spec:
-  title: A kubeconfig that points at the wrong cluster
+  title: Add a kubeconfig context for staging
+  tags: [kubeconfig, context, kubectl config, Namespace]
   question: |
-    "Our new colleague Kim got the file kim.kubeconfig, and its only context leads to production! Add one called
-    staging: Kim's user, the staging cluster, the namespace shop. It should be what kubectl uses with that file. Kim
-    needs production now and then, so keep that."
+    "Our new colleague Kim has the file kim.kubeconfig, but its only context points to production. Please add a context
+    named staging, with Kim's user, the staging cluster and the namespace shop, and make it the file's current context.
+    Kim sometimes needs production, so leave that context unchanged."
   cluster:
     nodes: 1
   until: 10s
@@ -40,12 +41,12 @@ spec:
           contexts[staging].context.user: kim
           contexts[staging].context.namespace: shop
           clusters[south].cluster.server: {contains: staging}
-      say: The context staging is Kim in shop on the staging cluster
+      say: The context staging has Kim's user, the staging cluster and the namespace shop
     - file:
         path: kim.kubeconfig
         where:
           current-context: staging
-      say: It is the current one
+      say: It is the current context
     - file:
         path: kim.kubeconfig
         where:
@@ -54,17 +55,18 @@ spec:
           contexts[production].context.namespace: {oneOf: [default, {exists: false}]}
           users[kim].user.token: example
           clusters[north].cluster.server: {contains: production}
-      say: The context production is as it was
+      say: The context production is unchanged
   hints:
-    - "`kubectl --kubeconfig kim.kubeconfig config view`. Without that flag you would change your own file."
-    - "A context is three names: a cluster and a user of the same file, and a namespace."
+    - Start with `kubectl --kubeconfig kim.kubeconfig config view`. Without that flag, kubectl reads and changes your
+      own kubeconfig.
+    - A context combines a cluster and a user, both defined in the same file, with a default namespace.
     - "`config set-context staging --cluster=… --user=… --namespace=…`, then `config use-context`."
   script: >-
     kubectl config set-context staging --cluster=south --user=kim --namespace=shop --kubeconfig kim.kubeconfig &&
     kubectl config use-context staging --kubeconfig kim.kubeconfig
   because: |
-    A kubeconfig lists clusters and users, and contexts that pair them. All these names mean something only in that
-    file; no cluster is asked, so a wrong name shows only at the first request.
+    A kubeconfig lists clusters, users, and the contexts that combine them. Their names are local to the file.
+    `kubectl config` does not contact a cluster, so a wrong name only causes an error when you send a request.
   otherSolutions:
     - say: The namespace is set afterwards
       run: >-
@@ -77,7 +79,7 @@ spec:
     - say: The context is only renamed
       run: kubectl config rename-context production staging --kubeconfig kim.kubeconfig
       misses: The context staging
-    - say: A cluster that the file does not have
+    - say: A cluster that is not defined in the file
       run: >-
         export KUBECONFIG=kim.kubeconfig; kubectl config set-context staging --cluster=staging --user=kim
         --namespace=shop && kubectl config use-context staging

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: pod-that-always-comes-back
 spec:
-  title: A Pod that cannot be deleted
+  title: A deleted Pod keeps coming back
+  tags: [static Pod, mirror Pod, kubelet, staticPodPath]
   question: |
-    "Somebody left a test page running. I delete its Pod, and it is back at once, though there is no Deployment, no
-    DaemonSet, nothing. Get rid of it for good. You may log in to the machines, as with `kubesim ssh node-1`."
+    "A colleague left a test page running. When I delete its Pod, it reappears immediately, although there is no
+    Deployment, DaemonSet or other workload for it. Please remove it permanently, without disrupting anything else on
+    its node. You can log in to the nodes, for example with `kubesim ssh node-1`."
   cluster:
     nodes:
       - name: node-1
@@ -19,31 +21,33 @@ spec:
         run: kubesim ssh node-1 crictl ps && kubesim ssh node-2 crictl ps && kubectl get pods -A
         prints:
           not: {contains: test-page}
-      say: The test page runs no longer
+      say: The test page is no longer running
     - now:
         get: pod/watchdog-node-2
         namespace: kube-system
         where:
           status.conditions[Ready].status: "True"
-      say: All else on its machine goes on
+      say: Everything else on its node is still running
   hints:
-    - "`kubectl describe pod` says by whom it is controlled. Look at the end of its name, too."
-    - "A kubelet runs the manifests in its staticPodPath: `kubesim ssh node-2 cat /var/lib/kubelet/config.yaml`."
+    - Look at "Controlled By" in `kubectl describe pod`, and at the suffix of the Pod's name.
+    - "The kubelet runs the manifests in its staticPodPath as static Pods:
+      `kubesim ssh node-2 cat /var/lib/kubelet/config.yaml`."
     - Remove test-page.yaml from /etc/kubernetes/manifests on node-2.
   script: kubesim ssh node-2 rm /etc/kubernetes/manifests/test-page.yaml
   because: |
-    What kubectl shows of a static Pod is a mirror. The Pod itself is a file on the node. The kubelet reads every file
-    in that folder whose name does not begin with a dot, so a copy called .bak runs as well.
+    A static Pod is defined by a file on the node and managed directly by the kubelet. kubectl shows only its mirror
+    Pod, which the kubelet recreates if you delete it. The kubelet reads every file in the directory whose name does not
+    start with a dot, so it also runs a copy that ends in .bak.
   otherSolutions:
-    - say: The file is moved away
+    - say: The file is moved out of the directory
       run: kubesim ssh node-2 mv /etc/kubernetes/manifests/test-page.yaml /root/
-    - say: The file is hidden
+    - say: The file is renamed to start with a dot
       run: kubesim ssh node-2 'cd /etc/kubernetes/manifests; mv test-page.yaml .test-page.yaml'
   mistakes:
-    - say: The file gets another ending
+    - say: The file gets a different extension
       run: kubesim ssh node-2 'cd /etc/kubernetes/manifests; mv test-page.yaml test-page.bak'
       misses: The test page
-    - say: The kubelet is stopped, and the mirror deleted
+    - say: The kubelet is stopped, and the mirror Pod is deleted
       run: kubesim ssh node-2 systemctl stop kubelet && kubectl delete pod test-page-node-2 --force --grace-period=0
       misses: The test page
     - say: The Pod gets an image that does not exist

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: scheduler-that-does-not-start
 spec:
-  title: Pending, and not a single event
+  title: New Pods stay Pending without any events
+  tags: [kube-scheduler, control plane, static Pod, Pending, kubeadm]
   question: |
-    "New Pods stay Pending, and `kubectl describe` has no event for them at all. A colleague `only looked at some files`
-    on node-1 this morning. `kubesim ssh node-1` takes you there; it has sed, and no editor."
+    "New Pods, such as those of the Deployment tickets, stay Pending, and `kubectl describe` shows no events for them. A
+    colleague was working on some files on node-1 this morning. Please find and fix the cause. You can log in with
+    `kubesim ssh node-1`. The node has sed, but no text editor."
   cluster:
     nodes: 2
   controlPlanePods: true
@@ -22,7 +24,7 @@ spec:
           status.availableReplicas: 2
           status.updatedReplicas: 2
           status.replicas: 2
-      say: The tickets are available
+      say: The Deployment tickets is available
     - now:
         get: pods
         namespace: kube-system
@@ -30,7 +32,7 @@ spec:
         where:
           status.conditions[Ready].status: "True"
         count: 4
-      say: The control plane is whole again
+      say: All control plane components are ready
     - now:
         get: pod/kube-scheduler-node-1
         namespace: kube-system
@@ -38,32 +40,31 @@ spec:
           spec.containers[0].command[0]: {matches: (^|/)kube-scheduler$}
       say: The scheduler's Pod runs kube-scheduler
   hints:
-    - >-
-      A Pod that fits nowhere has an event from the scheduler. Without one, no scheduler has looked: `kubectl get pods
-      -n kube-system`.
-    - >-
-      `kubectl describe pod -n kube-system kube-scheduler-node-1` says what cannot be started. It is a static Pod, so
-      kubectl cannot change it.
-    - Correct the command in /etc/kubernetes/manifests/kube-scheduler.yaml. The kubelet notices that by itself.
+    - "The scheduler records an event even for a Pod that fits on no node. No event suggests that it is not running:
+      `kubectl get pods -n kube-system`."
+    - "`kubectl describe pod -n kube-system kube-scheduler-node-1` shows why the container cannot start. It is a static
+      Pod, so you cannot change it with kubectl."
+    - Fix the command in /etc/kubernetes/manifests/kube-scheduler.yaml. The kubelet picks up the change automatically.
   script: kubesim ssh node-1 sed -i s/schedulerr/scheduler/ /etc/kubernetes/manifests/kube-scheduler.yaml
   because: |
-    The control plane of a kubeadm cluster is four files, and one wrong letter stops a part of it. Had it been the
-    apiserver, kubectl would have shown nothing; then `crictl ps -a` and `journalctl -u kubelet` on the node do.
+    kubeadm runs the control plane as four static Pods, so a typo in one manifest stops that component. If the API
+    server is affected, kubectl does not work at all. In that case, use `crictl ps -a` and `journalctl -u kubelet` on
+    the node.
   otherSolutions:
-    - say: The file is mended elsewhere, and brought back
+    - say: The file is moved out, fixed, and moved back
       run:
         - kubesim ssh node-1 mv /etc/kubernetes/manifests/kube-scheduler.yaml /tmp/
         - >-
           kubesim ssh node-1 'sed s/schedulerr/scheduler/ /tmp/kube-scheduler.yaml >
           /etc/kubernetes/manifests/kube-scheduler.yaml'
-    - say: It is mended while the kubelet is stopped
+    - say: The file is fixed while the kubelet is stopped
       run: >-
         kubesim ssh node-1 'systemctl stop kubelet; sed -i s/schedulerr/scheduler/
         /etc/kubernetes/manifests/kube-scheduler.yaml; systemctl start kubelet'
   mistakes:
-    - say: The Pods are placed by hand
+    - say: The Pods are assigned with nodeName
       run: "kubectl patch deployment/tickets -p 'spec: {template: {spec: {nodeName: node-2}}}'"
-      misses: The control plane
-    - say: The scheduler's Pod is deleted
+      misses: All control plane
+    - say: The scheduler's mirror Pod is deleted
       run: kubectl delete pod -n kube-system kube-scheduler-node-1 --wait=false
-      misses: The tickets
+      misses: The Deployment tickets

@@ -3,10 +3,12 @@ kind: Exercise
 metadata:
   name: snapshot-before-the-storm
 spec:
-  title: A backup of the whole cluster
+  title: Back up the cluster's state
+  tags: [etcd, snapshot, etcdctl, backup, control plane]
   question: |
-    "Tonight we upgrade. Before that I want everything that the cluster knows in one file from which it can be restored:
-    /var/backups/etcd.db on node-1. `kubesim ssh node-1` takes you there. Nothing may be stopped for it."
+    "We are upgrading the cluster tonight. Before that, I need a backup of all API objects in one file that we can
+    restore from: /var/backups/etcd.db on node-1. You can log in with `kubesim ssh node-1`. The control plane must keep
+    running throughout."
   cluster:
     nodes: 1
     etcdMembers: 3
@@ -18,7 +20,7 @@ spec:
   expect:
     - command:
         run: kubesim ssh node-1 etcdutl snapshot status /var/backups/etcd.db
-      say: The file is a snapshot that etcd can read
+      say: The file is a valid etcd snapshot
     - always:
         get: pods
         namespace: kube-system
@@ -26,28 +28,30 @@ spec:
         where:
           status.phase: Running
         count: 4
-      say: The control plane ran all the while
+      say: The control plane kept running throughout
   hints:
-    - All objects are in etcd, and only there. Its client is on the node.
-    - "`etcdctl snapshot save FILE` asks a running etcd. The folder has to exist."
-    - "`etcdutl snapshot status FILE` says whether it is one."
+    - The API server stores all objects in etcd. The etcd client, etcdctl, is installed on the node.
+    - "`etcdctl snapshot save FILE` takes a snapshot of a running etcd. The target directory must exist."
+    - "`etcdutl snapshot status FILE` verifies the snapshot."
   script: kubesim ssh node-1 'mkdir -p /var/backups && etcdctl snapshot save /var/backups/etcd.db'
   because: |
-    A snapshot has all objects of one moment, Secrets included, and nothing that is on volumes. A real etcd also wants
-    --cacert, --cert and --key, whose files its manifest names; kubesim takes these flags and does not need them.
+    A snapshot contains all API objects at one point in time, including Secrets, but no data from volumes. etcd
+    replicates its data with the Raft consensus algorithm, so a snapshot of one member is enough. A real etcd also
+    requires --cacert, --cert and --key, with the paths from its manifest. kubesim accepts these flags but does not need
+    them.
   otherSolutions:
     - say: With the flags that a real cluster needs
       run: >-
         kubesim ssh node-1 'mkdir -p /var/backups; ETCDCTL_API=3 etcdctl --endpoints=https://127.0.0.1:2379
         --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt
         --key=/etc/kubernetes/pki/etcd/server.key snapshot save /var/backups/etcd.db'
-    - say: Saved elsewhere, and moved
+    - say: The snapshot is saved elsewhere and then moved
       run: kubesim ssh node-1 'etcdctl snapshot save s.db && mkdir -p /var/backups && mv s.db /var/backups/etcd.db'
   mistakes:
-    - say: etcd's manifest in place of its data
+    - say: etcd's manifest instead of its data
       run: kubesim ssh node-1 'mkdir -p /var/backups && cp /etc/kubernetes/manifests/etcd.yaml /var/backups/etcd.db'
       misses: The file
-    - say: A copy that was cut short
+    - say: A truncated copy
       run: >-
         kubesim ssh node-1 'etcdctl snapshot save s.db && mkdir -p /var/backups && head -c 1000 s.db >
         /var/backups/etcd.db'

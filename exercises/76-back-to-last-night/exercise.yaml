@@ -3,11 +3,12 @@ kind: Exercise
 metadata:
   name: back-to-last-night
 spec:
-  title: The namespace is gone, and there are no manifests
+  title: Restore a deleted namespace from an etcd snapshot
+  tags: [etcd, snapshot, restore, etcdutl, static Pod]
   question: |
-    "I deleted the namespace shop. Yes, that one. Nobody has its manifests, nor the licence in its Secret. There is a
-    snapshot of etcd from before, /var/backups/etcd.db on node-1, and all that came later may be lost. `kubesim ssh
-    node-1` has sed, and no editor."
+    "I accidentally deleted the namespace shop. We have no copy of its manifests or of the license key in its Secret.
+    There is an earlier etcd snapshot at /var/backups/etcd.db on node-1, and we can afford to lose all later changes.
+    Please restore the shop. You can log in with `kubesim ssh node-1`. The node has sed, but no text editor."
   cluster:
     nodes: 1
     etcdMembers: 3
@@ -36,35 +37,35 @@ spec:
         namespace: shop
         where:
           data.key: NzczMS0wMDQy
-      say: Its licence is back
+      say: The Secret with its license key is restored
   hints:
-    - >-
-      A snapshot is not loaded into a running etcd. It becomes a new data directory: `etcdutl snapshot restore FILE
-      --data-dir DIRECTORY`.
-    - >-
-      Then etcd has to start from there. /etc/kubernetes/manifests/etcd.yaml names a directory three times; which one is
-      the machine's?
+    - "You cannot load a snapshot into a running etcd. Restore it to a new data directory:
+      `etcdutl snapshot restore FILE --data-dir DIRECTORY`."
+    - etcd must then use that directory. /etc/kubernetes/manifests/etcd.yaml mentions the data directory three times.
+      Which one is the path on the node?
     - Change the `path` of the hostPath volume etcd-data to the new directory, and wait a minute.
   script:
     - kubesim ssh node-1 etcdutl snapshot restore /var/backups/etcd.db --data-dir /var/lib/restored
     - >-
       kubesim ssh node-1 "sed -i 's,path: /var/lib/etcd,path: /var/lib/restored,' /etc/kubernetes/manifests/etcd.yaml"
   because: |
-    The whole cluster returns to the moment of the snapshot, and kubelets start what it says. kubesim restores all three
-    members for you, as with --bump-revision; on a real cluster you restore each, with the apiservers stopped.
+    A restore returns all API objects to the time of the snapshot. The controllers and kubelets then reconcile the
+    actual state with that desired state. kubesim restores all three etcd members for you, as with --bump-revision. On a
+    real cluster, stop the API servers and restore every member. etcd serves requests again once it has a quorum, a
+    majority of its members.
   otherSolutions:
-    - say: All three places name the new directory
+    - say: All three paths point to the new directory
       run: >-
         kubesim ssh node-1 'etcdutl --data-dir=/var/lib/old snapshot restore /var/backups/etcd.db && sed -i
         s,/var/lib/etcd,/var/lib/old, /etc/kubernetes/manifests/etcd.yaml'
-    - say: etcd is taken away, and finds other data in its old place
+    - say: etcd is stopped, and its data directory is replaced
       run: >-
         kubesim ssh node-1 'mv /etc/kubernetes/manifests/etcd.yaml /root/; sleep 5; rm -rf /var/lib/etcd; etcdutl
         snapshot restore /var/backups/etcd.db --data-dir /var/lib/etcd; mv /root/etcd.yaml /etc/kubernetes/manifests/'
   mistakes:
-    - say: Restored into a directory that etcd does not use
+    - say: The snapshot is restored to a directory that etcd does not use
       run: kubesim ssh node-1 etcdutl snapshot restore /var/backups/etcd.db --data-dir /var/lib/restored
-      misses: Its licence
-    - say: Made again from memory
+      misses: The Secret with
+    - say: The objects are recreated by hand
       run: kubectl create namespace shop && kubectl create deployment shop -n shop --image=nginx:1.27
-      misses: Its licence
+      misses: The Secret with
