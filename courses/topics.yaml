@@ -1,4 +1,4 @@
-# The topic and the level (1 easy, 2 medium, 3 hard) of every step. What is not named here is listed under "Others".
+# The topic and the level (1 easy, 2 medium, 3 hard) of every step. Steps that are missing here are listed under "Others".
 - name: pods
   title: Pods and images
   levels:
@@ -17,7 +17,7 @@
     exercise/command-in-one-piece: 1
     exercise/images-behind-a-password: 2
 - name: sidecars
-  title: Several containers in a Pod
+  title: Multi-container Pods
   levels:
     lesson/sidecar: 2
     exercise/page-that-gets-lost: 1
@@ -40,7 +40,7 @@
     exercise/impatient-probe: 1
     exercise/running-and-never-ready: 1
 - name: releases
-  title: Releases
+  title: Deployments and rollouts
   levels:
     practice/deployment: 1
     lesson/scale-up-and-down: 1
@@ -55,7 +55,7 @@
     exercise/release-without-a-gap: 2
     exercise/one-in-five: 2
 - name: workloads
-  title: Other workloads
+  title: Jobs, DaemonSets and StatefulSets
   levels:
     lesson/job-retries: 1
     lesson/cronjob-catch-up: 2
@@ -125,7 +125,7 @@
     exercise/volume-that-is-still-taken: 3
     exercise/one-disk-for-two: 3
 - name: security
-  title: Rights and security
+  title: RBAC and security
   levels:
     lesson/forbidden: 1
     lesson/pod-security: 2

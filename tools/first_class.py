@@ -1,4 +1,4 @@
-"""Writes the steps of the first class into docs/course.md, between its two marks: python -m tools.first_class."""
+"""Writes the steps of the first class into docs/course.md, between its two markers: python -m tools.first_class."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from kubesim.lessons.exercise.course import file_of, read_course
 
 PAGE = Path(__file__).parents[1] / "docs" / "course.md"
 MARK = "<!-- From courses/practice by `make reference` -->"
-COMMANDS = {"lesson": "Lesson: `kubesim run {}`.", "exercise": "Exercise, for afterwards: `{}`."}
+COMMANDS = {"lesson": "Lesson: `kubesim run {}`.", "exercise": "Follow-up exercise: `{}`."}
 
 
 def paragraphs() -> Iterator[str]:

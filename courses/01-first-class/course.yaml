@@ -1,6 +1,6 @@
 title: A first class
 about: >-
-  From a Docker image to a cluster that survives a failure. You need to know a shell, and nothing of Kubernetes.
+  From a Docker image to a cluster that survives a failure. You need basic shell skills, but no Kubernetes experience.
 chapters:
   - title: Images and Pods
     minutes: 35
@@ -21,18 +21,18 @@ chapters:
       - practice/service
       - lesson/service-without-endpoints
       - exercise/service-without-an-answer
-  - title: A break
+  - title: Break
     minutes: 15
-  - title: When programs fail
+  - title: Container failures
     minutes: 20
     steps:
       - lesson/crash-loop
       - exercise/killed-at-work
-  - title: The parts of a cluster
+  - title: Cluster components
     minutes: 15
     steps:
       - practice/parts
-  - title: When machines fail
+  - title: Node failures
     minutes: 25
     steps:
       - practice/failure
@@ -40,6 +40,6 @@ chapters:
       - exercise/after-the-maintenance
   - title: Find the bug
     minutes: 15
-    about: Best done together.
+    about: This works best as a group activity.
     steps:
       - lesson/find-the-bug

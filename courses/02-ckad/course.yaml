@@ -1,14 +1,14 @@
-title: Towards the CKAD, for those who develop applications
+title: CKAD preparation for application developers
 about: >-
-  It follows the domains of the exam, and assumes the first class. Building images is part of the exam and not of this
-  course. It is no material of the CNCF: compare it with their current curriculum.
+  This course follows the exam's domains and builds on the first class. It does not cover building images, which is
+  part of the exam. It is not official CNCF material, so compare it with the current curriculum.
 chapters:
-  - title: Working quickly
+  - title: Working quickly with kubectl
     minutes: 20
     steps:
       - practice/quick-manifests
       - exercise/command-in-one-piece
-  - title: "Design: Pods with several containers"
+  - title: "Design: multi-container Pods"
     minutes: 55
     steps:
       - exercise/page-that-gets-lost
@@ -38,7 +38,7 @@ chapters:
       - exercise/one-in-five
   - title: Helm and Kustomize
     minutes: 30
-    about: The second step needs helm on your machine.
+    about: The second step requires helm to be installed.
     steps:
       - exercise/overlay-for-production
       - exercise/chart-with-other-values
@@ -61,7 +61,7 @@ chapters:
       - exercise/setting-that-nobody-sees
       - exercise/file-that-stays-as-it-was
       - exercise/images-behind-a-password
-  - title: Resources and extensions
+  - title: Quotas and custom resources
     minutes: 50
     steps:
       - lesson/quota

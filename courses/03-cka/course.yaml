@@ -1,7 +1,8 @@
-title: Towards the CKA, for those who run clusters
+title: CKA preparation for cluster administrators
 about: >-
-  It follows the domains of the exam, and assumes the first class. kubeadm and the installation of network and storage
-  plugins need real machines. It is no material of the CNCF: compare it with their current curriculum.
+  This course follows the exam's domains and builds on the first class. It does not cover kubeadm or installing network
+  and storage plugins, which need real machines. It is not official CNCF material, so compare it with the current
+  curriculum.
 chapters:
   - title: "Architecture: nodes and static Pods"
     minutes: 35
@@ -9,7 +10,7 @@ chapters:
       - practice/on-a-node
       - lesson/static-pod
       - exercise/pod-that-always-comes-back
-  - title: "Architecture: access"
+  - title: "Architecture: authentication and RBAC"
     minutes: 45
     steps:
       - exercise/context-for-staging
@@ -27,9 +28,9 @@ chapters:
       - exercise/snapshot-before-the-storm
       - lesson/etcd-restore
       - exercise/back-to-last-night
-  - title: "Architecture: packages and extensions"
+  - title: "Architecture: Helm, Kustomize and API extensions"
     minutes: 70
-    about: The second step needs helm on your machine.
+    about: The second step requires helm to be installed.
     steps:
       - exercise/overlay-for-production
       - exercise/chart-with-other-values

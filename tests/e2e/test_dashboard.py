@@ -183,7 +183,7 @@ def test_a_course_leads_from_a_text_with_commands_to_a_lesson_that_waits(unstart
     unstarted.kubesim("exercise", "start", "image-that-is-not-there")
     browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
     browser.push("Course")
-    browser.push("Several containers")
+    browser.push("From Docker Compose")
     browser.wait_for_page()
     browser.reads(".screen", "$ ")
     browser.run("document.querySelectorAll('[data-command]').forEach((each) => each.click())")

@@ -52,10 +52,10 @@ def test_a_student_repairs_a_service_and_begins_again(student: Student) -> None:
     """Teaches: the trouble is there at once, and what counts is that the customer gets an answer."""
     code, told = student.exercise("start", "service-without-an-answer")
     assert code == 0, told
-    assert "All Pods of the shop are green" in told
+    assert "All Pods of the shop are Running and Ready" in told
     code, told = student.exercise("check")
     assert code == 1
-    assert "✘ The customer gets an answer from http://shop (now connection refused)\n✔ Both Pods" in told
+    assert "✘ The Pod customer gets a response from http://shop (now connection refused)\n✔ Both Pods" in told
     assert [student.exercise("hint")[1].count(". ") >= number for number in (1, 2)] == [True, True]
     assert student.try_("kubectl", "patch", "service", "shop", "-p", MENDED).code == 0
     code, told = student.exercise("check", "--wait", "30", "-o", "json")

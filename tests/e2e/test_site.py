@@ -71,7 +71,7 @@ def test_an_exercise_is_solved_and_all_there_without_a_server(site: Path, tmp_pa
         student = Student(browser)
         with serving(site) as (root, _):
             student.open(link := f"{root}class/?exercise={EXERCISE}")
-            student.sees("We cannot buy machines")
+            student.sees("We moved the report service")
             student.type("kubectl get pods", "Pending")
             student.type("kubectl get events | grep -o 'Insuff.*ory' | tee why.txt", "Insufficient memory")
             student.type(f"kubesim speed 10; {REPAIR}", "requirements updated")
