@@ -23,7 +23,7 @@ def paragraphs() -> Iterator[str]:
             yield COMMANDS[kind].format(name)
             continue
         spec, number = load_exercise(file_of(step)).spec, number + 1
-        yield from (f"### {number}. {spec.title}", spec.question.strip(), spec.because)
+        yield from (f"### {number}. {spec.title}", spec.question.strip(), textwrap.fill(spec.because, 120))
         yield from (textwrap.fill(f"*{each.question}* {each.reply('').text}", 120) for each in spec.ask)
 
 

@@ -196,7 +196,7 @@ def test_a_temporary_repair_is_rejected_in_the_browser_and_in_its_replay(visit: 
     )
     page.type("kubectl exec deployment/canteen -- cp /pages/index.html /usr/share/nginx/html/")
     sheet = page.ask("do/exercise")
-    assert (sheet["solved"], [goal["temporary"] for goal in sheet["goals"]]) == (False, [True, False])
+    assert (sheet["solved"], [goal["temporary"] for goal in sheet["goals"]]) == (False, [True, False, False])
     assert page.type("kubectl exec guest -- curl -s canteen") == "Today there is soup"
     code, said = graded(tmp_path, page.ask("journal"))
     assert (code, "http://canteen: holds in your cluster, but not in a copy" in said) == (1, True), said
