@@ -20,6 +20,7 @@ MOVED = {
     "checks": "testing.checks",
     "client.kubectl": "kubectl",
     "client.shell": "kubectl.shell",
+    "cluster.looking": "cluster.reader",
     "compare": "history.compare",
     "compose": "interop.compose",
     "exercise": "lessons.exercise",

@@ -1,7 +1,7 @@
-"""A cluster for Jupyter, marimo and plain scripts: no `async`, and its time stands still between two calls.
+"""A synchronous cluster API for Jupyter, marimo and plain scripts. Virtual time is paused between calls.
 
-A notebook's thread runs an event loop of its own, and a thread has only one. So the cluster's loop lives on another
-thread, which works only while a call waits for it: the same cells give the same run.
+A notebook's thread already runs an event loop, so the cluster's loop runs on a separate thread. That thread only works
+while a call is waiting for it, so the same cells always give the same run.
 """
 
 from __future__ import annotations
@@ -44,16 +44,24 @@ from kubesim.testing.story import Story
 __all__ = ["Cluster"]
 
 Result = TypeVar("Result")
-PATIENCE_SECONDS = 3600  # Virtual ones, for a command that might never end.
-SECONDS_BETWEEN_LOOKS_FOR_SIGNALS = 0.05  # Real ones.
-FRAME_PIXELS, COLUMNS = 720, 100
+TIMEOUT_SECONDS = 3600  # Virtual time, for a command that might never end.
+SIGNAL_POLL_SECONDS = 0.05  # Real time.
+FRAME_PIXELS = 720
+COLUMNS = 100
 
 
 class Cluster:
-    """A booted cluster. As the last expression of a cell it draws itself, with all that has happened in it.
+    """A running cluster. As the last expression of a notebook cell, it displays itself and its history.
 
-    `plugins` are scheduler plugins of your own with their weights, `addons` those of `kubesim addons list`; other
-    options are those of `SimCluster`, which is `simulated`.
+    Args:
+        nodes: The number of nodes, or a `NodeConfig` for each.
+        addons: The addons to enable, named as in `kubesim addons list`.
+        plugins: Custom scheduler plugin classes, each with its weight.
+        **options: Other arguments of `SimCluster`. Here `writes_policy` defaults to True.
+
+    Attributes:
+        simulated: The underlying `SimCluster`. Call its async methods through `run`.
+        faults: Injects faults, like `SimCluster.faults`.
     """
 
     def __init__(
@@ -68,54 +76,73 @@ class Cluster:
                 "profiles": [{"plugins": {"multiPoint": {"enabled": enabled}}}],
             }
             options["scheduler"] = parse_configuration(file, classes=list(plugins))
-        self._home = Home()
-        self._close = weakref.finalize(self, self._home.close)  # A cell that runs again leaves no thread behind.
+        self._loop_thread = LoopThread()
+        self._close = weakref.finalize(self, self._loop_thread.close)  # A cell that runs again leaves no thread behind.
         try:
-            self.simulated: SimCluster = self._home.call(lambda: SimCluster(nodes, **{"writes_policy": True} | options))
+            self.simulated: SimCluster = self._loop_thread.call(
+                lambda: SimCluster(nodes, **{"writes_policy": True} | options)
+            )
             self._story = Story(self.simulated)
             self.run(self.simulated.start)
-            self._home.last_words = self.simulated.stop
-            switch = self._home.call(lambda: Addons(self.simulated))
+            self._loop_thread.on_close = self.simulated.stop
+            switch = self._loop_thread.call(lambda: Addons(self.simulated))
             for name in addons:
                 self.run(switch.enable, name)
         except BaseException:
             self.close()
             raise
-        self.faults: Any = OnThread(self.simulated.faults, self._home)
+        self.faults: Any = ThreadProxy(self.simulated.faults, self._loop_thread)
         self._changes: list[Change] = list(self.simulated.observer.initial())
         self.simulated.observer.listen(self._changes.append)
         self._shell = StudentShell(self.simulated.kubectl, clock=self.simulated.sim.clock.unix_ns)
 
-    # -- doing ----------------------------------------------------------------------------------------
+    # -- actions --------------------------------------------------------------------------------------
 
-    def kubectl(self, line: str, *, stdin: str = "", check: bool = True, timeout: float = PATIENCE_SECONDS) -> Output:
-        """What a command prints, with its `.objects`. `wait` and `rollout status` let time pass; others take none."""
-        return self.run(lambda: _patiently(self.simulated.kubectl(line, stdin=stdin, check=check), line, timeout))
+    def kubectl(self, line: str, *, stdin: str = "", check: bool = True, timeout: float = TIMEOUT_SECONDS) -> Output:
+        """Runs a kubectl command and returns its output; `.objects` has the objects that it printed.
+
+        Commands that wait, such as `wait` and `rollout status`, advance virtual time.
+
+        Args:
+            line: The command line, such as "get pods".
+            stdin: The standard input, for `-f -`.
+            check: Whether a failed command raises an exception.
+            timeout: The maximum virtual time in seconds before TimeoutError is raised.
+        """
+        return self.run(lambda: _with_timeout(self.simulated.kubectl(line, stdin=stdin, check=check), line, timeout))
 
     def apply(self, manifest: str | Object) -> Output:
-        """`kubectl apply` of YAML, or of an object."""
+        """Applies `manifest`, a YAML string or an object, like `kubectl apply`."""
         return self.kubectl("apply -f -", stdin=manifest if isinstance(manifest, str) else to_json(manifest))
 
-    def shell(self, script: str, *, timeout: float = PATIENCE_SECONDS) -> Text:
-        """What commands print in a simulated bash with kubectl and files of its own; errors come last."""
-        ended = self.run(lambda: _patiently(self._shell.run(script), script, timeout))
+    def shell(self, script: str, *, timeout: float = TIMEOUT_SECONDS) -> Text:
+        """Runs commands in a simulated bash. Returns their standard output, followed by their standard error.
+
+        Args:
+            script: The commands. They can use kubectl and the shell's simulated file system.
+            timeout: The maximum virtual time in seconds before TimeoutError is raised.
+        """
+        ended = self.run(lambda: _with_timeout(self._shell.run(script), script, timeout))
         return Text(ended.stdout + ended.stderr)
 
     def run_for(self, seconds: float) -> None:
-        """Lets virtual time pass."""
+        """Runs the cluster for `seconds` of virtual time."""
         self.run(self.simulated.run_for, seconds)
 
     def settle(self, quiet_seconds: float = 30) -> None:
-        """Lets time pass until nothing but heartbeats was written for so long."""
+        """Runs the cluster until there has been no write other than heartbeats for `quiet_seconds`."""
         self.run(self.simulated.settle, quiet_seconds)
 
     def run(self, function: Callable[..., Awaitable[Result]], *arguments: Any) -> Result:
-        """Calls any `async def` where the cluster lives: `c.run(c.simulated.remove_node, "node-3")`."""
-        result: Result = self._home.call(lambda: function(*arguments))
+        """Calls an async `function` with `arguments` on the cluster's event loop, and returns its result.
+
+        For example: `cluster.run(cluster.simulated.remove_node, "node-3")`.
+        """
+        result: Result = self._loop_thread.call(lambda: function(*arguments))
         return result
 
     def close(self) -> None:
-        """Ends the cluster and its thread. A cluster that nothing refers to does that by itself."""
+        """Stops the cluster and its thread. This also happens when the cluster is garbage collected."""
         self._close()
 
     def __enter__(self) -> Self:
@@ -124,29 +151,38 @@ class Cluster:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    # -- looking --------------------------------------------------------------------------------------
+    # -- inspection------------------------------------------------------------------------------------
 
     @property
     def now(self) -> float:
-        """Virtual seconds since it was booted."""
+        """The virtual seconds since the cluster became ready."""
         return (self.simulated.sim.clock.now_ns() - self.simulated.booted_ns) / 1e9
 
     def story(self, since: float = 0) -> Text:
-        """What has happened from that second on, in the words of `kubesim run`."""
-        return Text("\n".join(_told(line) for line in self._lines() if line.seconds >= since))
+        """The narration from virtual second `since` onwards, as `kubesim run` prints it."""
+        return Text("\n".join(_format_line(line) for line in self._lines() if line.seconds >= since))
 
     def why(self, what: str, namespace: str = "default") -> Text:
-        """Why `pod/web` is as it is, what it waits for, and what led to it."""
+        """Explains the state of an object, what it is waiting for, and the causes, like `kubesim why`.
+
+        Args:
+            what: The object, such as "pod/web".
+            namespace: Its namespace.
+        """
         self.run(self._story.catch_up)
         answer = self.run(explain_object, self.simulated, {"object": what, "namespace": namespace})
         due = [f"In {each['seconds'] - answer['seconds']:.0f} s {each['text']}." for each in answer["awaited"]]
         booted = self.simulated.booted_ns / 1e9
         lines = [Line(max(each["seconds"] - booted, 0), each["actor"], each["text"]) for each in answer["lines"]]
         sentences = [fill(each, COLUMNS) for each in (answer["now"], *answer["said"], *due)]
-        return Text("\n".join([*sentences, "", *map(_told, lines)]))
+        return Text("\n".join([*sentences, "", *map(_format_line, lines)]))
 
     def frame(self, what: str) -> Any:
-        """A pandas table of `pods`, `nodes`, `pods -A -l app=web`: a row an object, columns like `status.phase`."""
+        """Returns a pandas DataFrame with one row per object and columns such as `status.phase`.
+
+        Args:
+            what: The arguments of `kubectl get`, such as "nodes" or "pods -A -l app=web".
+        """
         try:
             import pandas
         except ImportError:
@@ -156,8 +192,11 @@ class Cluster:
         return table.set_axis(pandas.Index([each["metadata"]["name"] for each in objects], name="name"))
 
     def page(self) -> str:
-        """The run so far as one HTML page that needs no network, as `kubesim report` makes it."""
-        lines, sim, began_ns, recording = self._lines(), self.simulated.sim, self.simulated.booted_ns, BytesIO()
+        """The run so far as a self-contained HTML page, like that of `kubesim report`."""
+        lines = self._lines()
+        sim = self.simulated.sim
+        began_ns = self.simulated.booted_ns
+        recording = BytesIO()
         about = {"name": "notebook", "about": f"A cluster, {clock(self.now).strip()} after its start"}
         writer = RecordingWriter(recording, sim.trace, {"scenario": about, "seed": sim.chance.seed})
         for change in self._changes:
@@ -172,7 +211,7 @@ class Cluster:
         return self._story.lines()
 
     def _repr_html_(self) -> str:
-        """In a frame of its own the page can neither style the notebook nor reach its kernel."""
+        """A sandboxed iframe keeps the page from styling the notebook or reaching its kernel."""
         style = f"width: 100%; height: {FRAME_PIXELS}px; border: 0"
         return (
             f'<iframe title="kubesim" sandbox="allow-scripts" style="{style}" srcdoc="{escape(self.page())}"></iframe>'
@@ -182,15 +221,15 @@ class Cluster:
         return f"<kubesim cluster of {len(self.simulated.nodes)} nodes, {self.now:g} s after its start>"
 
 
-def _told(line: Line) -> str:
-    """Time, actor and text in columns, and below them the reason."""
+def _format_line(line: Line) -> str:
+    """Formats time, actor and text as columns, with the cause below."""
     head = f"{clock(line.seconds)}  {line.actor:<25} "
-    texts = [line.text, *[f"← {line.because}"] * bool(line.because)]
+    texts = [line.text, f"← {line.because}"] if line.because else [line.text]
     rows = [row for text in texts for row in wrap(text, max(COLUMNS - len(head), 40), break_on_hyphens=False)]
     return head + f"\n{' ' * len(head)}".join(rows)
 
 
-async def _patiently(work: Awaitable[Result], line: str, seconds: float) -> Result:
+async def _with_timeout(work: Awaitable[Result], line: str, seconds: float) -> Result:
     try:
         async with asyncio.timeout(seconds):
             return await work
@@ -201,18 +240,18 @@ async def _patiently(work: Awaitable[Result], line: str, seconds: float) -> Resu
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """What one thread asks of the other."""
+    """A function call that the caller's thread hands to the loop's thread."""
 
     function: Callable[[], Any]
     # A result or an error. Unlike a future, this queue has no lock that an interrupt could leave taken.
     outcome: SimpleQueue[tuple[Any, BaseException | None]] = field(default_factory=SimpleQueue)
-    given_up: Future[None] = field(default_factory=Future)
+    cancelled: Future[None] = field(default_factory=Future)
 
-    async def play(self) -> Any:
-        """What the function returns, awaited if it must be; cancelled when the caller gives up."""
+    async def execute(self) -> Any:
+        """Calls the function and awaits its result if needed. Setting `cancelled` cancels it."""
         task = asyncio.current_task()
         assert task is not None, "`resume` makes one"
-        self.given_up.add_done_callback(lambda _: task.get_loop().call_soon_threadsafe(task.cancel))
+        self.cancelled.add_done_callback(lambda _: task.get_loop().call_soon_threadsafe(task.cancel))
         result = self.function()
         return await result if inspect.isawaitable(result) else result
 
@@ -220,7 +259,7 @@ class Call:
         """Returns or raises the outcome. A signal that comes just before this thread sleeps does not wake it."""
         while True:
             try:
-                result, error = self.outcome.get(timeout=SECONDS_BETWEEN_LOOKS_FOR_SIGNALS)
+                result, error = self.outcome.get(timeout=SIGNAL_POLL_SECONDS)
             except Empty:
                 continue
             if error is not None:
@@ -228,18 +267,18 @@ class Call:
             return result
 
 
-class Home:
-    """The thread on which a virtual loop runs, for one call after the other."""
+class LoopThread:
+    """The thread that runs the virtual-time event loop, one call at a time."""
 
     def __init__(self) -> None:
-        self.last_words: Callable[[], Any] = lambda: None
+        self.on_close: Callable[[], Any] = lambda: None
         self._calls: SimpleQueue[Call | None] = SimpleQueue()
         self._is_closed = False
-        self._thread = threading.Thread(target=self._live, name="kubesim-notebook", daemon=True)
+        self._thread = threading.Thread(target=self._run_loop, name="kubesim-notebook", daemon=True)
         self._thread.start()
 
     def call(self, function: Callable[[], Any]) -> Any:
-        """What a function returns there, awaited if it must be. Ctrl-C cancels it, and the cluster lives on."""
+        """Calls a function on the loop and returns its result. Ctrl-C cancels the call but not the cluster."""
         if self._is_closed:
             raise RuntimeError("this cluster is closed; make a new one")
         if threading.current_thread() is self._thread:
@@ -248,8 +287,8 @@ class Home:
         try:
             self._calls.put(call)
             return call.wait()
-        except BaseException:  # Ctrl-C, or whatever else a signal's handler raises. What has ended stays as it is.
-            call.given_up.set_result(None)
+        except BaseException:  # Ctrl-C, or another signal handler's exception. A finished call is not affected.
+            call.cancelled.set_result(None)
             raise
 
     def close(self) -> None:
@@ -259,36 +298,36 @@ class Home:
         if threading.current_thread() is not self._thread:  # The garbage collector may call this anywhere.
             self._thread.join()
 
-    def _live(self) -> None:
+    def _run_loop(self) -> None:
         loop = virtual_loop()
         with asyncio.Runner(loop_factory=lambda: loop):
             while self._serve_one(loop):
                 pass
-            resume(loop, Call(self.last_words).play())
+            resume(loop, Call(self.on_close).execute())
 
     def _serve_one(self, loop: SimLoop) -> bool:
-        """A function of its own, so that nothing of a call is referred to while the thread waits for the next."""
+        """A separate function, so that the thread holds no reference to a call while it waits for the next."""
         call = self._calls.get()
-        if call is not None and not call.given_up.done():
+        if call is not None and not call.cancelled.done():
             try:
-                call.outcome.put((resume(loop, call.play()), None))
+                call.outcome.put((resume(loop, call.execute()), None))
             except BaseException as error:
                 call.outcome.put((None, error))
         return call is not None
 
 
-class OnThread:
-    """An object whose methods are called where the cluster lives."""
+class ThreadProxy:
+    """Forwards an object's method calls to the loop's thread."""
 
-    def __init__(self, target: object, home: Home) -> None:
+    def __init__(self, target: object, loop_thread: LoopThread) -> None:
         self._target = target
-        self._home = home
+        self._loop_thread = loop_thread
 
     def __getattr__(self, name: str) -> Any:
         found = getattr(self._target, name)
         if not callable(found):
             return found
-        return wraps(found)(lambda *arguments, **options: self._home.call(lambda: found(*arguments, **options)))
+        return wraps(found)(lambda *arguments, **options: self._loop_thread.call(lambda: found(*arguments, **options)))
 
     def __dir__(self) -> list[str]:
         return dir(self._target)

@@ -36,7 +36,7 @@ VALUE_LENGTH_MAX = 60
 
 
 @click.group(
-    short_help="Play recordings of a real cluster, count what agrees.",
+    short_help="Measure kubesim against recordings of a real cluster.",
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def fidelity() -> None:

@@ -10,6 +10,7 @@ import platform
 import click
 
 from kubesim.cli.visible import visible
+from kubesim.extras import install_advice
 from kubesim.serve.bridge.address import AddressError, BrokerAddress, parse_address
 
 
@@ -21,9 +22,7 @@ def broker(url: str) -> BrokerAddress:
     except AddressError as error:
         raise click.UsageError(str(error)) from None
     if not address.is_teacher and importlib.util.find_spec("aiomqtt") is None:
-        raise click.UsageError(
-            "MQTT needs the package aiomqtt; `pip install '.[mqtt]'` in kubesim's checkout brings it"
-        )
+        raise click.UsageError(f"MQTT needs {install_advice('mqtt')}")
     return address
 
 

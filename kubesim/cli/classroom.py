@@ -24,7 +24,7 @@ REFRESH_SECONDS = 0.5
 HEADS = ("CLUSTER", "BUS", "NODES", "PODS", "DATE", "SPEED", "GOALS", "HINTS", "IDLE", "TROUBLE")
 
 
-@click.command(short_help="Watch all clusters of a classroom.")
+@click.command(short_help="Monitor the students' clusters.")
 @click.argument("url", metavar="URL")
 @click.option("--once", is_flag=True, help="Print the table once and end; so it is where there is no terminal.")
 @click.option("--page", is_flag=True, help="Serve a page for a projector instead, at http://127.0.0.1:PORT.")

@@ -12,7 +12,7 @@ from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.profile import STEP_SECONDS_MAX, existing
 
 
-@click.command(short_help="Pause a cluster's time.")
+@click.command(short_help="Pause a cluster's clock.")
 @profile_options
 def pause(profile_name: str, home: Path) -> None:
     """Let time stand still. kubectl still reads and writes; controllers, scheduler and kubelets wait.
@@ -29,7 +29,7 @@ def pause(profile_name: str, home: Path) -> None:
     print_clock(ask(existing(home, profile_name), "POST", "pause"))
 
 
-@click.command(short_help="Let a paused cluster's time go on.")
+@click.command(short_help="Resume a paused cluster.")
 @profile_options
 def resume(profile_name: str, home: Path) -> None:
     """Let time go on, at the speed that it had.
@@ -41,7 +41,7 @@ def resume(profile_name: str, home: Path) -> None:
     print_clock(ask(existing(home, profile_name), "POST", "resume"))
 
 
-@click.command(short_help="Let a paused cluster go on for a moment.")
+@click.command(short_help="Advance a paused cluster by one step.")
 @click.argument("seconds", metavar="[N]", type=Number(0, STEP_SECONDS_MAX, min_open=True), required=False)
 @click.option("--event", is_flag=True, help="Go on until one component has changed one object, and say what.")
 @profile_options
@@ -66,7 +66,7 @@ def step(seconds: float | None, profile_name: str, home: Path, *, event: bool) -
         print_clock(now)
 
 
-@click.command(short_help="Set how fast a cluster's time goes.")
+@click.command(short_help="Set the speed of a cluster's clock.")
 @click.argument("speed", metavar="N", type=SPEED)
 @profile_options
 def speed(speed: float, profile_name: str, home: Path) -> None:
@@ -83,7 +83,7 @@ def speed(speed: float, profile_name: str, home: Path) -> None:
     print_clock(ask(existing(home, profile_name), "POST", "speed", {"speed": speed}))
 
 
-@click.command(short_help="Show a cluster's time.")
+@click.command(short_help="Show a cluster's clock.")
 @profile_options
 @output_option
 def clock(profile_name: str, home: Path, output: str) -> None:

@@ -33,7 +33,7 @@ HELP = {"help_option_names": ["-h", "--help"]}
 Command = Callable[..., Any]
 
 
-@click.group(short_help="Stop a part of a cluster, or run one on any apiserver.", context_settings=HELP)
+@click.group(short_help="Stop or start a component, or run one standalone.", context_settings=HELP)
 def component() -> None:
     """Stop and start the parts of a cluster one by one, or run one of them on any apiserver, a real one included.
 

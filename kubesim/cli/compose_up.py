@@ -15,7 +15,7 @@ from kubesim.cli.real_options import until_interrupted
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import access_of, load
-from kubesim.cluster.looking import is_ready
+from kubesim.cluster.reader import is_ready
 from kubesim.interop.compose import Conversion
 from kubesim.kubectl import Kubectl
 from kubesim.serve.service import ServiceError

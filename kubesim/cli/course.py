@@ -31,7 +31,7 @@ class ShowsByDefault(click.Group):
 
 @click.group(
     cls=ShowsByDefault,
-    short_help="Learn step by step: a first class, CKAD, CKA.",
+    short_help="Follow a course: first class, CKAD or CKA.",
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def course() -> None:

@@ -160,7 +160,7 @@ HELP = {"help_option_names": ["-h", "--help"]}
 DEFAULT_PORT = 2379
 
 
-@click.group(short_help="Serve an etcd, or look into a cluster's.", context_settings=HELP)
+@click.group(short_help="Read a cluster's etcd, or serve a standalone one.", context_settings=HELP)
 def etcd() -> None:
     """An etcd that etcdctl and clients of etcd v3 use, and a look into the one of a cluster.
 

@@ -6,6 +6,8 @@ from importlib.util import find_spec
 
 import click
 
+from kubesim.extras import install_advice
+
 PACKAGES = ("grpclib", "google.protobuf")
 
 
@@ -16,9 +18,7 @@ def check_packages() -> None:
     except ModuleNotFoundError:  # Not even the package around it.
         missing = [PACKAGES[-1]]
     if missing:
-        raise click.ClickException(
-            f"this needs {' and '.join(missing)}, which is not installed; run: pip install 'kubesim[etcd]'"
-        )
+        raise click.ClickException(f"cannot import {' and '.join(missing)}: gRPC needs {install_advice('etcd')}")
 
 
 def served_etcd(_: click.Context, __: click.Parameter, port: int | None) -> int | None:

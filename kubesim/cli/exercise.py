@@ -43,7 +43,7 @@ def exercise_options(command: Command) -> Command:
     return option(data_dir_option(command))
 
 
-@click.group(short_help="Repair a broken cluster.", context_settings={"help_option_names": ["-h", "--help"]})
+@click.group(short_help="Troubleshoot a broken cluster.", context_settings={"help_option_names": ["-h", "--help"]})
 def exercise() -> None:
     """Exercises: something is wrong in a cluster, and you repair it with kubectl.
 

@@ -15,7 +15,7 @@ from kubesim.serve.service import ServiceError
 Fields = dict[str, Any]
 
 
-@click.command("explain-schedule", short_help="Say why a Pod went where it went, or nowhere.")
+@click.command("explain-schedule", short_help="Explain the scheduler's decision for a Pod.")
 @click.argument("pod", required=False)
 @click.option("-n", "--namespace", help="The Pod's namespace [default: default; without a POD: all].")
 @profile_options

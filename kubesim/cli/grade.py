@@ -36,7 +36,7 @@ class Job(NamedTuple):
     scripts: Sequence[str] = ()
 
 
-@click.command(short_help="Grade what students or agents make of exercises.")
+@click.command(short_help="Grade the work of students or AI agents.")
 @click.argument("names", metavar="EXERCISE…", nargs=-1, required=True, shell_complete=exercise_names)
 @click.option(
     "--students",

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from kubesim.client.kubeconfig import Access
 
 
-@click.command("import", short_help="Make a simulated cluster from a real one.")
+@click.command("import", short_help="Import a real cluster into the simulator.")
 @click.argument("files", metavar="[FILE…]", nargs=-1, type=click.Path(path_type=Path))
 @click.option("--context", metavar="NAME", help="Read the live cluster of this context; nothing is written there.")
 @click.option(

@@ -18,7 +18,7 @@ KUBECTL_CONFIG = "kubectl.config"
 
 
 @click.command(
-    short_help="Run kubectl on a cluster.",
+    short_help="Run kubectl against a cluster.",
     context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False},
 )
 @click.argument("arguments", metavar="[--] ARGUMENT…", nargs=-1, type=click.UNPROCESSED)

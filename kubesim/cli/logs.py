@@ -14,7 +14,7 @@ from kubesim.serve.service.profile import existing
 POLL_SECONDS = 0.25
 
 
-@click.command(short_help="Show the log of a cluster's service.")
+@click.command(short_help="Show the log of a cluster's background process.")
 @profile_options
 @click.option("--follow", "-f", is_flag=True, help="Print new lines as they come, until Ctrl-C.")
 @click.option("--lines", "-n", type=click.IntRange(min=0), default=50, show_default=True, help="How many, at most.")

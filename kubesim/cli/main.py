@@ -1,7 +1,6 @@
-"""The command line: reads arguments, calls, renders. Everything heavy is imported by the command that needs it.
+"""The entry point of the command line: the table of commands, lazy imports, and error handling.
 
-Exit codes: 0 fine, 1 an expectation does not hold or something differs, 2 bad input, 3 a bug of ours, 130
-interrupted.
+Exit codes: 0 success, 1 an expectation failed or something differs, 2 bad input, 3 a bug in kubesim, 130 interrupted.
 """
 
 from __future__ import annotations
@@ -22,72 +21,88 @@ from kubesim.cli.visible import visible
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
-# Name → where the command is, and its summary. That stands here too, so that --help and the Tab key import no command.
-TABLE = {
-    "course": ("kubesim.cli.course:course", "Learn step by step: a first class, CKAD, CKA."),
-    "run": ("kubesim.cli.run:run", "Run a scenario and narrate it."),
-    "scenarios": ("kubesim.cli.scenarios:scenarios", "The library of scenarios."),
-    "exercise": ("kubesim.cli.exercise:exercise", "Repair a broken cluster."),
-    "grade": ("kubesim.cli.grade:grade", "Grade what students or agents make of exercises."),
-    "mcp": ("kubesim.cli.mcp:mcp", "Offer a cluster to an AI agent, over MCP."),
-    "new": ("kubesim.cli.new:new", "Begin a scenario or an exercise."),
-    "site": ("kubesim.cli.site:site", "Write the site of a cluster in a browser tab."),
-    "share": ("kubesim.cli.site:share", "Print a link to your own scenario or exercise."),
-    "schema": ("kubesim.cli.schema:schema", "Print the JSON schema of a file, for editors."),
-    "why": ("kubesim.cli.why:why", "Say why an object is as it is, or what it waits for."),
-    "watch": ("kubesim.cli.watch:watch", "Narrate what happens in the cluster, as it happens."),
-    "narrate": ("kubesim.cli.narrate:narrate", "Narrate a recording."),
-    "explain-schedule": (
-        "kubesim.cli.explain_schedule:explain_schedule",
-        "Say why a Pod went where it went, or nowhere.",
-    ),
-    "scheduler": ("kubesim.cli.scheduler:scheduler", "Compare configurations of the scheduler."),
-    "start": ("kubesim.cli.start:start", "Start a cluster in the background and point kubectl at it."),
-    "status": ("kubesim.cli.status:status", "Show how a cluster is."),
-    "stop": ("kubesim.cli.stop:stop", "Stop a cluster; its state is kept."),
-    "delete": ("kubesim.cli.delete:delete", "Delete a cluster and its state."),
-    "dashboard": ("kubesim.cli.dashboard:dashboard", "Show the cluster in the browser."),
-    "top": ("kubesim.cli.top:top", "Show the cluster in the terminal."),
-    "list": ("kubesim.cli.profile:list_profiles", "List the clusters."),
-    "profile": ("kubesim.cli.profile:profile", "List the clusters."),
-    "logs": ("kubesim.cli.logs:logs", "Show the log of a cluster's service."),
-    "kubectl": ("kubesim.cli.kubectl:kubectl", "Run kubectl on a cluster."),
-    "shell": ("kubesim.cli.shell:shell", "Open a shell with a kubectl of its own."),
-    "service": ("kubesim.cli.service:service", "Open a Service, or list all."),
-    "ip": ("kubesim.cli.profile:ip", "Print a node's address."),
-    "node": ("kubesim.cli.node:node", "List, add, stop, start and delete nodes."),
-    "ssh": ("kubesim.cli.ssh:ssh", "Open a shell on a node."),
-    "image": ("kubesim.cli.registry:image", "List and load images."),
-    "registry": ("kubesim.cli.registry:registry", "Publish images, break registries."),
-    "addons": ("kubesim.cli.addons:addons", "List, enable and disable addons."),
-    "compose": ("kubesim.cli.compose:compose", "Run a Compose file on Kubernetes."),
-    "pause": ("kubesim.cli.clock:pause", "Pause a cluster's time."),
-    "resume": ("kubesim.cli.clock:resume", "Let a paused cluster's time go on."),
-    "unpause": ("kubesim.cli.clock:resume", "Let a paused cluster's time go on."),
-    "step": ("kubesim.cli.clock:step", "Let a paused cluster go on for a moment."),
-    "speed": ("kubesim.cli.clock:speed", "Set how fast a cluster's time goes."),
-    "clock": ("kubesim.cli.clock:clock", "Show a cluster's time."),
-    "proxy": ("kubesim.cli.proxy:proxy", "Show kube-proxy's rules on a node."),
-    "trace-packet": ("kubesim.cli.trace_packet:trace_packet", "Show how a packet finds a Pod, hop by hop."),
-    "compare": ("kubesim.cli.compare:compare", "Compare two recordings."),
-    "import": ("kubesim.cli.import_cluster:import_cluster", "Make a simulated cluster from a real one."),
-    "what-if": ("kubesim.cli.what_if:what_if", "Ask what would happen."),
-    "component": ("kubesim.cli.component:component", "Stop a part of a cluster, or run one on any apiserver."),
-    "etcd": ("kubesim.cli.etcd:etcd", "Serve an etcd, or look into a cluster's."),
-    "replay": ("kubesim.cli.replay:replay", "Run a scenario on a real cluster."),
-    "record": ("kubesim.cli.record:record", "Record what happens on a real cluster."),
-    "report": ("kubesim.cli.report:report", "Make a page, a drawing or Markdown of a run."),
-    "sweep": ("kubesim.cli.sweep:sweep", "Play a scenario or a test with many seeds."),
-    "replay-test": ("kubesim.cli.replay_test:replay_test", "Play the failure of a test again."),
-    "envtest": ("kubesim.cli.envtest:envtest", "Run Go operators' envtest suites on kubesim."),
-    "fidelity": ("kubesim_fidelity.command:fidelity", "Play recordings of a real cluster, count what agrees."),
-    "classroom": ("kubesim.cli.classroom:classroom", "Watch all clusters of a classroom."),
-    "version": ("kubesim.cli.version:version", "Print the version."),
-    "completion": ("kubesim.cli.completion:completion", "Print a shell's completion script."),
+# Heading → name → import path and summary. The summaries are repeated here so that --help and shell completion
+# do not have to import the commands.
+GROUPS = {
+    "Learn": {
+        "course": ("kubesim.cli.course:course", "Follow a course: first class, CKAD or CKA."),
+        "run": ("kubesim.cli.run:run", "Run a scenario and narrate it."),
+        "scenarios": ("kubesim.cli.scenarios:scenarios", "List, show and save scenarios."),
+        "exercise": ("kubesim.cli.exercise:exercise", "Troubleshoot a broken cluster."),
+    },
+    "Teach": {
+        "new": ("kubesim.cli.new:new", "Create a scenario or an exercise from a template."),
+        "schema": ("kubesim.cli.schema:schema", "Print a JSON schema for your editor."),
+        "share": ("kubesim.cli.site:share", "Print a link to your scenario or exercise."),
+        "site": ("kubesim.cli.site:site", "Build or serve the browser version."),
+        "classroom": ("kubesim.cli.classroom:classroom", "Monitor the students' clusters."),
+        "grade": ("kubesim.cli.grade:grade", "Grade the work of students or AI agents."),
+    },
+    "Run a cluster": {
+        "start": ("kubesim.cli.start:start", "Start a cluster and point kubectl at it."),
+        "status": ("kubesim.cli.status:status", "Show the status of a cluster."),
+        "stop": ("kubesim.cli.stop:stop", "Stop a cluster and keep its state."),
+        "delete": ("kubesim.cli.delete:delete", "Delete a cluster and its state."),
+        "list": ("kubesim.cli.profile:list_profiles", "List the clusters."),
+        "profile": ("kubesim.cli.profile:profile", "Print the active profile, or list all profiles."),
+        "kubectl": ("kubesim.cli.kubectl:kubectl", "Run kubectl against a cluster."),
+        "shell": ("kubesim.cli.shell:shell", "Open a simulated shell with a built-in kubectl."),
+        "service": ("kubesim.cli.service:service", "Open a Service, or list all Services."),
+        "ip": ("kubesim.cli.profile:ip", "Print a node's IP address."),
+        "node": ("kubesim.cli.node:node", "List, add, stop, start and delete nodes."),
+        "ssh": ("kubesim.cli.ssh:ssh", "Open a shell on a node."),
+        "image": ("kubesim.cli.registry:image", "List and load images."),
+        "registry": ("kubesim.cli.registry:registry", "Publish images and simulate registry failures."),
+        "addons": ("kubesim.cli.addons:addons", "List, enable and disable addons."),
+        "compose": ("kubesim.cli.compose:compose", "Run a Compose file on Kubernetes."),
+        "component": ("kubesim.cli.component:component", "Stop or start a component, or run one standalone."),
+        "mcp": ("kubesim.cli.mcp:mcp", "Serve a cluster to an AI agent over MCP."),
+    },
+    "Control time": {
+        "clock": ("kubesim.cli.clock:clock", "Show a cluster's clock."),
+        "pause": ("kubesim.cli.clock:pause", "Pause a cluster's clock."),
+        "resume": ("kubesim.cli.clock:resume", "Resume a paused cluster."),
+        "step": ("kubesim.cli.clock:step", "Advance a paused cluster by one step."),
+        "speed": ("kubesim.cli.clock:speed", "Set the speed of a cluster's clock."),
+    },
+    "Inspect": {
+        "dashboard": ("kubesim.cli.dashboard:dashboard", "Show the cluster in the browser."),
+        "top": ("kubesim.cli.top:top", "Show the cluster in the terminal."),
+        "watch": ("kubesim.cli.watch:watch", "Narrate a running cluster live."),
+        "why": ("kubesim.cli.why:why", "Explain the state of an object."),
+        "explain-schedule": (
+            "kubesim.cli.explain_schedule:explain_schedule",
+            "Explain the scheduler's decision for a Pod.",
+        ),
+        "trace-packet": ("kubesim.cli.trace_packet:trace_packet", "Trace a packet to a Pod, hop by hop."),
+        "proxy": ("kubesim.cli.proxy:proxy", "Show kube-proxy's rules on a node."),
+        "etcd": ("kubesim.cli.etcd:etcd", "Read a cluster's etcd, or serve a standalone one."),
+        "logs": ("kubesim.cli.logs:logs", "Show the log of a cluster's background process."),
+        "narrate": ("kubesim.cli.narrate:narrate", "Narrate a recording."),
+        "report": ("kubesim.cli.report:report", "Export a run as HTML, SVG or Markdown."),
+    },
+    "Test and compare": {
+        "sweep": ("kubesim.cli.sweep:sweep", "Run a scenario or a test with many seeds."),
+        "replay-test": ("kubesim.cli.replay_test:replay_test", "Replay a recorded test failure."),
+        "envtest": ("kubesim.cli.envtest:envtest", "Run Go operators' envtest suites on kubesim."),
+        "scheduler": ("kubesim.cli.scheduler:scheduler", "Compare scheduler configurations."),
+        "import": ("kubesim.cli.import_cluster:import_cluster", "Import a real cluster into the simulator."),
+        "what-if": ("kubesim.cli.what_if:what_if", "Try a change on a copy of a cluster."),
+        "replay": ("kubesim.cli.replay:replay", "Run a scenario on a real cluster."),
+        "record": ("kubesim.cli.record:record", "Record what happens on a real cluster."),
+        "compare": ("kubesim.cli.compare:compare", "Compare two recordings."),
+        "fidelity": ("kubesim_fidelity.command:fidelity", "Measure kubesim against recordings of a real cluster."),
+    },
+    "Other": {
+        "version": ("kubesim.cli.version:version", "Print the version."),
+        "completion": ("kubesim.cli.completion:completion", "Print a shell completion script."),
+    },
 }
+ALIASES = {"unpause": "resume"}  # Accepted, but not listed.
+TABLE = {name: row for group in GROUPS.values() for name, row in group.items()}
 COMMANDS = {name: target for name, (target, _) in TABLE.items()}
 SUMMARIES = {name: summary for name, (_, summary) in TABLE.items()}
-# On Windows a list imports the commands, to say which do not work there; but not these, which import the simulator.
+# On Windows, listing imports the commands to mark those that do not work there. These are too slow to import.
 HEAVY = {name: SUMMARIES[name] for name in ("run", "scenarios", "what-if", "replay", "record", "fidelity")}
 LISTS = "kubesim.lists"  # In a context's meta: only names and summaries of commands are wanted.
 FAILED, BAD_INPUT, OUR_BUG, INTERRUPTED = 1, 2, 3, 130
@@ -97,16 +112,24 @@ class Commands(click.Group):
     """A group that imports a command only when it is used, so that `kubesim version` is quick."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002
-        """The names, in the order in which a newcomer meets them."""
+        """The command names, in the order of --help."""
         return list(COMMANDS)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """The list in --help."""
+        """Writes the commands into --help, one section per group."""
         ctx.meta[LISTS] = True
-        super().format_commands(ctx, formatter)
+        name_width = max(map(len, COMMANDS))
+        for heading, names in GROUPS.items():
+            rows = []
+            for name in names:
+                command = self.get_command(ctx, name)
+                assert command is not None, "it is in the table"
+                rows.append((name.ljust(name_width), command.get_short_help_str(formatter.width)))
+            with formatter.section(heading):
+                formatter.write_dl(rows)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
-        """The names that begin so."""
+        """Completes a command name."""
         ctx.meta[LISTS] = True
         return super().shell_complete(ctx, incomplete)
 
@@ -114,7 +137,7 @@ class Commands(click.Group):
         """Imports the command."""
         if ctx.meta.get(LISTS) and cmd_name in (HEAVY if os.name == "nt" else SUMMARIES):
             return click.Command(cmd_name, short_help=SUMMARIES[cmd_name])
-        target = COMMANDS.get(cmd_name)
+        target = COMMANDS.get(ALIASES.get(cmd_name, cmd_name))
         if target is None:
             return None
         module, _, attribute = target.partition(":")
@@ -129,26 +152,26 @@ class Commands(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Names the nearest command for a misspelt one."""
-        if args and args[0] not in COMMANDS:
+        """Suggests the closest command for a misspelled one."""
+        if args and args[0] not in COMMANDS and args[0] not in ALIASES:
             import difflib
 
             near = difflib.get_close_matches(args[0], COMMANDS, n=1)
-            hint = f'; did you mean "{near[0]}"?' if near else "; `kubesim --help` lists what there is"
-            ctx.fail(f'there is no command "{args[0]}"{hint}')
+            hint = f'; did you mean "{near[0]}"?' if near else "; `kubesim --help` lists the commands"
+            ctx.fail(f'unknown command "{args[0]}"{hint}')
         return super().resolve_command(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:
-        """Runs the command. That the reader of its output (less, head) went away is no failure."""
+        """Runs the command. A closed pipe (less, head) is not a failure."""
         try:
             return super().invoke(ctx)
         except BrokenPipeError:
-            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # What is still held goes nowhere.
+            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Discards the buffered output.
             return 0
 
 
 def not_on_windows(name: str) -> click.Command:
-    """Stands for a command that needs background processes and file locks as POSIX has them."""
+    """A placeholder for a command that needs POSIX background processes and file locks."""
 
     def refuse(**_: object) -> NoReturn:
         raise click.ClickException(
@@ -174,7 +197,7 @@ def show_version(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
     "--version", is_flag=True, is_eager=True, expose_value=False, callback=show_version, help="Print the version."
 )
 def kubesim() -> None:
-    """A Kubernetes control plane in one process, on a clock that you own.
+    """A Kubernetes cluster simulator that runs in one process, in virtual time.
 
     \b
     Example:
@@ -184,10 +207,10 @@ def kubesim() -> None:
 
 def main(arguments: Sequence[str] | None = None) -> NoReturn:
     """The `kubesim` program."""
-    # Hardly anything that is made while modules are imported dies: to look for cycles in it costs a tenth of the
-    # start. A simulation turns it on again (sim.run); what does not simulate is over before it would matter.
+    # Imports create almost no garbage, and collecting during them costs a tenth of the startup time.
+    # A simulation enables the collector again (sim.run); other commands exit before it matters.
     gc.disable()
-    atexit.register(gc.freeze)  # Else Python takes all modules and the cluster apart, which is a tenth of a lesson.
+    atexit.register(gc.freeze)  # Skips the teardown of all objects, a tenth of the run time of a lesson.
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="replace")  # A terminal that has no arrows gets question marks.
@@ -212,7 +235,7 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
 
             traceback.print_exc()
         else:
-            click.echo("Run again with KUBESIM_DEBUG=1 for the whole story, and please report it.", err=True)
+            click.echo("Run again with KUBESIM_DEBUG=1 to see the traceback, and please report it.", err=True)
         sys.exit(OUR_BUG)
 
 

@@ -6,6 +6,8 @@ from importlib.util import find_spec
 
 import click
 
+from kubesim.extras import install_advice
+
 MANY = 200  # With fewer nodes the gain is not worth a line.
 
 
@@ -13,7 +15,6 @@ def advise_numpy(nodes: int) -> None:
     """Says what to install, if scheduling would be slow without it."""
     if nodes >= MANY and find_spec("numpy") is None:
         click.echo(
-            f"Note: with {nodes} nodes, Pods are scheduled several times as fast with the package numpy; "
-            "`pip install '.[large]'` in kubesim's checkout brings it",
+            f"Note: with {nodes} nodes, scheduling is several times faster with {install_advice('large')}",
             err=True,
         )

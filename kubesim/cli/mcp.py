@@ -16,7 +16,7 @@ from kubesim.serve.service import ServiceError
 from kubesim.serve.service.profile import existing
 
 
-@click.command(short_help="Offer a cluster to an AI agent, over MCP.")
+@click.command(short_help="Serve a cluster to an AI agent over MCP.")
 @click.option("--tools", metavar="NAMES", help="Only these of kubectl, bash, wait, why, clock, fault, check.")
 @click.option("--config", is_flag=True, help="Print the JSON from which a client starts this server.")
 @profile_options

@@ -124,7 +124,10 @@ ANSWERS = """\
 """
 
 
-@click.group(short_help="Begin a scenario or an exercise.", context_settings={"help_option_names": ["-h", "--help"]})
+@click.group(
+    short_help="Create a scenario or an exercise from a template.",
+    context_settings={"help_option_names": ["-h", "--help"]},
+)
 def new() -> None:
     """Make a folder with a small scenario or exercise that works. Change it into your own.
 

@@ -17,7 +17,7 @@ from kubesim.serve.service.profile import DEFAULT_NAME, Profile, all_profiles, e
 
 
 @click.group(
-    short_help="List the clusters.",
+    short_help="Print the active profile, or list all profiles.",
     invoke_without_command=True,
     context_settings={"help_option_names": ["-h", "--help"]},
 )
@@ -39,7 +39,7 @@ def active_name() -> str:
     return os.environ.get("KUBESIM_PROFILE") or DEFAULT_NAME
 
 
-@click.command(short_help="Print a node's address.")
+@click.command(short_help="Print a node's IP address.")
 @click.option("-n", "--node", metavar="NODE", shell_complete=names_in("nodes"), help="Which node [default: the first].")
 @profile_options
 def ip(node: str | None, profile_name: str, home: Path) -> None:

@@ -15,7 +15,7 @@ from kubesim.serve.service.profile import existing
 
 
 @click.group(
-    short_help="Publish images, break registries.",
+    short_help="Publish images and simulate registry failures.",
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def registry() -> None:

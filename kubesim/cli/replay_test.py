@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 
-@click.command("replay-test", short_help="Play the failure of a test again.")
+@click.command("replay-test", short_help="Replay a recorded test failure.")
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
 @click.option("--until", type=float, metavar="SECONDS", help="Narrate only up to this second.")
 @click.option("--pdb", is_flag=True, help="Stop in Python's debugger where the run fails.")

@@ -13,7 +13,7 @@ from kubesim.cli.recording_file import played, seconds_of
 FORMS = {".svg": "svg", ".md": "markdown", ".markdown": "markdown"}
 
 
-@click.command(short_help="Make a page, a drawing or Markdown of a run.")
+@click.command(short_help="Export a run as HTML, SVG or Markdown.")
 @click.argument("recording", metavar="RUN", type=click.Path(path_type=Path))
 @click.argument("page", metavar="[FILE]", required=False, type=click.Path(dir_okay=False, path_type=Path))
 @click.option("--at", "seconds", metavar="TIME", callback=seconds_of, help="A moment of the run (95, 80s, 2m).")

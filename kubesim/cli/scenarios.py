@@ -14,7 +14,7 @@ from kubesim.cli.visible import visible
 from kubesim.lessons.scenario import ScenarioError, find_scenario, load_library, load_scenario
 
 
-@click.group(short_help="The library of scenarios.", context_settings={"help_option_names": ["-h", "--help"]})
+@click.group(short_help="List, show and save scenarios.", context_settings={"help_option_names": ["-h", "--help"]})
 def scenarios() -> None:
     """The library of scenarios.
 

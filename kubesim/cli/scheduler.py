@@ -14,9 +14,7 @@ DEFAULT = "default"
 Fields = dict[str, Any]
 
 
-@click.group(
-    short_help="Compare configurations of the scheduler.", context_settings={"help_option_names": ["-h", "--help"]}
-)
+@click.group(short_help="Compare scheduler configurations.", context_settings={"help_option_names": ["-h", "--help"]})
 def scheduler() -> None:
     """What different configurations make of the same workload.
 

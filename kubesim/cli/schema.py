@@ -18,7 +18,7 @@ PARAMETER = {"type": "string", "pattern": r"\$\{\w+\}"}
 OR_ITS_TEXT = {"type": ["object", "string", "number", "boolean"]}  # A question or a choice.
 
 
-@click.command(short_help="Print the JSON schema of a file, for editors.")
+@click.command(short_help="Print a JSON schema for your editor.")
 @click.argument("kind", type=click.Choice(KINDS))
 def schema(kind: str) -> None:
     """Print the JSON schema of scenario.yaml, exercise.yaml, course.yaml, or of the annotation kubesim.dev/behavior.

@@ -14,7 +14,7 @@ from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.profile import existing
 
 
-@click.command(short_help="Open a Service, or list all.")
+@click.command(short_help="Open a Service, or list all Services.")
 @click.argument("name", metavar="NAME|list", shell_complete=names_in("/api/v1/services"))
 @click.option("-n", "--namespace", help="The Service's namespace [default: default; of the list: all].")
 @click.option("--url", is_flag=True, help="Only print the URL, open no browser.")

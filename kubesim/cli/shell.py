@@ -30,7 +30,7 @@ SAVED = "shell.json"
 COPIED_BYTES_MAX = 16 << 20
 
 
-@click.command(short_help="Open a shell with a kubectl of its own.")
+@click.command(short_help="Open a simulated shell with a built-in kubectl.")
 @click.option("-c", "script", metavar="COMMANDS", help="Run these and end, with their exit code.")
 @click.option(
     "--files", "folder", type=click.Path(exists=True, file_okay=False, path_type=Path),

@@ -25,7 +25,7 @@ def web_address(_: click.Context, __: click.Parameter, text: str | None) -> str 
     return text if not text or text.endswith(("/", ".html")) else f"{text}/"
 
 
-@click.command(short_help="Write the site of a cluster in a browser tab.")
+@click.command(short_help="Build or serve the browser version.")
 @click.argument("folder", required=False, type=click.Path(file_okay=False, path_type=Path))
 @click.option("--serve", is_flag=True, help="Serve it on this machine until Ctrl-C; then FOLDER may be left out.")
 @click.option("--port", type=click.IntRange(0, 65535), default=PORT, show_default=True, help="For --serve; 0: any.")
@@ -68,7 +68,7 @@ def show_progress(text: str) -> None:
         click.echo(f"\r\x1b[K{text and f'{text} …'}", err=True, nl=False)
 
 
-@click.command(short_help="Print a link to your own scenario or exercise.")
+@click.command(short_help="Print a link to your scenario or exercise.")
 @click.argument("folder", type=click.Path(exists=True, path_type=Path))
 @click.option(
     "--site", "address", metavar="URL", envvar="KUBESIM_SITE", default=f"http://127.0.0.1:{PORT}/",

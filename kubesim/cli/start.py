@@ -154,7 +154,7 @@ def odd(_: click.Context, __: click.Parameter, members: int | None) -> int | Non
     return members
 
 
-@click.command(short_help="Start a cluster in the background and point kubectl at it.")
+@click.command(short_help="Start a cluster and point kubectl at it.")
 @profile_options
 @click.option("--nodes", "-n", type=click.IntRange(0, NODES_MAX), help="How many nodes a new cluster has (default 3).")
 @click.option(

@@ -19,7 +19,7 @@ HOST_DOWN, CLUSTER_DOWN, KUBECONFIG_WRONG = 1, 2, 4  # minikube's exit code is t
 FIELD = re.compile(r"\{\{\s*\.(\w+)\s*\}\}")
 
 
-@click.command(short_help="Show how a cluster is.")
+@click.command(short_help="Show the status of a cluster.")
 @profile_options
 @minikube_output_option
 @click.option("--format", "-f", "template", help="As in minikube, for each node: {{.Name}} {{.Host}} {{.APIServer}}.")

@@ -9,7 +9,7 @@ from kubesim.serve.service import daemon
 from kubesim.serve.service.profile import Profile
 
 
-@click.command(short_help="Stop a cluster; its state is kept.")
+@click.command(short_help="Stop a cluster and keep its state.")
 @each_profile
 def stop(profile: Profile) -> None:
     """Stop a cluster. Its objects are kept in the profile's folder, and `kubesim start` goes on with them.

@@ -15,6 +15,7 @@ import click
 
 from kubesim.cli.main import FAILED
 from kubesim.cli.visible import visible
+from kubesim.extras import install_advice
 
 if TYPE_CHECKING:
     from kubesim.testing.sweep_runs import Outcome, Planned
@@ -33,7 +34,7 @@ def varied(_: click.Context, __: click.Parameter, values: Sequence[str]) -> dict
     return found
 
 
-@click.command(short_help="Play a scenario or a test with many seeds.")
+@click.command(short_help="Run a scenario or a test with many seeds.")
 @click.argument("target", metavar="SCENARIO_OR_TEST")
 @click.option("--seeds", type=click.IntRange(1), default=100, show_default=True, help="How many seeds.")
 @click.option("--first", type=click.IntRange(0), default=1, show_default=True, help="The first seed.")
@@ -155,7 +156,7 @@ def played(target: str, runs: Sequence[Planned], jobs: int, dask: str | None) ->
     except ModuleNotFoundError as error:
         if error.name != "distributed":
             raise
-        raise click.ClickException("--dask needs a package: pip install 'kubesim[dask]'") from None
+        raise click.ClickException(f"--dask needs {install_advice('dask')}") from None
     except (ScenarioError, ValueError, OSError) as error:
         raise click.UsageError(str(error)) from None
 

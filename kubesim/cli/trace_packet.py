@@ -16,7 +16,7 @@ from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.profile import existing
 
 
-@click.command("trace-packet", short_help="Show how a packet finds a Pod, hop by hop.")
+@click.command("trace-packet", short_help="Trace a packet to a Pod, hop by hop.")
 @click.argument("source", metavar="FROM")
 @click.argument("target", metavar="TO")
 @click.option(

@@ -14,7 +14,7 @@ from kubesim.serve.service import ServiceError
 ASK_SECONDS = 0.3
 
 
-@click.command(short_help="Narrate what happens in the cluster, as it happens.")
+@click.command(short_help="Narrate a running cluster live.")
 @tell_option
 @profile_options
 @click.option("--output", "-o", type=click.Choice(["text", "json"]), default="text", help="json: one object a line.")

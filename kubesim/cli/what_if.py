@@ -27,7 +27,7 @@ HELP = {"help_option_names": ["-h", "--help"]}
 MINUTES = DurationType()
 
 
-@click.group("what-if", short_help="Ask what would happen.", context_settings=HELP)
+@click.group("what-if", short_help="Try a change on a copy of a cluster.", context_settings=HELP)
 def what_if() -> None:
     """Ask what would happen to a cluster: the change is played on a copy of it in virtual time.
 

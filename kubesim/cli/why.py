@@ -13,7 +13,7 @@ from kubesim.cli.service_options import output_option, print_json, profile_optio
 from kubesim.serve.service import ServiceError
 
 
-@click.command(short_help="Say why an object is as it is, or what it waits for.")
+@click.command(short_help="Explain the state of an object.")
 @click.argument("wanted", metavar="KIND/NAME")
 @click.option("-n", "--namespace", default="default", show_default=True, help="The object's namespace.")
 @click.option(

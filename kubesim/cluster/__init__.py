@@ -1,6 +1,6 @@
 """`SimCluster`: a whole simulated cluster in one process. It builds all components and connects them."""
 
-from kubesim.cluster.looking import UnknownKindError
+from kubesim.cluster.reader import UnknownKindError
 from kubesim.cluster.sim_cluster import ADMIN, CONTROL_PLANE, Component, SimCluster
 from kubesim.cluster.waiting import NotReachedError
 

@@ -1,4 +1,4 @@
-"""The composition root: the only place that builds all the parts and connects them.
+"""`SimCluster`: the only place that builds all components and connects them.
 
     async with SimCluster(nodes=3, seed=7) as cluster:
         await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
@@ -6,8 +6,8 @@
         cluster.faults.crash("node-2")
         await cluster.run_for(400)
 
-The control plane stands on one host (etcd-0, apiserver, controller-manager, scheduler), every node on one of
-its own (kubelet/NAME and its container runtime), and so do the members of an etcd with more than one.
+The control plane (etcd-0, apiserver, controller-manager, scheduler) runs on one simulated host. Each node has a
+separate host for its kubelet and container runtime, and so does each member of an etcd with several members.
 """
 
 from __future__ import annotations
@@ -20,28 +20,24 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Protocol, Self, TypeVar
 
-from kubesim.api.errors import TransportError
 from kubesim.api.extension import METRICS_SERVER
-from kubesim.api.front import Front, Login
 from kubesim.api.resources import NODES
 from kubesim.api.session import Session
 from kubesim.api.stored import Object
 from kubesim.api.tokens import Trust, virtual_trust
-from kubesim.api.wire import ClientCertificate, Request, Response, Transport, WatchStream
+from kubesim.api.wire import ClientCertificate, Request, Response, WatchStream
 from kubesim.apiserver import ApiServer
 from kubesim.apiserver.admission import DEFAULT_PLUGINS
 from kubesim.apiserver.admission.type_checking import PolicyTypeChecker
-from kubesim.client.balanced import BalancedTransport
 from kubesim.client.client import Client
 from kubesim.client.gate import Gate
-from kubesim.client.in_process import InProcessTransport
 from kubesim.client.informer import Informer, Informers, Selection
-from kubesim.client.loop_detector import LoopDetector
-from kubesim.client.throttle import CONTROLLER_RATE_LIMIT, SCHEDULER_RATE_LIMIT, RateLimit, ThrottledTransport
-from kubesim.cluster.looking import Looking
-from kubesim.cluster.waiting import STALLED_SECONDS, Waiting
+from kubesim.client.throttle import CONTROLLER_RATE_LIMIT, SCHEDULER_RATE_LIMIT
+from kubesim.cluster.apiservers import APISERVER, ApiServers
+from kubesim.cluster.reader import ClusterReader
+from kubesim.cluster.waiting import STALLED_SECONDS, Waiter
 from kubesim.controllers import ALL_CONTROLLERS, ALLOCATING_CONTROLLERS, ControllerManager
-from kubesim.etcd.balancer import Balancer, Etcd, make_etcd
+from kubesim.etcd.balancer import Etcd, make_etcd
 from kubesim.history.recording.facts import condition
 from kubesim.history.recording.observer import Observer, follow_custom_kinds
 from kubesim.kubectl import Kubectl
@@ -55,24 +51,46 @@ from kubesim.sim.trace import Origin
 
 CONTROL_PLANE = "control-plane"
 BOOT_SECONDS_MAX = 120
-# Controllers that act in the name of another one's account, as upstream.
+# Controllers that use another controller's ServiceAccount, as upstream.
 SHARED_ACCOUNTS = {"taint-eviction-controller": "node-controller"}
-MANAGERS_OWN = ("tokens-controller",)  # Acts as the controller manager itself.
+WITHOUT_SERVICE_ACCOUNT = ("tokens-controller",)  # Uses the controller manager's credentials.
 Result = TypeVar("Result")
 ADMIN = ClientCertificate("kubernetes-admin", ("system:masters",))
 
 
-class SimCluster(Looking):
-    """A whole simulated cluster in this process, on the running `SimLoop`.
+class SimCluster(ClusterReader):
+    """A simulated Kubernetes cluster in this process, on the running `SimLoop`.
 
-    `nodes` is how many there are (named node-1 …) or their configurations. `behavior` is "plausible" (containers take
-    time, kubelets tell events) or "hollow" (what recordings of real control planes were made with). `without` names
-    what to leave out: "scheduler", "controller-manager", "proxy", "leader-election", or admission plugins; `scheduler`
-    is how the scheduler is configured (default: as kube-scheduler without a file). `epoch` is the date of virtual time
-    0. `writes_policy`: the bootstrap roles are objects that can be read and changed. `trust` is what tokens and
-    certificates are signed with, `proxy` how every kube-proxy is configured. `chance` draws instead of the seed's
-    streams. `etcd_members` is 1, 3 or 5; `etcd` makes one that is elsewhere. Several `apiservers` have a machine each.
-    `rate_limits` applies the client-side rate limits of the real controllers and scheduler to all their requests.
+    Use it with `async with`, or call `start` and `stop`.
+
+    Args:
+        nodes: The number of nodes (named node-1, node-2 and so on), or a `NodeConfig` for each.
+        seed: The random seed. The same seed and the same calls give the same run.
+        behavior: How containers behave. With "plausible", pulls and starts take time and kubelets emit Events.
+            "hollow" matches the hollow nodes that real control planes were recorded with. A `Profile` defines
+            custom behavior.
+        without: What to disable: "scheduler", "controller-manager", "proxy", "leader-election", or names of
+            admission plugins.
+        scheduler: The scheduler configuration. The default is that of kube-scheduler without a configuration file.
+        folder: The directory in which the built-in kubectl resolves relative file names.
+        epoch: The date and time at virtual time 0.
+        writes_policy: Whether the bootstrap RBAC roles and bindings are stored as objects that can be read and changed.
+        trust: The keys that sign tokens and certificates. By default they are derived from the seed.
+        chance: A source of random decisions that replaces the seeded streams, for example to replay a failure.
+        proxy: The configuration of every kube-proxy.
+        etcd_members: The number of etcd members: 1, 3 or 5.
+        etcd: A factory for a custom or external etcd client, called with the simulation and the source endpoint.
+        apiservers: The number of API servers. With more than one, each has a separate host behind a load balancer.
+        rate_limits: Whether the controllers and the scheduler apply their real client-side rate limits to all requests.
+
+    Attributes:
+        kubectl: The built-in kubectl, authenticated as the cluster administrator.
+        client: An API client, authenticated as the cluster administrator.
+        faults: Injects faults, such as crashes and network partitions.
+        sim: The simulation: clock, network, random streams and trace.
+        nodes: The `NodeConfig` of each node.
+        runtimes: The container runtime of each node, by node name.
+        registries: The simulated image registries.
     """
 
     def __init__(
@@ -103,21 +121,21 @@ class SimCluster(Looking):
         self.trust = trust or virtual_trust(seed)
         elects = "leader-election" not in without
         self.scheduler_configuration = scheduler or SchedulerConfiguration(leader_elect=elects)
-        self.registries = make_registries(behavior)  # What images there are, and what is wrong with them.
+        self.registries = make_registries(behavior)  # The available images and the registry faults.
         self.network_disks: Disks = {}  # For volumes.
         self.enabled_addons: list[str] = []  # Maintained by `Addons`.
-        self.gate = Gate()  # Through it goes what components write.
+        self.gate = Gate()  # All writes of components pass through it.
         self._apiservers = ApiServers(self.sim, apiservers, self.gate)
-        self.on_apiserver = self._apiservers.on_choice  # Called with each that answers from then on.
-        self.on_no_apiserver = self._apiservers.on_silence  # Called when none runs any more.
-        self.between = self._apiservers.between  # By process: what stands between it and the apiserver.
+        self.on_apiserver = self._apiservers.on_selected  # Called with each newly selected API server.
+        self.on_no_apiserver = self._apiservers.on_none_running  # Called when the last one stops.
+        self.between = self._apiservers.between  # By process: a wrapper around its transport.
         self._added: dict[str, None] = {}  # The processes that `add` has installed.
-        self._components: dict[str, Component] = {}  # Endpoint -> what runs there now.
+        self._components: dict[str, Component] = {}  # Endpoint -> the current instance.
         proxies = self.client_for("kube-proxy", ClientCertificate("system:kube-proxy"))
         self.pod_network = PodNetwork(self.sim, proxies, self.client_for("network-policy", ADMIN), proxy, self.trust)
         self.runtimes: dict[str, ContainerRuntime] = {}  # By node; they outlive their kubelets.
         self.nodes = default_nodes(nodes) if isinstance(nodes, int) else tuple(nodes)
-        source = APISERVER if apiservers == 1 else ""  # No link leads from several machines to a single member.
+        source = APISERVER if apiservers == 1 else ""  # Several API servers have no common source endpoint.
         self.etcd = make_etcd(self.sim, etcd_members, source) if etcd is None else etcd(self.sim, source)
         self._build_control_plane(without)
         for node in self.nodes:
@@ -131,15 +149,16 @@ class SimCluster(Looking):
         self._observing: list[asyncio.Task[None]] = []
         self.booted_ns = 0  # When `start` was done.
         self.on_booted: list[Callable[[], None]] = []  # Called once, when `start` is done.
-        self.on_machines: list[Callable[[], None]] = []  # Called when one came, went, or was switched on or off.
-        self._waiting = Waiting(self.sim, self.observer)
+        self.on_machines: list[Callable[[], None]] = []  # Called when a host is added, removed, or powered on or off.
+        self._waiter = Waiter(self.sim, self.observer)
 
-    # -- life -----------------------------------------------------------------------------------------
+    # -- lifecycle ------------------------------------------------------------------------------------
 
     async def start(self, *, off: Sequence[str] = ()) -> None:
-        """Boots everything and returns once all nodes are Ready, at a full ten seconds of virtual time.
+        """Boots the cluster. Returns at the next multiple of ten virtual seconds after all nodes are Ready.
 
-        The machines and processes that `off` names stay off, and nothing waits for those machines.
+        Args:
+            off: Names of hosts and processes that stay off. Nodes that stay off do not have to become Ready.
         """
         for host in self.faults.hosts.values():
             if host.name in off:
@@ -162,7 +181,7 @@ class SimCluster(Looking):
             booted()
 
     async def stop(self) -> None:
-        """Ends every component, nodes first; those of yours are given the time that they need."""
+        """Stops all components, nodes first. Components installed with `add` are shut down gracefully."""
         for process in map(self.faults.find, self._added):
             await process.stop()
         self.sim.network.end()
@@ -186,29 +205,29 @@ class SimCluster(Looking):
     # -- nodes ----------------------------------------------------------------------------------------
 
     def add_node(self, node: NodeConfig) -> None:
-        """One more machine, switched on: its kubelet registers it."""
-        assert node.name not in self.faults.hosts, "a machine has a name of its own"
+        """Adds the node that `node` configures and powers it on. Its kubelet registers the Node object."""
+        assert node.name not in self.faults.hosts, "host names are unique"
         self._build_node(node)
         self.nodes = (*self.nodes, node)
         self.faults.hosts[node.name].start()
 
     async def remove_node(self, name: str) -> None:
-        """Takes a machine away for good; its Node object is another matter (`kubectl delete node`)."""
+        """Shuts down and removes the host of the node `name`. Its Node object stays until it is deleted."""
         host = self.faults.hosts[name]
         await host.stop()
         for endpoint in (*host.processes, name):
             self._components.pop(endpoint, None)
             self.sim.network.detach(endpoint)
-            self.sim.network.bring_up(endpoint)  # What is not there is not down either.
+            self.sim.network.bring_up(endpoint)  # Clears the down state of the removed endpoint.
         self.pod_network.remove_machine(name)
         del self.faults.hosts[name]
         self.nodes = tuple(node for node in self.nodes if node.name != name)
-        self._tell_machines()
+        self._notify_machines_changed()
 
     # -- time -----------------------------------------------------------------------------------------
 
     async def run_for(self, seconds: float) -> None:
-        """Lets `seconds` of virtual time pass."""
+        """Runs the cluster for `seconds` of virtual time."""
         await asyncio.sleep(seconds)
 
     async def run_until(
@@ -219,31 +238,50 @@ class SimCluster(Looking):
         stalled_seconds: float = STALLED_SECONDS,
         what: str = "the condition",
     ) -> None:
-        """Lets time pass until `holds()`, asked after every change; NotReachedError after `timeout_seconds`.
+        """Runs the cluster until a condition is true.
 
-        StalledError if for `stalled_seconds` nothing but heartbeats was written: it would never come true.
+        Args:
+            holds: The condition. It is called after every change to an object.
+            timeout_seconds: The maximum virtual time to wait.
+            stalled_seconds: The maximum virtual time without any write other than heartbeats.
+            what: A description of the condition, for error messages.
+
+        Raises:
+            NotReachedError: `timeout_seconds` have passed.
+            StalledError: The cluster was idle for `stalled_seconds`.
         """
         limits = {"timeout_seconds": timeout_seconds, "stalled_seconds": stalled_seconds}
-        await self._waiting.run_until(holds, what=what, **limits)
+        await self._waiter.run_until(holds, what=what, **limits)
 
     async def settle(self, quiet_seconds: float = 30, *, timeout_seconds: float = 3600) -> None:
-        """Lets time pass until nothing but heartbeats was written for `quiet_seconds`."""
-        await self._waiting.settle(quiet_seconds, timeout_seconds=timeout_seconds)
+        """Runs the cluster until it is idle.
 
-    # -- looking --------------------------------------------------------------------------------------
+        Args:
+            quiet_seconds: How long there must be no write other than heartbeats, in virtual time.
+            timeout_seconds: The maximum virtual time to wait before NotReachedError is raised.
+        """
+        await self._waiter.settle(quiet_seconds, timeout_seconds=timeout_seconds)
+
+    # -- clients and components -----------------------------------------------------------------------
 
     async def apply(self, manifest: Object, *more: Object | str, namespace: str = "") -> str:
-        """`kubectl apply` of objects; a text behind them, or `namespace`, is where those go that name none."""
+        """Applies objects like `kubectl apply`, and returns kubectl's output.
+
+        Args:
+            manifest: The first object.
+            *more: More objects. A string among them takes the place of `namespace`.
+            namespace: The namespace for objects that do not specify one.
+        """
         where = next((each for each in more if isinstance(each, str)), namespace)
         objects = (manifest, *(each for each in more if not isinstance(each, str)))
         return "\n".join([await self.kubectl.apply(each, where) for each in objects])
 
     def run(self, work: Coroutine[Any, Any, Result]) -> Result:
-        """For tests that are not async: carries out `work` to its end, as `await` would."""
+        """Runs the coroutine `work` to completion and returns its result. For tests that are not async."""
         return resume(self.sim.loop, work)
 
     def live_informers(self) -> list[tuple[str, Selection, Informer]]:
-        """Every cache of every running component: whose it is, what it selects, and the cache."""
+        """The informers of all running components, each with its component's name and its selection."""
         running = [name for host in self.faults.hosts.values() for name, p in host.processes.items() if p.is_running]
         components = [(name, self._components[name]) for name in running if name in self._components]
         return [
@@ -253,21 +291,31 @@ class SimCluster(Looking):
         ]
 
     def is_user_write(self, origin: Origin) -> bool:
-        """Whether a write came from a user: not from a process of the cluster, and not caused by another write."""
+        """Whether the write with this `origin` came from a user, not from a component or as another write's effect."""
         is_process = any(origin.by in host.processes for host in self.faults.hosts.values())
         return origin.by == "kubectl" or (bool(origin.by) and not origin.causes and not is_process)
 
     def client_for(self, name: str, credential: ClientCertificate, *, field_manager: str = "") -> Client:
-        """A client of its own for a component or a test; `name` is its user agent and its endpoint."""
+        """Creates an API client for a component or a test.
+
+        Args:
+            name: The client's user agent, and its endpoint in the simulated network.
+            credential: The user and groups that it authenticates as.
+            field_manager: The manager name that its writes get in `managedFields`.
+        """
         limit = SCHEDULER_RATE_LIMIT if self._rate_limits and name == "scheduler" else None
         client = Client(self._apiservers.transport(name, limit), name, credential, field_manager=field_manager)
         client.make_front = partial(self._apiservers.front, client.transport, credential)
         return client
 
     def add(self, name: str, make: Callable[[Client], Component], *, host: str = CONTROL_PLANE) -> None:
-        """Installs a component of yours as a process on `host` and starts it; `make` builds a fresh one at every start.
+        """Installs and starts a custom component, such as your controller.
 
-        It can be crashed, cut off and restarted by its name, and its caches are checked like those of our own.
+        Args:
+            name: The process name, by which `faults` can crash, isolate and restart it.
+            make: Builds a new instance from an administrator's client at every start. The informer caches of the
+                instance are checked like those of the built-in components.
+            host: The host to run on: the control plane or a node's name.
         """
         machine = self.faults.hosts[host]
         self._install(machine, name, lambda: make(self.client_for(name, ADMIN)))
@@ -275,14 +323,14 @@ class SimCluster(Looking):
         self._added[name] = None
 
     def running(self, name: str) -> Component | None:
-        """What runs in the process `name` now; None if it does not run."""
+        """The component that runs in the process `name`, or None if the process is stopped."""
         process = self.faults.find(name)
         return self._components.get(name) if isinstance(process, Process) and process.is_running else None
 
     async def remove(self, name: str) -> None:
-        """Takes away what `add` has installed."""
+        """Stops and uninstalls the component `name` that was installed with `add`."""
         process = self.faults.find(name)
-        assert isinstance(process, Process), "a machine is taken away by remove_node"
+        assert isinstance(process, Process), "use remove_node to remove a node"
         await process.stop()
         del process.host.processes[name]
         self._added.pop(name, None)
@@ -291,36 +339,36 @@ class SimCluster(Looking):
         self.sim.network.bring_up(name)
 
     def handle(self, request: Request) -> Coroutine[Any, Any, Response]:
-        """Passes a request to the apiserver that runs now."""
+        """Sends `request` to a running API server and returns the response."""
         return self._apiservers.handle(request)
 
     def watch(self, request: Request) -> Coroutine[Any, Any, WatchStream]:
-        """Passes a watch to the apiserver that runs now."""
+        """Sends the watch `request` to a running API server and returns the event stream."""
         return self._apiservers.watch(request)
 
     def connect(self, request: Request) -> Coroutine[Any, Any, Session]:
-        """Passes a connection to the apiserver that runs now."""
+        """Opens a streaming connection (exec, attach, port-forward) for `request` on a running API server."""
         return self._apiservers.connect(request)
 
     @property
     def apiserver(self) -> ApiServer | None:
-        """The apiserver that runs now, for what stands in front of it; None before the first start."""
+        """The API server that currently serves external clients, or None before the first start."""
         return self._apiservers.server
 
     @property
     def apiservers(self) -> list[ApiServer]:
-        """All apiservers that run."""
+        """All running API servers."""
         return self._apiservers.servers()
 
     @property
     def apiserver_processes(self) -> tuple[Process, ...]:
-        """The process of every apiserver, whether it runs or not."""
+        """The process of every API server, running or not."""
         return tuple(self._apiservers.processes)
 
     # -- building -------------------------------------------------------------------------------------
 
     def _check_policy(self, policy: Object) -> list[Object]:
-        """The apiserver's knowledge of expressions, lent to a controller."""
+        """Type-checks the CEL expressions of an admission policy, for the policy status controller."""
         return PolicyTypeChecker(self._apiservers.running().schema).warnings(policy)
 
     def _build_control_plane(self, without: Sequence[str]) -> None:
@@ -359,7 +407,7 @@ class SimCluster(Looking):
         )
 
     def _run_metrics_server(self) -> bool:
-        """Starts the program of metrics-server, unless it is installed; True if it was not."""
+        """Installs and starts metrics-server. Returns False if it was already installed."""
         if METRICS_SERVER in self.faults.targets():
             return False
         from kubesim.cluster.metrics_server import MetricsServer  # Most clusters have none.
@@ -371,7 +419,7 @@ class SimCluster(Looking):
     def _controller_client(self, name: str) -> Client:
         """A client for one controller's service account, or with no name for the controller manager itself."""
         credential = ClientCertificate("system:kube-controller-manager")
-        if name and name not in MANAGERS_OWN:
+        if name and name not in WITHOUT_SERVICE_ACCOUNT:
             credential = ClientCertificate(f"system:serviceaccount:kube-system:{SHARED_ACCOUNTS.get(name, name)}")
         limit = CONTROLLER_RATE_LIMIT if self._rate_limits and name else None
         transport = self._apiservers.transport("controller-manager", limit)
@@ -385,8 +433,8 @@ class SimCluster(Looking):
 
         runtime = self.runtimes[node.name] = make_runtime(sim, node, self.behavior, self.registries, self.network_disks)
         host.add(f"runtime/{node.name}", runtime.run)
-        host.on_power_off += [runtime.power_off, self._tell_machines]
-        host.on_power_on.append(self._tell_machines)
+        host.on_power_off += [runtime.power_off, self._notify_machines_changed]
+        host.on_power_on.append(self._notify_machines_changed)
         host.on_shutdown.append(lambda: self._shut_down_node(host, endpoint))
         PodPorts(sim, runtime, node.name, node.internal_ip())
         self._install(
@@ -398,13 +446,13 @@ class SimCluster(Looking):
             self._install(host, f"kube-proxy/{node.name}", proxy)
 
     async def _shut_down_node(self, host: Host, endpoint: str) -> None:
-        """A machine is told to shut down: its kubelet may hold that up to end its Pods first."""
+        """Graceful node shutdown: the kubelet may delay the shutdown to terminate its Pods first."""
         kubelet = self._components.get(endpoint)
         if host.processes[endpoint].is_running and isinstance(kubelet, Kubelet):
             await kubelet.shut_down_node()
 
     def _install(self, host: Host, name: str, make: Callable[[], Component]) -> None:
-        """A process that makes a fresh component at every start."""
+        """Adds a process that builds a new component at every start."""
 
         def main() -> Coroutine[Any, Any, None]:
             component = self._components[name] = make()
@@ -412,155 +460,19 @@ class SimCluster(Looking):
 
         host.add(name, main)
 
-    def _tell_machines(self) -> None:
+    def _notify_machines_changed(self) -> None:
         for listener in self.on_machines:
             listener()
 
     def _is_booted(self) -> bool:
-        """Whether the Node of every machine that is on is Ready; there may be Nodes without a machine."""
+        """Whether the Node of every powered-on host is Ready. Nodes without a host are ignored."""
         nodes = self.observer.latest.get(NODES.kind, {})
-        # Asked at every change of a boot, so it stops at the first node that lacks; the last one is late as a rule.
+        # Called on every change during boot. The last node is usually the last to be Ready, so check it first.
         return all(
             (node.name in nodes and condition(nodes[node.name].object, "Ready").get("status") == "True")
             or not self.faults.hosts[node.name].is_on
             for node in reversed(self.nodes)
         )
-
-
-# The apiservers of a cluster, and how everything else in this process reaches them.
-#
-# One apiserver is the process `apiserver` on the machine of the control plane. Several have a machine each,
-# `apiserver-0` and so on, with the process `apiserver/NAME`; the endpoint `apiserver` is then a load balancer in front
-# of them. A component is connected with one of them, and goes on with another when that dies. What stands outside the
-# simulated world (kubectl, the observer) is answered by any that runs, and so are kube-proxies, whose watches are
-# shared.
-
-APISERVER = "apiserver"
-LOAD_BALANCER = "load-balancer"
-FIRST_ADDRESS = 220  # 192.168.49.220: out of the way of nodes and of etcd.
-ANY_THAT_RUNS = ("kubectl", "observer", "kube-proxy", "network-policy")
-
-MakeServer = Callable[[Simulation, Etcd, str], ApiServer]  # On a machine, with a client of etcd, called that.
-
-
-class Entrance:
-    """One apiserver as its clients reach it: the one that runs in this process now."""
-
-    def __init__(self, name: str) -> None:
-        self.name = name
-        self.server: ApiServer | None = None
-
-    def running(self) -> ApiServer:
-        """The server; TransportError if there is none: it listens as soon as etcd has answered it."""
-        if self.server is None:
-            raise TransportError(f"dial {self.name}: connect: connection refused", definite=True)
-        return self.server
-
-    def handle(self, request: Request) -> Coroutine[Any, Any, Response]:
-        """Passes a request on."""
-        return self.running().handle(request)
-
-    def watch(self, request: Request) -> Coroutine[Any, Any, WatchStream]:
-        """Passes a watch on."""
-        return self.running().watch(request)
-
-    def connect(self, request: Request) -> Coroutine[Any, Any, Session]:
-        """Passes a connection on."""
-        return self.running().connect(request)
-
-
-class ApiServers(Entrance):
-    """All apiservers of a cluster; as an entrance, one of them that runs."""
-
-    def __init__(self, sim: Simulation, count: int, gate: Gate) -> None:
-        super().__init__(APISERVER)
-        self._sim = sim
-        self._gate = gate
-        self._loop_detector = LoopDetector(sim.clock)
-        self._entrances = (
-            [Entrance(f"{APISERVER}/{APISERVER}-{number}") for number in range(count)] if count > 1 else []
-        )
-        self._ways: dict[str, BalancedTransport] = {}  # By process: all its clients share a connection.
-        self.processes: list[Process] = []
-        self.on_choice: list[Callable[[ApiServer], None]] = []  # Hear of each that becomes the `server`.
-        self.on_silence: list[Callable[[], None]] = []  # Hear when none runs any more.
-        self.between: dict[str, Callable[[Transport], Transport]] = {}  # By source: what its requests go through.
-
-    def servers(self) -> list[ApiServer]:
-        """Those that run."""
-        return [each.server for each in self._entrances or [self] if each.server is not None]
-
-    def transport(self, source: str, limit: RateLimit | None = None) -> Transport:
-        """The transport for one client at the endpoint `source`."""
-        is_operator = source in self.between  # Only kubesim.testing intercepts requests.
-        way = ThrottledTransport(self._sim, self._way(source), self._loop_detector, limit, is_operator=is_operator)
-        return self.between[source](way) if is_operator else way
-
-    def front(self, transport: Transport, credential: ClientCertificate, login: Login) -> Front:
-        """The server as kubectl needs it."""
-        from kubesim.apiserver.http.local import LocalFront  # A plain run needs none.
-
-        return LocalFront(self._sim, self.running, transport, credential, login)
-
-    def _way(self, source: str) -> Transport:
-        sim = self._sim
-        gate = self._gate
-        if not self._entrances or source in ANY_THAT_RUNS:
-            return InProcessTransport(sim, self, source=source, gate=gate)
-        if source not in self._ways:
-            ways = {
-                each.name: InProcessTransport(sim, each, source=source, target=each.name) for each in self._entrances
-            }
-            self._ways[source] = BalancedTransport(sim, source, ways, gate)
-        return self._ways[source]
-
-    def install(self, control_plane: Host, etcd: Etcd, make: MakeServer) -> None:
-        """Puts them on their machines."""
-        if not self._entrances:
-            main = partial(self._run, self, partial(make, self._sim.on(control_plane), etcd))
-            self.processes.append(control_plane.add(self.name, main))
-            return
-        self._sim.network.attach(self.name, LOAD_BALANCER)
-        for number, entrance in enumerate(self._entrances):
-            host = self._sim.add_host(f"{APISERVER}-{number}", f"192.168.49.{FIRST_ADDRESS + number}")
-            own = Balancer(self._sim, etcd.cluster, source=entrance.name) if isinstance(etcd, Balancer) else etcd
-            main = partial(self._run, entrance, partial(make, self._sim.on(host), own))
-            self.processes.append(host.add(entrance.name, main))
-
-    async def _run(self, entrance: Entrance, make: Callable[[str], ApiServer]) -> None:
-        """One run of one server's process."""
-        server = make(entrance.name)
-        await server.start()
-        entrance.server = server
-        self._choose()
-        try:
-            await asyncio.get_running_loop().create_future()
-        finally:
-            if entrance is not self:
-                entrance.server = None
-                self._choose()
-            else:
-                self._fall_silent()
-            await server.stop()
-
-    def _choose(self) -> None:
-        """Which of several answers those that are connected with none."""
-        if self._entrances:
-            running = self.servers()
-            if not running:
-                self._sim.network.take_down(self.name)
-                self._fall_silent()
-                return
-            self._sim.network.bring_up(self.name)
-            if self.server is running[0]:
-                return
-            self.server = running[0]
-        for told in self.on_choice:
-            told(self.running())
-
-    def _fall_silent(self) -> None:
-        for told in self.on_silence:
-            told()
 
 
 class Component(Protocol):
@@ -569,5 +481,5 @@ class Component(Protocol):
     informers: Informers
 
     async def run(self) -> None:
-        """Works until cancelled."""
+        """Runs until it is cancelled."""
         ...

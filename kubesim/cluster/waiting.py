@@ -1,4 +1,4 @@
-"""Waiting in virtual time: until something holds, or until a cluster is quiet. Every wait has an end."""
+"""Waiter in virtual time: until something holds, or until a cluster is quiet. Every wait has an end."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class NotReachedError(Exception):
     """A condition did not come true in the virtual time that it was given."""
 
 
-class Waiting:
+class Waiter:
     """Waits for what an observer sees of a cluster."""
 
     def __init__(self, sim: Simulation, observer: Observer) -> None:

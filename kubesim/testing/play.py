@@ -20,7 +20,7 @@ from kubesim.api.wire import ClientCertificate
 from kubesim.client.client import Client
 from kubesim.client.informer import Informers
 from kubesim.cluster import ADMIN, NotReachedError, SimCluster
-from kubesim.cluster.looking import UnknownKindError
+from kubesim.cluster.reader import UnknownKindError
 from kubesim.kubectl import KubectlError
 from kubesim.sim import Chance, DeadlockError, LivelockError, Process, run
 from kubesim.sim.orders import DelayedOrder, PriorityOrder

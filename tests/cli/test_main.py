@@ -22,18 +22,26 @@ PROGRAM = [sys.executable, "-m", "kubesim.cli.main"]
 def test_an_unknown_command_suggests_the_nearest(call: Any) -> None:
     """Teaches: everybody mistypes."""
     done = call("rnu")
-    assert (done.code, done.err) == (2, 'Error: there is no command "rnu"; did you mean "run"?\n')
-    assert "`kubesim --help` lists what there is" in call("xyzzy").err
+    assert (done.code, done.err) == (2, 'Error: unknown command "rnu"; did you mean "run"?\n')
+    assert "`kubesim --help` lists the commands" in call("xyzzy").err
 
 
 def test_without_a_command_there_is_help(call: Any) -> None:
-    """Teaches: what there is, in the order in which a newcomer meets it."""
+    """Teaches: the commands for learning come first."""
     done = call()
     assert done.code == 2
-    commands = [line.split()[0] for line in done.err.partition("Commands:")[2].splitlines() if line.strip()]
+    commands = [line.split()[0] for line in done.err.partition("Learn:")[2].splitlines() if line.startswith(" ")]
     assert commands[:3] == ["course", "run", "scenarios"]
     assert commands == list(COMMANDS)
     assert call("--help").code == 0
+
+
+def test_the_help_is_grouped_and_hides_aliases(call: Any) -> None:
+    """Teaches: an alias works, but is not listed."""
+    out = call("--help").out
+    assert "\nControl time:\n  clock " in out
+    assert "unpause" not in out
+    assert "Usage: kubesim unpause" in call("unpause", "--help").out
 
 
 def test_the_list_of_commands_imports_no_simulator() -> None:

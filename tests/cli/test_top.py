@@ -256,7 +256,8 @@ def test_without_textual_or_a_terminal_one_sentence_says_what_to_do(call: Any, m
     done = call("top")
     assert (done.code, done.err) == (
         2,
-        "Error: `kubesim top` needs the package textual; `pip install '.[tui]'` in kubesim's checkout brings it\n",
+        "Error: `kubesim top` needs the `tui` extra; run `pip install 'textual>=8.2'` "
+        "(with pipx: `pipx inject kubesim 'textual>=8.2'`)\n",
     )
 
 

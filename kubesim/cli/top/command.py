@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from kubesim.cli.service_options import profile_options
+from kubesim.extras import install_advice
 
 
 @click.command(short_help="Show the cluster in the terminal.")
@@ -24,9 +25,7 @@ def top(profile_name: str, home: Path) -> None:
       kubesim top
     """
     if find_spec("textual") is None:
-        raise click.ClickException(
-            "`kubesim top` needs the package textual; `pip install '.[tui]'` in kubesim's checkout brings it"
-        )
+        raise click.ClickException(f"`kubesim top` needs {install_advice('tui')}")
     if not (sys.stdin.isatty() and sys.stdout.isatty()):
         raise click.ClickException("`kubesim top` needs a terminal; `kubesim watch` writes the story line by line")
 

@@ -15,6 +15,7 @@ from importlib.util import find_spec
 from typing import Any, Literal
 
 from kubesim.api.session import STDIN, Frame, session_pair
+from kubesim.extras import install_advice
 from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.profile import Profile
@@ -28,7 +29,7 @@ SECONDS_MAX = 600
 def need_mcp() -> None:
     """ServiceError unless the extra is installed."""
     if find_spec("mcp") is None:
-        raise ServiceError("this needs the extra `mcp`: pip install 'kubesim[mcp]'")
+        raise ServiceError(f"this command needs {install_advice('mcp')}")
 
 
 def chosen(names: str) -> list[str]:

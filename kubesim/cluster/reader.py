@@ -1,4 +1,4 @@
-"""Reading a cluster without a client and without waiting: what tests and expectations ask between two instants."""
+"""Synchronous reads of the current state of a cluster, for tests and expectations."""
 
 from __future__ import annotations
 
@@ -17,59 +17,74 @@ READY_CONDITIONS = ("Ready", "Available", "Complete")
 
 
 class UnknownKindError(LookupError):
-    """Objects of a kind were asked for that the cluster does not serve."""
+    """The cluster does not serve the requested kind."""
 
     def __init__(self, resource: Resource) -> None:
-        hint = "apply its CustomResourceDefinition, and let a second pass" if resource.custom else "it has no such kind"
+        hint = (
+            "apply its CustomResourceDefinition, then run the cluster for a second"
+            if resource.custom
+            else "unknown kind"
+        )
         super().__init__(f"this cluster serves no {resource.qualified}: {hint}")
 
 
-class Looking:
-    """The part of a `SimCluster` that only reads."""
+class ClusterReader:
+    """The read-only methods of `SimCluster`."""
 
     observer: Observer
     client: Client
 
     @property
     def apiserver(self) -> ApiServer | None:
-        """The apiserver that runs now, for what stands in front of it; None before the first start."""
+        """The API server that currently serves external clients, or None before the first start."""
         raise NotImplementedError
 
     def get(self, resource: Resource, key: str) -> Stored | None:
-        """The object as it was last seen; `key` is "namespace/name" or "name". None if there is none."""
+        """The latest version of an object, or None if it does not exist.
+
+        Args:
+            resource: The kind, such as `PODS` from `kubesim.api.resources`.
+            key: "namespace/name", or "name" for a cluster-scoped object.
+        """
         if self.observer.follows(resource):
             return self.observer.latest.get(kind_name(resource), {}).get(key)
         return next((stored for stored in self._served(resource) if stored.key == key), None)
 
     def all(self, resource: Resource) -> list[Stored]:
-        """All objects of a kind, sorted by key; UnknownKindError if the cluster does not serve it."""
+        """All objects of `resource`, sorted by key. Raises UnknownKindError if the cluster does not serve it."""
         if self.observer.follows(resource):
             return [stored for _, stored in sorted(self.observer.latest.get(kind_name(resource), {}).items())]
         return sorted(self._served(resource), key=lambda stored: stored.key)
 
     def count(self, resource: Resource, **status: Any) -> int:
-        """How many objects of a kind there are whose status says this: `count(PODS, phase="Running")`."""
+        """Counts the objects of `resource` with the given `status` fields: `count(PODS, phase="Running")`."""
         return sum(
             all((stored.object.get("status") or {}).get(name) == value for name, value in status.items())
             for stored in self.all(resource)
         )
 
     def pods(self, owner: str = "") -> list[Stored]:
-        """All Pods that are not being deleted; with `owner`, those that belong to an object of that name."""
+        """All Pods that are not terminating. With `owner`, only those with a direct or indirect owner of that name."""
         living = [pod for pod in self.all(PODS) if "deletionTimestamp" not in pod.object["metadata"]]
         return [pod for pod in living if not owner or self._belongs_to(pod.object, owner)]
 
     def all_ready(self, resource: Resource) -> bool:
-        """Whether there are objects of a kind, and each is as its spec wants it.
+        """Whether `resource` has at least one object, and all of them are ready.
 
-        That is: a condition Ready, Available or Complete is True; without one, `status.readyReplicas` is
-        `spec.replicas`. Where the status has an `observedGeneration`, it is the latest.
+        An object is ready if its Ready, Available or Complete condition is True. Without such a condition,
+        `status.readyReplicas` must equal `spec.replicas`. `status.observedGeneration`, if set, must be current.
         """
         found = self.all(resource)
         return bool(found) and all(is_ready(stored.object) for stored in found)
 
     async def at(self, revision: int, resource: Resource, namespace: str = "") -> ListResult:
-        """All objects of a kind as they were at a past revision."""
+        """Lists objects as they were at an earlier etcd revision.
+
+        Args:
+            revision: The revision (a resourceVersion).
+            resource: The kind.
+            namespace: The namespace to list. The default is all namespaces.
+        """
         options = Options(resource_version=str(revision), resource_version_match="Exact")
         return await self.client.list(resource, namespace, options)
 
@@ -85,7 +100,7 @@ class Looking:
         return False
 
     def _served(self, resource: Resource) -> Collection[Stored]:
-        """What the apiserver has of a kind that the observer does not watch."""
+        """Reads a kind that the observer does not watch from the API server's cache."""
         server = self.apiserver
         if server is None or (resource.group, resource.plural) not in server.registries:
             raise UnknownKindError(resource)
@@ -93,12 +108,12 @@ class Looking:
 
 
 def is_ready(obj: Object) -> bool:
-    """Whether an object says that it is as its spec wants it; see `Looking.all_ready`."""
+    """Whether an object's status reports it as ready; see `ClusterReader.all_ready`."""
     status = obj.get("status") or {}
     generation = obj["metadata"].get("generation")
     if status.get("observedGeneration", generation) != generation:
         return False
-    said = [found for kind in READY_CONDITIONS if (found := condition(obj, kind).get("status"))]
-    if said:
-        return "True" in said
+    statuses = [found for kind in READY_CONDITIONS if (found := condition(obj, kind).get("status"))]
+    if statuses:
+        return "True" in statuses
     return bool(status.get("readyReplicas", 0) == (obj.get("spec") or {}).get("replicas", 0))

@@ -1,0 +1,156 @@
+"""The API servers of a cluster, and how the clients in this process reach them.
+
+A single API server is the process `apiserver` on the control plane host. With several, each has a separate host
+(`apiserver-0` and so on) with the process `apiserver/NAME`, and the endpoint `apiserver` is a load balancer in front of
+them. A component connects to one and fails over to another when that one stops. Clients outside the simulation
+(kubectl, the observer) use any running server, and so do the kube-proxies, which share their watches.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from functools import partial
+from typing import Any
+
+from kubesim.api.errors import TransportError
+from kubesim.api.front import Front, Login
+from kubesim.api.session import Session
+from kubesim.api.wire import ClientCertificate, Request, Response, Transport, WatchStream
+from kubesim.apiserver import ApiServer
+from kubesim.client.balanced import BalancedTransport
+from kubesim.client.gate import Gate
+from kubesim.client.in_process import InProcessTransport
+from kubesim.client.loop_detector import LoopDetector
+from kubesim.client.throttle import RateLimit, ThrottledTransport
+from kubesim.etcd.balancer import Balancer, Etcd
+from kubesim.sim import Host, Process, Simulation
+
+APISERVER = "apiserver"
+LOAD_BALANCER = "load-balancer"
+FIRST_ADDRESS = 220  # 192.168.49.220: above the addresses of nodes and etcd members.
+ANY_THAT_RUNS = ("kubectl", "observer", "kube-proxy", "network-policy")
+
+MakeServer = Callable[[Simulation, Etcd, str], ApiServer]  # Takes a host, an etcd client and a name.
+
+
+class ApiServerEndpoint:
+    """The address of one API server. It forwards to the instance that is currently running."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.server: ApiServer | None = None
+
+    def running(self) -> ApiServer:
+        """The running server. Raises TransportError until it has connected to etcd."""
+        if self.server is None:
+            raise TransportError(f"dial {self.name}: connect: connection refused", definite=True)
+        return self.server
+
+    def handle(self, request: Request) -> Coroutine[Any, Any, Response]:
+        """Forwards a request."""
+        return self.running().handle(request)
+
+    def watch(self, request: Request) -> Coroutine[Any, Any, WatchStream]:
+        """Forwards a watch."""
+        return self.running().watch(request)
+
+    def connect(self, request: Request) -> Coroutine[Any, Any, Session]:
+        """Forwards a streaming connection."""
+        return self.running().connect(request)
+
+
+class ApiServers(ApiServerEndpoint):
+    """All API servers of a cluster. As an endpoint, it forwards to one that is running."""
+
+    def __init__(self, sim: Simulation, count: int, gate: Gate) -> None:
+        super().__init__(APISERVER)
+        self._sim = sim
+        self._gate = gate
+        self._loop_detector = LoopDetector(sim.clock)
+        self._endpoints = (
+            [ApiServerEndpoint(f"{APISERVER}/{APISERVER}-{number}") for number in range(count)] if count > 1 else []
+        )
+        self._balanced: dict[str, BalancedTransport] = {}  # By process: all its clients share a connection.
+        self.processes: list[Process] = []
+        self.on_selected: list[Callable[[ApiServer], None]] = []  # Called when `server` changes.
+        self.on_none_running: list[Callable[[], None]] = []  # Called when the last server stops.
+        self.between: dict[str, Callable[[Transport], Transport]] = {}  # By source: a transport wrapper.
+
+    def servers(self) -> list[ApiServer]:
+        """The running servers."""
+        return [each.server for each in self._endpoints or [self] if each.server is not None]
+
+    def transport(self, source: str, limit: RateLimit | None = None) -> Transport:
+        """The transport for one client at the endpoint `source`."""
+        is_operator = source in self.between  # Only kubesim.testing intercepts requests.
+        transport = ThrottledTransport(
+            self._sim, self._connect_from(source), self._loop_detector, limit, is_operator=is_operator
+        )
+        return self.between[source](transport) if is_operator else transport
+
+    def front(self, transport: Transport, credential: ClientCertificate, login: Login) -> Front:
+        """The HTTP-level interface that kubectl uses."""
+        from kubesim.apiserver.http.local import LocalFront  # A plain run needs none.
+
+        return LocalFront(self._sim, self.running, transport, credential, login)
+
+    def _connect_from(self, source: str) -> Transport:
+        sim = self._sim
+        gate = self._gate
+        if not self._endpoints or source in ANY_THAT_RUNS:
+            return InProcessTransport(sim, self, source=source, gate=gate)
+        if source not in self._balanced:
+            transports = {
+                each.name: InProcessTransport(sim, each, source=source, target=each.name) for each in self._endpoints
+            }
+            self._balanced[source] = BalancedTransport(sim, source, transports, gate)
+        return self._balanced[source]
+
+    def install(self, control_plane: Host, etcd: Etcd, make: MakeServer) -> None:
+        """Installs the server processes on their hosts."""
+        if not self._endpoints:
+            main = partial(self._run, self, partial(make, self._sim.on(control_plane), etcd))
+            self.processes.append(control_plane.add(self.name, main))
+            return
+        self._sim.network.attach(self.name, LOAD_BALANCER)
+        for number, endpoint in enumerate(self._endpoints):
+            host = self._sim.add_host(f"{APISERVER}-{number}", f"192.168.49.{FIRST_ADDRESS + number}")
+            own = Balancer(self._sim, etcd.cluster, source=endpoint.name) if isinstance(etcd, Balancer) else etcd
+            main = partial(self._run, endpoint, partial(make, self._sim.on(host), own))
+            self.processes.append(host.add(endpoint.name, main))
+
+    async def _run(self, endpoint: ApiServerEndpoint, make: Callable[[str], ApiServer]) -> None:
+        """One run of one server's process."""
+        server = make(endpoint.name)
+        await server.start()
+        endpoint.server = server
+        self._select_server()
+        try:
+            await asyncio.get_running_loop().create_future()
+        finally:
+            if endpoint is not self:
+                endpoint.server = None
+                self._select_server()
+            else:
+                self._notify_none_running()
+            await server.stop()
+
+    def _select_server(self) -> None:
+        """Selects the server for the clients that are not connected to a particular one."""
+        if self._endpoints:
+            running = self.servers()
+            if not running:
+                self._sim.network.take_down(self.name)
+                self._notify_none_running()
+                return
+            self._sim.network.bring_up(self.name)
+            if self.server is running[0]:
+                return
+            self.server = running[0]
+        for callback in self.on_selected:
+            callback(self.running())
+
+    def _notify_none_running(self) -> None:
+        for callback in self.on_none_running:
+            callback()
