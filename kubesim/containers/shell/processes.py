@@ -36,6 +36,7 @@ from kubesim.containers.program import (
 )
 from kubesim.containers.shell.errors import ScriptError
 from kubesim.containers.shell.files import Files
+from kubesim.containers.shell.leak import LeakDetector
 from kubesim.containers.shell.patterns import Patterns
 from kubesim.containers.shell.work import BYTES_PER_STEP, MEMORY_BYTES_MAX, OutOfMemoryError, Work, Working
 from kubesim.sim import NANOSECONDS_PER_SECOND
@@ -43,6 +44,7 @@ from kubesim.sim import NANOSECONDS_PER_SECOND
 PIPE_BYTES = 1 << 16  # A writer waits once so much is in a pipe.
 FIRST_PID = 7
 FORESEEN_ROUNDS = 30  # Of a busy loop: enough to see that it doubles a text each time.
+FORESEEN_GROWTH_BYTES = 20  # More than the digits that counters gain in those rounds.
 FREE_ROUNDS = 1000
 ROUND_SECONDS = 0.1
 REQUEST_SECONDS = 0.01
@@ -239,6 +241,8 @@ class Processes:
         self.running: list[Process] = []
         self.work = Work(unix_ns, has_oom_killer=has_oom_killer)
         self.patterns = Patterns(self.work)
+        self._leak = LeakDetector(unix_ns, self.work.held_bytes)
+        self._first_round_bytes = 0  # The memory after the first iteration of an infinite loop.
         self._files = files
         self._busy_until = 0.0  # Processes that compute share one core.
         self._pauses = self._requests = self._reads = 0  # How often one has waited, asked the network, read a pipe.
@@ -276,6 +280,8 @@ class Processes:
         """
         paused, asked, read = (now > then for now, then in zip(self.waited(), before, strict=True))
         keeps_forking = len(self.running) > FORESEEN_ROUNDS  # It ends at the limit of processes.
+        if foresees and is_eternal and not paused and self._loop_leaks(rounds):
+            yield Use(0.0)  # Its exit cannot be predicted, so the program has to run live.
         if foresees and is_eternal and (paused or (rounds > FORESEEN_ROUNDS and not keeps_forking)):
             yield from () if paused else (FOR_EVER,)
             yield Sleep(None)
@@ -284,11 +290,20 @@ class Processes:
         elif not paused and (is_eternal or not read) and rounds > FREE_ROUNDS:
             yield Use(ROUND_SECONDS)
             yield Sleep(ROUND_SECONDS)
+            if is_eternal and self._leak.observe(ROUND_SECONDS):
+                yield from self.work.run_out_of_memory()
+
+    def _loop_leaks(self, rounds: int) -> bool:
+        """Whether the memory has grown during the iterations that are run to predict an infinite loop."""
+        if rounds == 1:
+            self._first_round_bytes = self.work.held_bytes()
+        return rounds > FORESEEN_ROUNDS and self.work.held_bytes() > self._first_round_bytes + FORESEEN_GROWTH_BYTES
 
     def run(self, program: Program, streams: Streams) -> Program:
         """Runs a program and all that it starts, until it ends itself; the others are ended then."""
         main = Process(1, program, streams, "", self._files)
         self.work.reset()
+        self._leak.reset()
         self.running.append(main)
         try:
             while main.code is None:
@@ -327,6 +342,8 @@ class Processes:
                 process.wish = Sleep(seconds)
                 process.due = self._busy_until
             yield Use(seconds)
+            if self._leak.observe(seconds):
+                yield from self._run_out_of_memory()
         yield PREEMPT
 
     def _run_out_of_memory(self) -> Working[None]:
