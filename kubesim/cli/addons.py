@@ -1,4 +1,4 @@
-"""`kubesim addons`: what a cluster can have besides Kubernetes itself."""
+"""`kubesim addons`: list, enable and disable the optional components of a cluster."""
 
 from __future__ import annotations
 
@@ -14,7 +14,9 @@ from kubesim.serve.service.profile import existing
 
 @click.group(short_help="List, enable and disable addons.", context_settings={"help_option_names": ["-h", "--help"]})
 def addons() -> None:
-    """What a cluster can have besides Kubernetes itself. A new cluster has a StorageClass and what serves it.
+    """Manage addons: optional components that are not part of Kubernetes itself.
+
+    A new cluster has a default StorageClass and its provisioner.
 
     \b
     Example:
@@ -47,7 +49,7 @@ def list_(profile_name: str, home: Path, output: str) -> None:
 @click.argument("name", shell_complete=names_in("addons"))
 @profile_options
 def enable(name: str, profile_name: str, home: Path) -> None:
-    """Enable an addon: its objects are created, and it begins to work.
+    """Enable an addon: create its objects and start it.
 
     \b
     Example:
@@ -61,7 +63,7 @@ def enable(name: str, profile_name: str, home: Path) -> None:
 @click.argument("name", shell_complete=names_in("addons"))
 @profile_options
 def disable(name: str, profile_name: str, home: Path) -> None:
-    """Disable an addon: its objects are deleted.
+    """Disable an addon and delete its objects.
 
     \b
     Example:

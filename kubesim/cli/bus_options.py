@@ -1,4 +1,4 @@
-"""What the commands that use the bus share: the broker's URL, checked before anything else happens."""
+"""Validates the broker URL for the commands that use MQTT or a classroom."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ def joined(url: str | None, student: str | None) -> dict[str, str]:
     """The settings with which a student joins a classroom, or with "" leaves it. Warns if no teacher is there."""
     if url is None:
         if student:
-            raise click.UsageError("--student is a name in a classroom; add --classroom URL")
+            raise click.UsageError("--student needs a classroom; add --classroom URL")
         return {}
     if url and (address := broker(url)).is_teacher:
         from kubesim.serve.bridge.posting import refusal
 
         if why := refusal(address):
-            click.echo(visible(f"Warning: the classroom {address} is not reached ({why}); trying on."), err=True)
+            click.echo(visible(f"Warning: cannot reach the classroom {address} ({why}); retrying."), err=True)
     return {"mqtt": url, "student": student or f"{getpass.getuser()}@{platform.node().partition('.')[0]}"}

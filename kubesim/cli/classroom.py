@@ -1,4 +1,4 @@
-"""`kubesim classroom`: a teacher's screen, all students' clusters at a glance."""
+"""`kubesim classroom`: shows a teacher the state of all students' clusters."""
 
 from __future__ import annotations
 
@@ -26,19 +26,25 @@ HEADS = ("CLUSTER", "BUS", "NODES", "PODS", "DATE", "SPEED", "GOALS", "HINTS", "
 
 @click.command(short_help="Monitor the students' clusters.")
 @click.argument("url", metavar="URL")
-@click.option("--once", is_flag=True, help="Print the table once and end; so it is where there is no terminal.")
-@click.option("--page", is_flag=True, help="Serve a page for a projector instead, at http://127.0.0.1:PORT.")
-@click.option("--port", type=click.IntRange(0, 65535), default=8088, show_default=True, help="For --page; 0: any.")
-@click.option("--remove-gone", is_flag=True, help="First remove the clusters that are off from the broker.")
+@click.option("--once", is_flag=True, help="Print the table once and exit (the default without a terminal).")
+@click.option("--page", is_flag=True, help="Serve a web page for a projector at http://127.0.0.1:PORT instead.")
+@click.option(
+    "--port",
+    type=click.IntRange(0, 65535),
+    default=8088,
+    show_default=True,
+    help="The port to serve on; 0 picks a free port.",
+)
+@click.option("--remove-gone", is_flag=True, help="First remove offline clusters from the broker.")
 @output_option
 def classroom(url: str, once: bool, page: bool, port: int, remove_gone: bool, output: str) -> None:
-    """Watch all clusters that were started with --classroom (or --mqtt) at the same URL.
+    """Monitor all clusters that were started with the same --classroom (or --mqtt) URL.
 
-    The URL is that of an MQTT broker. Without a broker it is http:// with an address of this machine that the students
-    can reach, and a word of your choice: their clusters post to it.
+    URL is the address of an MQTT broker. Without a broker, use http://HOST:PORT/ROOM, where HOST is an address of this
+    machine that the students can reach and ROOM is any name. Their clusters then post directly to this command.
 
-    A row has the goals reached, the hints taken, how long nothing was done, and what is wrong. Who needs help stands
-    first. `--output json` prints the rows once, by name.
+    Each row shows the goals reached, the hints used, the idle time and the current problems. Students who need help are
+    listed first. `--output json` prints the rows once, sorted by name.
 
     \b
     Example:
@@ -71,7 +77,7 @@ def check_own(address: BrokerAddress) -> None:
         family = socket.AF_INET6 if ":" in address.host else socket.AF_INET
         socket.create_server((address.host, address.port), family=family).close()
     except (OSError, TypeError) as error:
-        advice = "name an address of this machine, and a free port"
+        advice = "use an address of this machine and a free port"
         raise click.UsageError(f"cannot listen at {address} ({error}); {advice}") from None
 
 
@@ -95,7 +101,7 @@ async def gather(address: BrokerAddress, roster: Roster) -> None:
     listening.cancel()
     await asyncio.gather(listening, return_exceptions=True)
     if failures[-1]:
-        raise click.UsageError(f"the broker {address} is not reached: {failures[-1]}")
+        raise click.UsageError(f"cannot reach the broker {address}: {failures[-1]}")
 
 
 async def show_table(address: BrokerAddress, roster: Roster) -> None:

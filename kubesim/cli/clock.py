@@ -15,10 +15,10 @@ from kubesim.serve.service.profile import STEP_SECONDS_MAX, existing
 @click.command(short_help="Pause a cluster's clock.")
 @profile_options
 def pause(profile_name: str, home: Path) -> None:
-    """Let time stand still. kubectl still reads and writes; controllers, scheduler and kubelets wait.
+    """Pause the clock. kubectl can still read and write, but the controllers, the scheduler and the kubelets wait.
 
-    `kubesim step` lets them go on for a moment, `kubesim resume` for good. A command that waits for one of them, such
-    as `kubectl delete namespace`, waits as long.
+    `kubesim step` advances them by one step, and `kubesim resume` restarts the clock. A command that depends on a
+    controller, such as `kubectl delete namespace`, blocks while the cluster is paused.
 
     \b
     Example:
@@ -32,7 +32,7 @@ def pause(profile_name: str, home: Path) -> None:
 @click.command(short_help="Resume a paused cluster.")
 @profile_options
 def resume(profile_name: str, home: Path) -> None:
-    """Let time go on, at the speed that it had.
+    """Resume a paused cluster at its previous speed.
 
     \b
     Example:
@@ -43,12 +43,12 @@ def resume(profile_name: str, home: Path) -> None:
 
 @click.command(short_help="Advance a paused cluster by one step.")
 @click.argument("seconds", metavar="[N]", type=Number(0, STEP_SECONDS_MAX, min_open=True), required=False)
-@click.option("--event", is_flag=True, help="Go on until one component has changed one object, and say what.")
+@click.option("--event", is_flag=True, help="Run until one component has changed one object, and print the change.")
 @profile_options
 def step(seconds: float | None, profile_name: str, home: Path, *, event: bool) -> None:
-    """Let N virtual seconds (default 1) pass in a paused cluster, as fast as they go.
+    """Advance a paused cluster by N virtual seconds (default 1), as fast as possible.
 
-    With --event a class walks from a Deployment to its ReplicaSet, its Pods and their nodes, one write at a time.
+    With --event, you can follow a Deployment to its ReplicaSet, its Pods and their nodes, one write at a time.
     Heartbeats and Events are not counted.
 
     \b
@@ -57,7 +57,7 @@ def step(seconds: float | None, profile_name: str, home: Path, *, event: bool) -
       kubesim step --event
     """
     if event and seconds is not None:
-        raise click.UsageError("say either N or --event")
+        raise click.UsageError("specify either N or --event")
     body: dict[str, object] = {"event": True} if event else {"seconds": seconds or 1.0}
     now = ask(existing(home, profile_name), "POST", "step", body, patient=True)
     if event:
@@ -70,11 +70,11 @@ def step(seconds: float | None, profile_name: str, home: Path, *, event: bool) -
 @click.argument("speed", metavar="N", type=SPEED)
 @profile_options
 def speed(speed: float, profile_name: str, home: Path) -> None:
-    """Let N virtual seconds pass per second, from 0.001 to 100000. `kubesim pause` lets time stand still.
+    """Run the clock at N virtual seconds per real second, from 0.001 to 100000. Use `kubesim pause` to stop it.
 
-    The cluster's dates run ahead of yours, and so do the ages in programs that use their own clock (k9s, dashboards).
-    kubectl prints the right ones. Before version 1.36 it may wait for ever, at 10 and above, for a deleted Pod whose
-    successor has the same name: use `kubectl delete --wait=false`.
+    The cluster's timestamps run ahead of your clock, so programs that use the local clock (k9s, dashboards) show wrong
+    ages. kubectl prints the correct ones. At speed 10 and above, kubectl before 1.36 may wait forever for a deleted Pod
+    whose replacement has the same name; use `kubectl delete --wait=false`.
 
     \b
     Example:
@@ -87,7 +87,7 @@ def speed(speed: float, profile_name: str, home: Path) -> None:
 @profile_options
 @output_option
 def clock(profile_name: str, home: Path, output: str) -> None:
-    """Show a cluster's date, whether its time goes on, and how fast.
+    """Show a cluster's date and time, whether it is paused, and its speed.
 
     \b
     Example:

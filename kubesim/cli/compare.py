@@ -69,14 +69,15 @@ def recording_options(command: Command) -> Command:
     for decorate in reversed(
         (
             click.option("--scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names,
-                         help="Make the runs: A on a real cluster, B simulated."),
+                         help="Run this scenario first: A on a real cluster, B simulated."),
             click.option("--selftest", is_flag=True, help="Compare three lessons, and write the results to one file."),
-            click.option("--context", metavar="NAME", default="", help="With --scenario: where [default: current]."),
-            click.option("--kubeconfig", metavar="FILE", type=click.Path(path_type=Path), help="With --scenario."),
+            click.option("--context", metavar="NAME", default="", help="With --scenario: the context."),
+            click.option("--kubeconfig", metavar="FILE", type=click.Path(path_type=Path),
+                         help="With --scenario: the kubeconfig file."),
             click.option("--runs", type=click.IntRange(1, RUNS_MAX), default=1, show_default=True,
-                         help="With --scenario: how many runs on each side."),
+                         help="With --scenario: the number of runs on each side."),
             click.option("--keep", metavar="FOLDER", type=click.Path(file_okay=False, path_type=Path),
-                         help="With --scenario: keep the recordings here."),
+                         help="With --scenario: save the recordings in this directory."),
             click.option("--driver", default="auto", metavar="NAME", help="As for `kubesim replay`."),
             click.option("--allow-context", "allowed", multiple=True, metavar="NAME", help="As for `kubesim replay`."),
             click.option("--allow-disruption", is_flag=True, help="As for `kubesim replay`."),
@@ -93,23 +94,25 @@ def recording_options(command: Command) -> Command:
 @click.command(short_help="Compare two recordings.")
 @click.argument("a", metavar="A", required=False)
 @click.argument("b", metavar="B", required=False)
-@click.option("-a", "--more-a", "more_a", metavar="A", multiple=True, help="More runs of A: files, folders, patterns.")
+@click.option(
+    "-a", "--more-a", "more_a", metavar="A", multiple=True, help="More runs of A: files, directories or glob patterns."
+)
 @click.option("-b", "--more-b", "more_b", metavar="B", multiple=True, help="More runs of B.")
 @click.option(
     "--tolerance",
     type=ToleranceType(),
     default="2s",
     show_default=True,
-    help="How far times may be apart, from their cause: seconds, a share, or both.",
+    help="The allowed timing difference, measured from the cause: seconds, a percentage, or both.",
 )
-@click.option("--strict", is_flag=True, help="Count also differences that occur between runs of one real cluster.")
+@click.option("--strict", is_flag=True, help="Also count differences that occur between runs on the same real cluster.")
 @click.option("--exact-nodes", is_flag=True, help="Compare placements by node name, even among equal nodes.")
-@click.option("--all", "everything", is_flag=True, help="Show also what is the same.")
+@click.option("--all", "everything", is_flag=True, help="Also show what is identical.")
 @click.option(
     "--report",
     metavar="FILE",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Write a page with both runs side by side.",
+    help="Write an HTML page with both runs side by side.",
 )
 @output_option
 @recording_options
@@ -127,11 +130,11 @@ def compare(
     report: Path | None,
     output: str,
 ) -> int:
-    """Compare two recordings of one scenario: what happened to which object, in which words and order, and when.
+    """Compare two recordings of one scenario: the changes to each object, their messages, their order and their timing.
 
-    Clocks and names that chance made are left out: objects are known by owner, template and role. A and B are files
-    (*.jsonl, *.jsonl.gz), folders or patterns; of several runs a difference counts that every pair of them shows. Exit
-    code 0 if nothing differs, 1 if something does, 2 if a file is no recording.
+    Absolute times and random names are ignored; objects are matched by owner, template and role. A and B are files
+    (*.jsonl, *.jsonl.gz), directories or glob patterns. With several runs, a difference counts only if every pair of
+    runs shows it. The exit code is 0 if nothing differs, 1 if something does, and 2 if a file is not a recording.
 
     \b
     Example:

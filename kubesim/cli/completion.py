@@ -1,4 +1,4 @@
-"""`kubesim completion`: the script that teaches a shell our commands."""
+"""`kubesim completion`: prints the shell completion script."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a shell completes after our options: names of scenarios, clusters, and what a running cluster has.
+"""Shell completion for option values: names of scenarios, profiles, and objects in a running cluster.
 
 click calls these only when Tab is pressed. They return nothing if the cluster does not answer.
 """

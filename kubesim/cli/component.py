@@ -1,4 +1,4 @@
-"""`kubesim component`: one of our components on any apiserver, and the components of a cluster one by one."""
+"""`kubesim component`: runs a kubesim component against any API server, or stops and starts one in a cluster."""
 
 from __future__ import annotations
 
@@ -35,10 +35,10 @@ Command = Callable[..., Any]
 
 @click.group(short_help="Stop or start a component, or run one standalone.", context_settings=HELP)
 def component() -> None:
-    """Stop and start the parts of a cluster one by one, or run one of them on any apiserver, a real one included.
+    """Stop and start the components of a cluster, or run one against any API server, including a real one.
 
-    One that runs on an apiserver logs what it does to standard error, asks again when the apiserver goes away, and ends
-    with Ctrl-C. Where a component of the same name leads already, it waits for its turn.
+    A standalone component logs to standard error, reconnects if the API server goes down, and exits on Ctrl-C. If
+    another instance is the leader, it waits to acquire the Lease.
 
     \b
     Example:
@@ -54,14 +54,17 @@ component.add_command(start)
 
 def process_options(command: Command) -> Command:
     """Adds the options that every component has."""
-    version = click.option("--any-version", is_flag=True, help="Work with an apiserver of any version.")
+    version = click.option("--any-version", is_flag=True, help="Accept any Kubernetes version.")
     return kubeconfig_options(version(command))
 
 
 def elected_options(command: Command) -> Command:
     """Adds the options for leader election."""
     elect = click.option(
-        "--leader-elect/--no-leader-elect", default=True, show_default=True, help="Compete for the Lease first."
+        "--leader-elect/--no-leader-elect",
+        default=True,
+        show_default=True,
+        help="Use leader election: acquire the Lease before starting.",
     )
     return process_options(elect(command))
 
@@ -70,7 +73,7 @@ def elected_options(command: Command) -> Command:
 @elected_options
 @click.option("--config", metavar="FILE", type=click.Path(path_type=Path), help="A KubeSchedulerConfiguration.")
 def scheduler(access: Access, any_version: bool, leader_elect: bool, config: Path | None) -> int:
-    """Gives every Pod without a node one, as kube-scheduler.
+    """Run the scheduler, which assigns Pods to nodes like kube-scheduler.
 
     \b
     Example:
@@ -90,22 +93,26 @@ def scheduler(access: Access, any_version: bool, leader_elect: bool, config: Pat
 @component.command("controller-manager")
 @elected_options
 @click.option(
-    "--controllers", default="*", show_default=True, metavar="LIST", help="`*` all, `foo` one, `-foo` not it."
+    "--controllers",
+    default="*",
+    show_default=True,
+    metavar="LIST",
+    help="The controllers to run: `*` for all, `foo` to enable one, `-foo` to disable one.",
 )
-@click.option("--allocate-node-cidrs", "allocates", is_flag=True, help="Give every node a Pod network.")
+@click.option("--allocate-node-cidrs", "allocates", is_flag=True, help="Allocate a Pod CIDR to every node.")
 @click.option(
     "--service-account-private-key-file", "key_file", metavar="FILE", type=click.Path(path_type=Path),
-    help="Signs the tokens in Secrets; without it no tokens are made.",
+    help="The key that signs ServiceAccount tokens in Secrets; without it, none are created.",
 )  # fmt: skip
 @click.option(
     "--root-ca-file", "authority_file", metavar="FILE", type=click.Path(path_type=Path),
-    help="The authority that Pods trust [default: the kubeconfig's].",
+    help="The root CA that Pods trust [default: the kubeconfig's].",
 )  # fmt: skip
 def controller_manager(
     access: Access, any_version: bool, leader_elect: bool, controllers: str, allocates: bool, key_file: Path | None,
     authority_file: Path | None,
 ) -> int:  # fmt: skip
-    """Runs the controllers, as kube-controller-manager. Certificates are signed only by one that has the keys: none.
+    """Run the controllers, like kube-controller-manager. It has no CA key, so it does not sign certificates.
 
     \b
     Example:
@@ -135,15 +142,15 @@ def controller_manager(
     "names",
     multiple=True,
     metavar="NAME",
-    help="The node [default: this machine's name]; may be repeated.",
+    help="The node name [default: the hostname]; may be repeated.",
 )
 @click.option("--node-ip", default="", metavar="ADDRESS", help="The node's address [default: 192.168.49.N].")
-@click.option("--pod-cidr", default="", metavar="CIDR", help="The network of its Pods [default: 10.244.N.0/24].")
+@click.option("--pod-cidr", default="", metavar="CIDR", help="The node's Pod CIDR [default: 10.244.N.0/24].")
 @click.option("--node-labels", default="", metavar="KEY=VALUE,…", help="Labels of the node.")
 @click.option(
     "--register-with-taints", "taints", default="", metavar="KEY=VALUE:EFFECT,…", help="Taints of a new node."
 )
-@click.option("--capacity", default="", metavar="NAME=AMOUNT,…", help="What the machine has, say cpu=4,memory=8Gi.")
+@click.option("--capacity", default="", metavar="NAME=AMOUNT,…", help="The node's capacity, such as cpu=4,memory=8Gi.")
 @click.option(
     "--behavior",
     type=click.Choice(["plausible", "hollow"]),
@@ -152,9 +159,10 @@ def controller_manager(
     help="How containers behave.",
 )
 def kubelet(access: Access, any_version: bool, names: tuple[str, ...], behavior: str, **node: str) -> int:
-    """Makes Pods run on a simulated machine, as kubelet: its containers are simulated too.
+    """Run a kubelet for a simulated node. Its containers are simulated too.
 
-    On a real cluster, taint the node: what is placed there does nothing. Logs and exec are not served.
+    On a real cluster, taint the node, because Pods that are scheduled there do not really run. Logs and exec are not
+    supported.
 
     \b
     Example:
@@ -178,16 +186,22 @@ def kubelet(access: Access, any_version: bool, names: tuple[str, ...], behavior:
 
 @component.command("proxy")
 @process_options
-@click.option("--node-name", "name", default="", metavar="NAME", help="The node [default: this machine's name].")
+@click.option("--node-name", "name", default="", metavar="NAME", help="The node name [default: the hostname].")
 @click.option("--node-ip", default="", metavar="ADDRESS", help="The node's address [default: 192.168.49.N].")
 @click.option("--proxy-mode", "mode", type=click.Choice(["iptables", "ipvs", "nftables"]), default="iptables",
               show_default=True, help="The proxy mode; Kubernetes 1.35 deprecated ipvs, use nftables.")  # fmt: skip
-@click.option("--cluster-cidr", default="10.244.0.0/16", show_default=True, metavar="CIDR", help="Where Pods are.")
+@click.option(
+    "--cluster-cidr",
+    default="10.244.0.0/16",
+    show_default=True,
+    metavar="CIDR",
+    help="The CIDR range of the cluster's Pods.",
+)
 @click.option("--rules", "file", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path),
-              help="Write the rules here whenever they change, as the node's own tools print them.")  # fmt: skip
+              help="Write the rules to this file on every change, in the format of the node's tools.")  # fmt: skip
 def proxy(access: Access, any_version: bool, name: str, node_ip: str, mode: str, cluster_cidr: str,
           file: Path | None) -> int:  # fmt: skip
-    """Makes rules of Services on a simulated machine, as kube-proxy: no packet of this machine meets them.
+    """Run kube-proxy for a simulated node. Its Service rules do not affect the traffic of this machine.
 
     \b
     Example:

@@ -1,4 +1,4 @@
-"""`kubesim component stop` and `start`: what still works without the scheduler, and what without the apiserver?"""
+"""`kubesim component stop` and `start`: shows what still works without the scheduler or the API server."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from kubesim.serve.service.profile import Profile, existing
 NAMES = ("scheduler", "controller-manager", "apiserver", "etcd", "kubelet", "kube-proxy", "container-runtime")
 WITHOUT = {
     "scheduler": "New Pods stay Pending.",
-    "controller-manager": "No Pod is replaced, no Deployment is rolled out.",
-    "apiserver": "kubectl's connections are refused. Containers go on.",
-    "etcd": "Requests end after 30 seconds. Containers go on.",
-    "kubelet": "Its containers go on. In 50 seconds the node counts as lost.",
-    "kube-proxy": "The rules on the node stay as they are.",
-    "container-runtime": "No container can be started there.",
+    "controller-manager": "Pods are not replaced and Deployments are not rolled out.",
+    "apiserver": "kubectl's connections are refused. Containers keep running.",
+    "etcd": "Requests time out after 30 seconds. Containers keep running.",
+    "kubelet": "Its containers keep running. In 50 seconds the node is marked Ready=Unknown.",
+    "kube-proxy": "The Service rules on the node are no longer updated.",
+    "container-runtime": "No container can be started on the node.",
 }
 PORT_SECONDS_MAX, POLL_SECONDS = 5.0, 0.02
 Command = Callable[..., Any]
@@ -36,9 +36,9 @@ def component_arguments(command: Command) -> Command:
 @click.command()
 @component_arguments
 def stop(name: str, node: str, profile_name: str, home: Path) -> None:
-    """Stop one part of a cluster, until `start`.
+    """Stop a component until you run `kubesim component start`.
 
-    A kubelet, a kube-proxy and a container runtime are those of one node.
+    For a kubelet, a kube-proxy or a container runtime, also name the node.
 
     \b
     Example:
@@ -55,7 +55,7 @@ def stop(name: str, node: str, profile_name: str, home: Path) -> None:
 @click.command()
 @component_arguments
 def start(name: str, node: str, profile_name: str, home: Path) -> None:
-    """Start a part of a cluster again.
+    """Start a stopped component.
 
     \b
     Example:
@@ -65,9 +65,9 @@ def start(name: str, node: str, profile_name: str, home: Path) -> None:
     ask(profile, "POST", f"components/{name}/start", {"node": node})
     if name == "apiserver":
         wait_for_port(profile, is_open=True)
-    click.echo(f"{' of '.join(filter(None, (name, node)))} runs again")
+    click.echo(f"{' of '.join(filter(None, (name, node)))} is running again")
     if name in ("scheduler", "controller-manager"):
-        click.echo("It waits up to 15 seconds for the Lease of its predecessor to run out before it does anything.")
+        click.echo("It waits up to 15 seconds for the previous leader's Lease to expire before it starts working.")
 
 
 def wait_for_port(profile: Profile, *, is_open: bool) -> None:

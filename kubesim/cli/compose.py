@@ -1,4 +1,4 @@
-"""`kubesim compose`: a Compose file as Kubernetes objects, printed or run."""
+"""`kubesim compose`: converts a Compose file to Kubernetes objects, and prints or applies them."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ Command = Callable[..., Any]
 
 @click.group(short_help="Run a Compose file on Kubernetes.", context_settings={"help_option_names": ["-h", "--help"]})
 def compose() -> None:
-    """A docker-compose.yml as Kubernetes objects: Deployments, Services, Secrets, volumes.
+    """Convert a docker-compose.yml to Kubernetes objects: Deployments, Services, Secrets and volumes.
 
     \b
     Example:
@@ -39,7 +39,7 @@ def file_options(command: Command) -> Command:
     )  # fmt: skip
     env = click.option(
         "--env-file", "env_files", multiple=True, type=FILE, metavar="FILE",
-        help="Variables for the files [default: .env beside the first].",
+        help="A file with variables [default: .env next to the first Compose file].",
     )  # fmt: skip
     files = click.argument("files", metavar="[FILE…]", nargs=-1, type=FILE)
     return files(env(profile(command)))
@@ -50,7 +50,7 @@ def file_options(command: Command) -> Command:
 def convert(files: tuple[Path, ...], env_files: tuple[Path, ...], chosen: tuple[str, ...]) -> None:
     """Print the Kubernetes objects of a Compose file, for `kubectl apply -f`.
 
-    Later files change what earlier ones say. What cannot be carried over is said on standard error.
+    Later files override earlier ones. Settings that cannot be converted are reported on standard error.
 
     \b
     Example:
@@ -69,7 +69,7 @@ def up(
 ) -> int:
     """Run a Compose file: apply its objects to a cluster, and wait until its services are ready.
 
-    If the cluster does not run yet, it is started. Exit code 1 means: a service is not ready after two minutes.
+    The cluster is started if it is not running. The exit code is 1 if a service is not ready after two minutes.
 
     \b
     Example:

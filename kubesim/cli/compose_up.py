@@ -56,7 +56,7 @@ async def bring_up(client: Client, conversion: Conversion) -> int:
         await asyncio.sleep(POLL_SECONDS)
     for each in waiting:
         name = each["metadata"]["name"]
-        click.echo(f"{name} is not ready; `kubesim why {name}` says why", err=True)
+        click.echo(f"{name} is not ready; `kubesim why {name}` explains why", err=True)
     for service, command in conversion.port_forwards:
         click.echo(f"to reach {service}: {command}")
     return FAILED if waiting else 0

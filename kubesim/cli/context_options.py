@@ -1,4 +1,4 @@
-"""What the commands about real clusters share: the options for kubeconfig and context, and how errors are shown."""
+"""Shared by the commands for real clusters: the kubeconfig and context options, and error handling."""
 
 from __future__ import annotations
 

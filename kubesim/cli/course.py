@@ -1,4 +1,4 @@
-"""`kubesim course`: leads from one lesson or exercise to the next."""
+"""`kubesim course`: guides a student through a sequence of lessons and exercises."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class ShowsByDefault(click.Group):
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def course() -> None:
-    """Courses lead through lessons and exercises, and remember what you have done.
+    """Follow a course: a sequence of lessons and exercises. Your progress is saved.
 
     \b
     Example:
@@ -50,7 +50,7 @@ def course() -> None:
 @data_dir_option
 @output_option
 def show(name: str, home: Path, output: str) -> None:
-    """List the courses, or the chapters of one. The word `show` may be left out.
+    """List the courses, or the chapters of one. The word `show` is optional.
 
     \b
     Example:
@@ -75,9 +75,9 @@ def show(name: str, home: Path, output: str) -> None:
         ]
         print_table(("NAME", "HOURS", "DONE", "TITLE"), rows)
     if is_under_way:
-        click.echo(f"\nYou are at {learned.at} in {learned.course}. `kubesim course next` goes on.")
+        click.echo(f"\nYou are at {learned.at} in {learned.course}. `kubesim course next` continues.")
     else:
-        click.echo(f"\n`kubesim course start {name or next(iter(courses))}` begins.")
+        click.echo(f"\n`kubesim course start {name or next(iter(courses))}` starts the course.")
 
 
 @course.command()
@@ -89,7 +89,7 @@ def show(name: str, home: Path, output: str) -> None:
 def start(
     name: str, step: str, mqtt: str | None, student: str | None, profile_name: str, home: Path, *, replace: bool
 ) -> None:
-    """Begin a course at the first step that you have not done, or at STEP: a name, or the number of a chapter.
+    """Start a course at your first unfinished step, or at STEP: the name of a step or the number of a chapter.
 
     \b
     Example:
@@ -101,16 +101,16 @@ def start(
 
     learned = moved(learned_in(home), name, step)
     if mqtt and learned.at.startswith("lesson/"):
-        raise click.UsageError(f"{learned.at} has no cluster that could join a classroom; name an exercise as STEP")
+        raise click.UsageError(f"{learned.at} has no cluster that could join a classroom; specify an exercise as STEP")
     enter(Profile(home, profile_name), learned, replace=replace, **joined(mqtt, student))
 
 
 @course.command("next")
-@click.option("--skip", is_flag=True, help="Go on although this step is not done. Its cluster is replaced.")
+@click.option("--skip", is_flag=True, help="Continue even if this step is not done. Its cluster is replaced.")
 @exercise.wait_option
 @exercise.exercise_options
 def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
-    """Check the step that you are at, and go to the next one. Exit code 1 means: it is not done yet.
+    """Check the current step and continue with the next one. The exit code is 1 if the step is not done yet.
 
     \b
     Example:
@@ -122,7 +122,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
 
     profile, learned = Profile(home, profile_name), learned_in(home)
     if not learned.course:
-        raise ServiceError("no course was started; `kubesim course` shows what there is")
+        raise ServiceError("no course was started; `kubesim course` lists the courses")
     moved(learned, learned.course)
     loaded, steps = loaded_step(profile), read_course(learned.course).steps
     if not skip and loaded == learned.at and profile.pid() and profile.settings().exercise:
@@ -135,8 +135,8 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
         enter(profile, learned.going("", step), replace=loaded in steps)
         return 0
     left = len(set(steps) - set(learned_in(home).done))
-    back = f" Steps still open: {left}; `kubesim course start {learned.course}` goes to the first." if left else ""
-    click.echo(f"\nThat was the last step of {learned.course}.{back or ' You have done them all.'}")
+    back = f" Steps left: {left}; `kubesim course start {learned.course}` opens the first one." if left else ""
+    click.echo(f"\nThat was the last step of {learned.course}.{back or ' You have completed all steps.'}")
     return 0
 
 
@@ -169,12 +169,14 @@ def enter(profile: Profile, learned: Learned, *, replace: bool, **classroom: str
         keep_place(profile.home, learned)
         click.get_current_context().invoke(run, scenario=name)
         tick(profile.home, learned.at)
-        exercise.tell(profile, "\n`kubesim course next` goes on.")
+        exercise.tell(profile, "\n`kubesim course next` continues.")
         return
     exercise.open_exercise(profile, exercise.named(str(file_of(learned.at))), replace=replace, **classroom)
     keep_place(profile.home, learned)
-    exercise.tell(profile, "\n`kubesim course next` checks your work and goes on, `kubesim exercise hint` helps.")
-    exercise.tell(profile, "`kubesim dashboard` shows all this beside the cluster.")
+    exercise.tell(
+        profile, "\n`kubesim course next` checks your work and continues; `kubesim exercise hint` gives a hint."
+    )
+    exercise.tell(profile, "`kubesim dashboard` shows these instructions next to the cluster.")
 
 
 def finish(profile: Profile, seconds: float) -> bool:
@@ -186,8 +188,8 @@ def finish(profile: Profile, seconds: float) -> bool:
     goals, solved = exercise.judged(profile, seconds)
     exercise.print_goals(goals)
     if not solved:
-        way = "reset` starts again" if any(goal["lost"] for goal in goals) else "hint` helps"
-        exercise.tell(profile, f"Not yet. `kubesim exercise {way}, `kubesim course next --skip` leaves it for later.")
+        way = "reset` restarts the exercise" if any(goal["lost"] for goal in goals) else "hint` gives a hint"
+        exercise.tell(profile, f"Not yet. `kubesim exercise {way}; `kubesim course next --skip` skips it.")
         return False
     spec = load_exercise(Path(profile.settings().exercise)).spec
     click.echo()

@@ -1,4 +1,4 @@
-"""`kubesim dashboard`: the page of a running cluster, in the browser."""
+"""`kubesim dashboard`: opens the dashboard of a running cluster in the browser."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from kubesim.cli.service_options import profile_options
 
 
 @click.command(short_help="Show the cluster in the browser.")
-@click.option("--url", "only_url", is_flag=True, help="Print the address instead of opening a browser.")
+@click.option("--url", "only_url", is_flag=True, help="Print the URL instead of opening a browser.")
 @profile_options
 def dashboard(profile_name: str, home: Path, *, only_url: bool) -> None:
-    """Show the running cluster in the browser: what happens on its nodes, and why; with buttons for time and faults.
+    """Open the dashboard: the nodes and Pods, the causes of changes, and controls for time and faults.
 
-    The address works once, within five minutes. Only this machine reaches the page.
+    The URL can be used once, within five minutes, and only from this machine.
 
     \b
     Example:
@@ -31,6 +31,6 @@ def dashboard(profile_name: str, home: Path, *, only_url: bool) -> None:
     if only_url:
         click.echo(url)
     elif webbrowser.open(url):
-        click.echo("The cluster is in your browser now.")
+        click.echo("The dashboard is open in your browser.")
     else:
-        click.echo(f"No browser was found here; open this address, which works once:\n{url}")
+        click.echo(f"No browser was found. Open this single-use URL:\n{url}")

@@ -1,4 +1,4 @@
-"""`kubesim delete`: a cluster and everything that it left."""
+"""`kubesim delete`: deletes a cluster, its files and its kubeconfig entries."""
 
 from __future__ import annotations
 
@@ -13,18 +13,20 @@ from kubesim.cli.visible import visible
 from kubesim.serve.service import daemon, kubeconfig
 from kubesim.serve.service.profile import DEFAULT_NAME, Profile, all_profiles
 
-NO_CONTEXT = "kubectl has no context now: `kubesim start` gives it one, `kubectl config get-contexts` lists others"
+NO_CONTEXT = (
+    "kubectl has no current context: `kubesim start` creates one, `kubectl config get-contexts` lists the others"
+)
 
 
 @click.command(short_help="Delete a cluster and its state.")
 @partial(each_profile, may_be_missing=True)
 def delete(profile: Profile) -> None:
-    """Stop a cluster, remove its folder and its entries in the kubeconfig; other entries stay.
+    """Stop a cluster, and delete its directory and its kubeconfig entries.
 
-    It is no error if there is no such cluster.
+    It is not an error if the cluster does not exist.
 
-    If it was kubectl's current context, another running kubesim cluster becomes current, or else no context. A context
-    of any other cluster is never selected.
+    If it was kubectl's current context, another running kubesim cluster becomes current. If there is none, the current
+    context is unset. A context of any other cluster is never selected.
 
     \b
     Example:

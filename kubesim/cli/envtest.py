@@ -1,4 +1,4 @@
-"""`kubesim envtest`: programs that run the tests of Go operators on kubesim."""
+"""`kubesim envtest`: writes the binaries that run the tests of Go operators on kubesim."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ import click
 @click.command(short_help="Run Go operators' envtest suites on kubesim.")
 @click.argument("folder", type=click.Path(file_okay=False, path_type=Path), default=Path(".kubesim/envtest"))
 def envtest(folder: Path) -> None:
-    """Write the programs that controller-runtime's envtest starts, and print their folder.
+    """Write the binaries that controller-runtime's envtest starts, and print their directory.
 
-    They start a simulated cluster instead of a real etcd and kube-apiserver. With KUBESIM_NODES=3 it has nodes, a
-    scheduler and controllers, which envtest has not (docs/testing.md).
+    They start a simulated cluster instead of a real etcd and kube-apiserver. With KUBESIM_NODES=3, the cluster also has
+    nodes, a scheduler and controllers, which envtest lacks (docs/testing.md).
 
     \b
     Example:

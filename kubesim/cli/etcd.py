@@ -1,4 +1,4 @@
-"""`kubesim etcd`: an etcd of its own, and a look into the one of a cluster."""
+"""`kubesim etcd`: serves a standalone etcd, reads a cluster's keys, and manages snapshots."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ FILE = click.Path(dir_okay=False, path_type=Path)
 
 @click.group(context_settings={"help_option_names": ["-h", "--help"]})
 def snapshot() -> None:
-    """Save, look at and restore the state of an etcd.
+    """Save, inspect and restore etcd snapshots.
 
-    The files are those of etcdctl and etcdutl: what was saved from a simulated cluster makes a real etcd, and the
-    reverse.
+    The file format is that of etcdctl and etcdutl, so a snapshot of a simulated cluster can be restored into a real
+    etcd, and vice versa.
 
     \b
     Example:
@@ -39,11 +39,9 @@ def snapshot() -> None:
 
 @snapshot.command()
 @click.argument("file", type=FILE)
-@click.option(
-    "--endpoint", default="127.0.0.1:2379", show_default=True, metavar="HOST:PORT", help="The address of the etcd."
-)
+@click.option("--endpoint", default="127.0.0.1:2379", show_default=True, metavar="HOST:PORT", help="The etcd endpoint.")
 def save(file: Path, endpoint: str) -> None:
-    """Save the state of an etcd that is served, by kubesim or a real one.
+    """Save a snapshot of a running etcd, simulated or real.
 
     \b
     Example:
@@ -68,7 +66,7 @@ def save(file: Path, endpoint: str) -> None:
     try:
         content = run_in_wall_time(fetch)
     except EtcdError as error:
-        raise click.ClickException(f"the etcd at {endpoint} gives no snapshot: {error}") from None
+        raise click.ClickException(f"cannot get a snapshot from the etcd at {endpoint}: {error}") from None
     temporary = file.with_name(f"{file.name}.part")
     try:
         temporary.write_bytes(content)
@@ -82,7 +80,7 @@ def save(file: Path, endpoint: str) -> None:
 @click.argument("file", type=FILE)
 @output_option
 def status(file: Path, output: str) -> None:
-    """Show what is in a snapshot.
+    """Show the status of a snapshot file.
 
     \b
     Example:
@@ -112,9 +110,9 @@ def status(file: Path, output: str) -> None:
 @snapshot.command()
 @click.argument("file", type=FILE)
 @click.option("--data-dir", "folder", type=click.Path(file_okay=False, path_type=Path), default="default.etcd",
-              show_default=True, metavar="DIR", help="A new folder for `kubesim etcd serve`.")  # fmt: skip
+              show_default=True, metavar="DIR", help="A new data directory for `kubesim etcd serve`.")  # fmt: skip
 def restore(file: Path, folder: Path) -> None:
-    """Make the data of a new etcd from a snapshot.
+    """Restore a snapshot into a new etcd data directory.
 
     \b
     Example:
@@ -135,7 +133,7 @@ def restore(file: Path, folder: Path) -> None:
         raise no_snapshot(file, error) from None
     except (OSError, EtcdError) as error:
         raise click.ClickException(f"{folder} cannot be written ({error})") from None
-    click.echo(f"Revision {revision} is restored; `kubesim etcd serve --data-dir {folder}` goes on from there")
+    click.echo(f"Revision {revision} is restored; `kubesim etcd serve --data-dir {folder}` serves it")
 
 
 SNAPSHOT_BYTES_MAX = 8 << 30  # The largest database that etcd advises.
@@ -151,7 +149,7 @@ def content_of(file: Path) -> bytes:
 
 def no_snapshot(file: Path, error: Exception) -> click.ClickException:
     """Says that a file is something else, or damaged."""
-    return click.ClickException(f"{file} is no snapshot of etcd: {error}")
+    return click.ClickException(f"{file} is not an etcd snapshot: {error}")
 
 
 # -- etcd ----------------------------------------------------------------------------------------------
@@ -162,7 +160,7 @@ DEFAULT_PORT = 2379
 
 @click.group(short_help="Read a cluster's etcd, or serve a standalone one.", context_settings=HELP)
 def etcd() -> None:
-    """An etcd that etcdctl and clients of etcd v3 use, and a look into the one of a cluster.
+    """Serve a standalone etcd for etcdctl and other v3 clients, or read the etcd of a cluster.
 
     \b
     Example:
@@ -176,22 +174,20 @@ etcd.add_command(snapshot)
 
 @etcd.command()
 @click.option("--port", type=click.IntRange(0, 65535), default=DEFAULT_PORT, show_default=True,
-              help="Where clients connect, on this machine only; 0 for any free port.")  # fmt: skip
+              help="The client port, on loopback only; 0 picks a free port.")  # fmt: skip
 @click.option("--data-dir", "folder", type=click.Path(file_okay=False, path_type=Path), default="default.etcd",
-              show_default=True, metavar="DIR", help="The folder for its data.")  # fmt: skip
+              show_default=True, metavar="DIR", help="The data directory.")  # fmt: skip
 @click.option("--cert-file", type=FILE, metavar="FILE", help="Serve TLS with this certificate.")
 @click.option("--key-file", type=FILE, metavar="FILE", help="The certificate's key.")
 @click.option("--trusted-ca-file", type=FILE, metavar="FILE",
-              help="Ask clients for a certificate signed by this authority.")  # fmt: skip
-@click.option(
-    "--unsafe-no-fsync", is_flag=True, help="Do not wait for the disk: quicker, but a power cut loses writes."
-)
+              help="Require client certificates signed by this CA.")  # fmt: skip
+@click.option("--unsafe-no-fsync", is_flag=True, help="Do not fsync: faster, but a power failure can lose writes.")
 @click.option("--discard-damaged", is_flag=True, help="Drop the unreadable part of damaged data.")
 def serve(
     port: int, folder: Path, cert_file: Path | None, key_file: Path | None, trusted_ca_file: Path | None,
     unsafe_no_fsync: bool, discard_damaged: bool,
 ) -> int:  # fmt: skip
-    """Serves one etcd member until Ctrl-C.
+    """Serve one etcd member until Ctrl-C.
 
     \b
     Example:
@@ -208,7 +204,7 @@ def serve(
         raise click.UsageError("TLS needs both --cert-file and --key-file")
 
     def say(url: str) -> None:
-        click.echo(f"etcd is served at {url}; its data is in {folder}. Ctrl-C ends it.")
+        click.echo(f"etcd is served at {url}; its data is in {folder}. Press Ctrl-C to stop.")
 
     process = EtcdProcess(folder, port, say, tls=tls, fsync=not unsafe_no_fsync, discards_damaged=discard_damaged)
     try:
@@ -220,14 +216,14 @@ def serve(
 
 @etcd.command()
 @click.argument("key")
-@click.option("--prefix", is_flag=True, help="All keys that begin with KEY.")
-@click.option("--keys-only", is_flag=True, help="Print no values.")
+@click.option("--prefix", is_flag=True, help="Get all keys with the prefix KEY.")
+@click.option("--keys-only", is_flag=True, help="Print only the keys.")
 @click.option("--rev", "revision", type=click.IntRange(0), default=0, help="Read the keys as of this revision.")
 @click.option("--limit", type=click.IntRange(0), default=0, help="The maximum number of keys.")
 @output_option
 @profile_options
 def get(key: str, output: str, profile_name: str, home: Path, **wanted: Any) -> int:
-    """Print what the etcd of a running cluster has under a key. No etcdctl is needed.
+    """Print a key and its value from the etcd of a running cluster. This does not need etcdctl.
 
     \b
     Example:
@@ -238,7 +234,7 @@ def get(key: str, output: str, profile_name: str, home: Path, **wanted: Any) -> 
     if output == "json":
         print_json(found)
     elif not found["kvs"]:
-        hint = "" if wanted["prefix"] else "; --prefix finds those that begin so"
+        hint = "" if wanted["prefix"] else "; add --prefix to get all keys with this prefix"
         click.echo(f'etcd has no key "{key}"{hint}', err=True)
     else:
         for kv in found["kvs"]:

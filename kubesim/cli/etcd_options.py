@@ -1,4 +1,4 @@
-"""What commands about etcd share."""
+"""Options and checks shared by the commands that serve or use etcd over gRPC."""
 
 from __future__ import annotations
 
@@ -32,5 +32,5 @@ etcd_port_option = click.option(
     "--etcd-port",
     type=click.IntRange(0, 65535),
     callback=served_etcd,
-    help="Serve the cluster's etcd to etcdctl here, further members at the next ports; 0 for nowhere (default).",
+    help="Serve the cluster's etcd on this port, and other members on the next ports; 0 disables it (default).",
 )

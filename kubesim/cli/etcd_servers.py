@@ -1,4 +1,4 @@
-"""Options of kube-apiserver about an etcd that runs already, for `kubesim start`."""
+"""The options of `kubesim start` for an external etcd, named as in kube-apiserver."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def urls(_: click.Context, __: click.Parameter, text: str | None) -> str | None:
         check_packages()
         for url in text.split(","):
             if not is_address(url):
-                raise click.BadParameter(f'"{url}" is no URL of an etcd; write http://HOST:PORT or https://HOST:PORT')
+                raise click.BadParameter(f'"{url}" is not an etcd URL; use http://HOST:PORT or https://HOST:PORT')
     return text
 
 
@@ -46,12 +46,16 @@ def etcd_servers_options(command: Command) -> Command:
     readable = click.Path(exists=True, dir_okay=False, path_type=Path)
     for name, help_text in zip(
         FILES,
-        ("The authority of --etcd-servers.", "The certificate that they ask for.", "The certificate's key."),
+        (
+            "The CA certificate of --etcd-servers.",
+            "The client certificate for --etcd-servers.",
+            "The certificate's key.",
+        ),
         strict=True,
     ):
         flag = f"--{name.replace('_', '-')}"
         command = click.option(flag, type=readable, metavar="FILE", callback=absolute, help=help_text)(command)
-    help_text = 'Keep the objects of a new cluster in an etcd that runs already: http://HOST:2379,…; "" for its own.'
+    help_text = 'Store a new cluster\'s objects in an external etcd: http://HOST:2379,…; "" for the built-in one.'
     return click.option("--etcd-servers", metavar="URLS", callback=urls, help=help_text)(command)
 
 
@@ -59,16 +63,16 @@ def check_etcd_servers(profile: Profile, changes: dict[str, Any]) -> None:
     """An etcd elsewhere is for a new cluster, and has its members and its port already."""
     settings = profile.readable_settings()
     if (changes["etcd_certfile"] is None) != (changes["etcd_keyfile"] is None):
-        raise ServiceError("a certificate needs its key: give both --etcd-certfile and --etcd-keyfile")
+        raise ServiceError("a certificate needs its key: specify both --etcd-certfile and --etcd-keyfile")
     if not changes["etcd_servers"]:
         if any(changes[name] for name in FILES) and not settings.etcd_servers:
-            raise ServiceError("--etcd-cafile and --etcd-certfile are about --etcd-servers, which is missing")
+            raise ServiceError("--etcd-cafile and --etcd-certfile require --etcd-servers")
         return
     if not settings.etcd_servers and profile.has_state():
         raise ServiceError(
-            f'the objects of profile "{profile.name}" are in an etcd of its own; -p NAME makes another cluster'
+            f'profile "{profile.name}" stores its objects in the built-in etcd; use -p NAME to create another cluster'
         )
     for option in ("etcd_members", "etcd_port", "durability", "scenario"):
         if changes[option]:
             name = option.replace("_", "-")
-            raise ServiceError(f"--etcd-servers names an etcd that runs already; leave out --{name}")
+            raise ServiceError(f"--etcd-servers selects an external etcd; remove --{name}")

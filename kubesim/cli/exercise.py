@@ -1,4 +1,4 @@
-"""`kubesim exercise`: a cluster in which something is wrong, for a student to repair with kubectl."""
+"""`kubesim exercise`: starts a broken cluster for a student to fix with kubectl, and checks the result."""
 
 from __future__ import annotations
 
@@ -38,14 +38,14 @@ def exercise_options(command: Command) -> Command:
         default=PROFILE,
         show_default=True,
         shell_complete=profile_names,
-        help="The profile, which must not be used for anything else.",
+        help="The profile for the exercise; do not use it for anything else.",
     )
     return option(data_dir_option(command))
 
 
 @click.group(short_help="Troubleshoot a broken cluster.", context_settings={"help_option_names": ["-h", "--help"]})
 def exercise() -> None:
-    """Exercises: something is wrong in a cluster, and you repair it with kubectl.
+    """Troubleshooting exercises: you get a broken cluster and fix it with kubectl.
 
     \b
     Example:
@@ -85,10 +85,10 @@ def start(
     replace: bool,
     allow_scripts: bool,
 ) -> None:
-    """Start an exercise: a cluster of its own, and the question.
+    """Create the cluster of an exercise and show the task.
 
-    kubectl's current context is the exercise from here on. A folder with a task.yaml, an assessment.json or an
-    index.json of Killercoda is an exercise, too.
+    The exercise becomes kubectl's current context. You can also start a directory with a task.yaml, an assessment.json
+    or a Killercoda index.json.
 
     \b
     Example:
@@ -106,7 +106,7 @@ def start(
         scripts = [str(script.relative_to(found.folder)) for script in found.scripts()]
         allowed(f"The exercise in {found.folder} runs scripts", scripts)
     open_exercise(profile, found, replace=replace, **joined(mqtt, student))
-    tell(profile, "\n`kubesim exercise check` says how far you are, `kubesim exercise hint` helps.")
+    tell(profile, "\n`kubesim exercise check` shows your progress; `kubesim exercise hint` gives a hint.")
 
 
 def open_exercise(profile: Profile, found: Exercise | Task, *, replace: bool, **classroom: str) -> None:
@@ -145,7 +145,7 @@ wait_option = click.option(
 @exercise_options
 @output_option
 def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
-    """Say what holds already, and what does not yet. Exit code 1 means: not solved.
+    """Check which goals are reached. The exit code is 1 if the exercise is not solved.
 
     \b
     Example:
@@ -164,13 +164,13 @@ def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
         print_question(profile, step + 1)
         click.echo()
     if solved:
-        tell(profile, "Solved. `kubesim exercise solution` says why it was so.")
+        tell(profile, "Solved. `kubesim exercise solution` explains the cause.")
     elif any(goal["lost"] for goal in goals):
-        tell(profile, "What has happened cannot be undone: `kubesim exercise reset` starts again.")
+        tell(profile, "A goal can no longer be reached: `kubesim exercise reset` restarts the exercise.")
     elif any(goal.get("temporary") for goal in goals):
-        click.echo("Not yet: the repair must also work for new Pods. The check did not change your cluster.")
+        click.echo("Not yet: the fix must also work for new Pods. The check did not change your cluster.")
     elif step_of(profile) == step:
-        tell(profile, "Not yet. `kubesim exercise hint` helps.")
+        tell(profile, "Not yet. `kubesim exercise hint` gives a hint.")
     return 0 if solved else 1
 
 
@@ -221,7 +221,7 @@ def goals_now(profile: Profile) -> list[dict[str, Any]]:
 @exercise.command()
 @exercise_options
 def question(profile_name: str, home: Path) -> None:
-    """Show again what is to be done.
+    """Show the task again.
 
     \b
     Example:
@@ -234,7 +234,7 @@ def question(profile_name: str, home: Path) -> None:
 @exercise.command()
 @exercise_options
 def hint(profile_name: str, home: Path) -> None:
-    """Give the next hint, below those that you have had.
+    """Show the hints so far and the next one.
 
     \b
     Example:
@@ -245,15 +245,15 @@ def hint(profile_name: str, home: Path) -> None:
     given = give_hint(profile, len(texts.hints))
     texts.print_hints(given)
     if not given:
-        click.echo("There are no hints here.")
+        click.echo("This exercise has no hints.")
     elif given == len(texts.hints):
-        tell(profile, "That was the last one; `kubesim exercise solution` shows the way.")
+        tell(profile, "That was the last hint; `kubesim exercise solution` shows the solution.")
 
 
 @exercise.command()
 @exercise_options
 def solution(profile_name: str, home: Path) -> None:
-    """Show commands that solve the exercise, and why.
+    """Show the commands that solve the exercise, with an explanation.
 
     \b
     Example:
@@ -266,7 +266,7 @@ def solution(profile_name: str, home: Path) -> None:
 @exercise.command()
 @exercise_options
 def reset(profile_name: str, home: Path) -> None:
-    """Start the exercise again from its beginning. What you changed in the cluster is lost; your files stay.
+    """Restart the exercise. Your changes to the cluster are lost; your files are kept.
 
     \b
     Example:
@@ -280,7 +280,7 @@ def reset(profile_name: str, home: Path) -> None:
         from kubesim.cli.start import write_kubeconfig
 
         write_kubeconfig(profile, settings.port, Path(settings.kubeconfig))
-        click.echo("The cluster is as it was in the beginning. Files in your folder stay as they are.")
+        click.echo("The cluster is back in its initial state. The files in your directory are unchanged.")
         return
     from kubesim.cli.exercise_cluster import begin
 
@@ -290,10 +290,10 @@ def reset(profile_name: str, home: Path) -> None:
 @exercise.command("test")
 @click.argument("name", metavar="FILE_OR_NAME", shell_complete=exercise_names)
 def test_(name: str) -> int:
-    """Try an exercise before a class gets it: its start must not reach the goals, its solution must.
+    """Test an exercise: its initial state must fail the goals, and its solution must reach them.
 
-    So must its other solutions, and none of its mistakes. That takes some seconds and no cluster. Exit code 1 means:
-    something is wrong with it.
+    Its other solutions must also reach them, and its mistakes must not. This takes a few seconds and needs no running
+    cluster. The exit code is 1 if a check fails.
 
     \b
     Example:
@@ -307,7 +307,7 @@ def test_(name: str) -> int:
     try:
         path = find_exercise(name)
         if read_task(path) is not None:
-            raise ScenarioError(f"{path}: only an exercise.yaml has a solution that can be tried")
+            raise ScenarioError(f"{path}: only an exercise.yaml has a solution that can be tested")
         return 0 if is_sound(load_exercise(path, consent_for(path))) else 1
     except (NotReachedError, ScenarioError) as error:
         raise click.ClickException(str(error)) from None
@@ -323,19 +323,19 @@ def is_sound(found: Exercise) -> bool:
     spec, untouched = found.spec, list[Result]()
     problems = run(lambda: trial(found, untouched=untouched))
     ending = (
-        f". The repairs need {', '.join(spec.needs)}, and are not tried"
+        f". The solutions need {', '.join(spec.needs)}, so they are not tested"
         if spec.needs
-        else ", and the solution repairs it"
+        else ", and the solution fixes it"
     )
-    click.echo(visible("\n".join(f"✘ {each}" for each in problems) or f"✔ The start is broken{ending}."))
-    for verdict, repairs in () if spec.needs else (("taken", spec.other_solutions), ("refused", spec.mistakes)):
+    click.echo(visible("\n".join(f"✘ {each}" for each in problems) or f"✔ The initial state is broken{ending}."))
+    for verdict, repairs in () if spec.needs else (("accepted", spec.other_solutions), ("rejected", spec.mistakes)):
         for repair in repairs:
             wrong = run(partial(try_repair, found, repair))
             problems += wrong
             click.echo(visible("\n".join(f"✘ {repair.say}: {each}" for each in wrong) or f"✔ {verdict}: {repair.say}"))
     for goal in untouched:
         if goal.given:
-            click.echo(visible(f"Ticked from the start: {goal.say}"), err=True)
+            click.echo(visible(f"Already reached at the start: {goal.say}"), err=True)
     click.echo(
         f"An empty answer gets {points_of(untouched)} of {sum(each.points for each in untouched)} points.", err=True
     )
@@ -346,7 +346,7 @@ def exercise_settings(profile: Profile) -> Settings:
     """The settings of a profile that is an exercise; ServiceError if it is none."""
     refuse_other_clusters(profile)
     if not profile.settings().exercise:
-        raise ServiceError("no exercise was started; `kubesim exercise list` shows what there is")
+        raise ServiceError("no exercise was started; `kubesim exercise list` lists the exercises")
     return profile.settings()
 
 
@@ -374,7 +374,7 @@ def named(name: str) -> Exercise | Task:
 def refuse_other_clusters(profile: Profile) -> None:
     """An exercise takes its profile as a whole, so the profile must not be a cluster of the user's own."""
     if profile.exists() and not profile.settings().exercise and not profile.exercise_file.exists():
-        raise ServiceError(f'profile "{profile.name}" is a cluster of your own, no exercise; choose another with -p')
+        raise ServiceError(f'profile "{profile.name}" is a regular cluster, not an exercise; choose another with -p')
 
 
 def step_of(profile: Profile) -> int:

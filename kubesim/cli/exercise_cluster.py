@@ -1,4 +1,4 @@
-"""Starting an exercise: what is asked before, and what is said after."""
+"""Starts the cluster of an exercise, with the confirmation prompts before and the messages after."""
 
 from __future__ import annotations
 
@@ -32,10 +32,13 @@ def begin(profile: Profile, exercise: Exercise | Task, files: Path, **classroom:
     try:
         for name in give(exercise.spec.gives, files) if isinstance(exercise, Exercise) else ():
             click.echo(
-                f"{name} is there already, and stays. For the exercise's own, move it away and start again.", err=True
+                f"{name} already exists and was kept. To get the exercise's version, move it away and start again.",
+                err=True,
             )
     except OSError as error:
-        raise ServiceError(f"{error.filename} cannot be written ({error.strerror}); start in another folder") from None
+        raise ServiceError(
+            f"{error.filename} cannot be written ({error.strerror}); start in another directory"
+        ) from None
     if profile.exists() and profile.pid() is None:
         last = profile.settings()
         profile.save(msgspec.structs.replace(last, port=chosen_port(None, last.port)))
@@ -43,7 +46,7 @@ def begin(profile: Profile, exercise: Exercise | Task, files: Path, **classroom:
     hide_progress()
     write_kubeconfig(profile, profile.settings().port, path)
     for problem in problems:
-        click.echo(visible(f"The exercise may not be as its author meant it: {problem}"), err=True)
+        click.echo(visible(f"The exercise may not be set up as intended: {problem}"), err=True)
     click.echo(f'"{exercise.name}" is ready: kubectl uses context "{profile.name}" in {path}')
 
 
@@ -53,9 +56,9 @@ def allowed(told: str, scripts: list[str]) -> None:
         return
     more = f" and {len(scripts) - SCRIPTS_SHOWN} more" if len(scripts) > SCRIPTS_SHOWN else ""
     named = visible(f"{', '.join(scripts[:SCRIPTS_SHOWN])}{more}")
-    told = f"{told} on this machine, with your rights: {named}."
+    told = f"{told} on this machine, with your permissions: {named}."
     if not sys.stdin.isatty():
-        raise ServiceError(f"{told} Read them, then allow that with --allow-scripts")
+        raise ServiceError(f"{told} Read them, then allow them with --allow-scripts")
     click.echo(told)
     if not click.confirm("Run them?"):
         raise ServiceError("nothing was started")
@@ -67,8 +70,8 @@ def ask_before_replacing(profile: Profile) -> None:
         return
     file = Path(profile.settings().exercise)
     name = file.stem if file.parent.name == "practice" else NUMBER.sub("", file.parent.name)
-    told = f'"{name}" is under way, and what you have done there would be lost'
+    told = f'"{name}" is in progress, and your work in it would be lost'
     if not sys.stdin.isatty():
-        raise ServiceError(f"{told}; --replace ends it, -p NAME starts another one beside it")
-    if not click.confirm(visible(f"{told}. End it?")):
+        raise ServiceError(f"{told}; use --replace to replace it, or -p NAME to start a second exercise")
+    if not click.confirm(visible(f"{told}. Replace it?")):
         raise ServiceError("nothing was started")

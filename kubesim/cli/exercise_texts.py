@@ -1,4 +1,4 @@
-"""What a student reads: the question, hints and solution of an exercise, as prose or as Markdown."""
+"""Prints the question, hints and solution of an exercise, as plain text or Markdown."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from kubesim.serve.service.hints import addressed
 
 
 class Texts(NamedTuple):
-    """The texts of an exercise, or of the steps of a task that a student is at."""
+    """The texts of an exercise, or of the current steps of a task."""
 
     question: str
     hints: tuple[str, ...]
@@ -43,7 +43,7 @@ class Texts(NamedTuple):
             click.echo(visible(command))
         if self.commands:
             click.echo()
-        self._print(self.because or "The author of this exercise has written no solution.")
+        self._print(self.because or "This exercise does not include a solution.")
 
     def _print(self, text: str, first: str = "") -> None:
         if self.is_markdown:
@@ -79,19 +79,21 @@ def places(found: Exercise | Task, files: Path, folder: Path) -> Iterator[str]:
     if isinstance(found, Exercise):
         asks_for_files, contexts, has_files = any(goal.file for goal in found.spec.expect), [], False
         if found.spec.gives:
-            yield f"It gives you {', '.join(found.spec.gives)} in {files}."
+            yield f"The exercise provides {', '.join(found.spec.gives)} in {files}."
             asks_for_files = False
         if missing := [program for program in found.spec.needs if shutil.which(program) is None]:
-            yield f"You need {' and '.join(missing)} for it, which is not on your PATH."
+            yield f"You need {' and '.join(missing)} on your PATH for this exercise."
     else:
         asks_for_files = any(check.answer for step in found.steps for check in step.checks)
         contexts, has_files = CONTEXT.findall(" ".join(step.text for step in found.steps)), bool(found.home_files)
     if asks_for_files:
-        yield f"Files that you write belong in {files}."
+        yield f"Save your files in {files}."
     if has_files:
-        yield f"The files that it gives you are in {Place(folder).home}, which stands for ~ and /root."
+        yield f"The provided files are in {Place(folder).home}, which takes the place of ~ and /root."
     if contexts:
-        yield f"It speaks of the context {contexts[0]}: `export KUBECONFIG={Place(folder).kubeconfig}` has it."
+        yield (
+            f"The task uses the context {contexts[0]}: run `export KUBECONFIG={Place(folder).kubeconfig}` to get it."
+        )
 
 
 def write_command(name: str, parts: list[str | Value]) -> str:

@@ -1,4 +1,4 @@
-"""`kubesim explain-schedule`: why a Pod went where it went, or nowhere."""
+"""`kubesim explain-schedule`: explains why a Pod was scheduled to a node, or why it is unschedulable."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ Fields = dict[str, Any]
 @click.option("-n", "--namespace", help="The Pod's namespace [default: default; without a POD: all].")
 @profile_options
 @click.option(
-    "--trace", "trace_file", type=click.Path(dir_okay=False, path_type=Path), help="Ask a recording of `run --trace`."
+    "--trace", "trace_file", type=click.Path(dir_okay=False, path_type=Path), help="Use a recording from `run --trace`."
 )
 @click.option(
-    "--scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names, help="Run a scenario, and ask about that run."
+    "--scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names, help="Run this scenario and explain that run."
 )
-@click.option("--seed", type=int, help="With --scenario: another seed than the scenario's.")
-@click.option("--set", "overrides", metavar="K=V", multiple=True, help="With --scenario: change a field.")
+@click.option("--seed", type=int, help="With --scenario: override the scenario's seed.")
+@click.option("--set", "overrides", metavar="K=V", multiple=True, help="With --scenario: override a field.")
 @click.option("--attempt", type=click.IntRange(1), metavar="N", help="Only the Nth attempt.")
 @output_option
 def explain_schedule(
@@ -41,12 +41,12 @@ def explain_schedule(
     attempt: int | None,
     output: str,
 ) -> None:
-    """Say why a Pod went where it went, or nowhere: every node, every plugin, every attempt.
+    """Explain the scheduler's decision for a Pod: every node, every plugin, every attempt.
 
-    Nodes that are out come with the reason in numbers; the others with the points of every score plugin, normalised
-    and times its weight (the raw score in brackets). Without a POD it lists the Pods that were tried. The cluster that
-    is asked is the running one of the profile, or that of a recording or of a scenario. docs/reference/scheduling.md
-    tells how to read the table.
+    Rejected nodes are shown with the reason. Feasible nodes are shown with the score of each plugin, normalized and
+    multiplied by its weight (the raw score is in brackets). Without POD, it lists the Pods that have scheduling
+    attempts. It reads the profile's running cluster, a recording or a scenario. docs/reference/scheduling.md explains
+    the table.
 
     \b
     Example:

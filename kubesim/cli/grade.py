@@ -1,4 +1,4 @@
-"""`kubesim grade`: judges what many students, or agents, make of some exercises."""
+"""`kubesim grade`: grades the solutions of many students or AI agents."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ PARALLEL_MAX = 64
 
 
 class Job(NamedTuple):
-    """One cell of the table of marks. `scripts` are the student's, for which the teacher is asked."""
+    """One cell of the table of grades. `scripts` are the student's, which the teacher must allow."""
 
     attempt: Try
     grade: Callable[[Profile], Grade]
@@ -44,14 +44,28 @@ class Job(NamedTuple):
     type=click.Path(exists=True, path_type=Path),
     help="The submissions of a class: a script, manifests or a browser download from each student.",
 )
-@click.option("--agent", "agents", metavar="COMMAND", multiple=True, help="A program that gets the question on stdin.")
-@click.option("--times", metavar="N", type=click.IntRange(1, 1000), default=1, help="Tries for each exercise.")
-@click.option("--parallel", metavar="N", type=click.IntRange(1, PARALLEL_MAX), default=1, help="Clusters at a time.")
+@click.option(
+    "--agent",
+    "agents",
+    metavar="COMMAND",
+    multiple=True,
+    help="An agent command, which receives the question on stdin.",
+)
+@click.option(
+    "--times", metavar="N", type=click.IntRange(1, 1000), default=1, help="The number of attempts per exercise."
+)
+@click.option(
+    "--parallel",
+    metavar="N",
+    type=click.IntRange(1, PARALLEL_MAX),
+    default=1,
+    help="The number of clusters to run in parallel.",
+)
 @click.option(
     "--limit",
     metavar="SECONDS",
     type=Number(1, 86400),
-    help=f"How long a program may work [default: {STUDENT_SECONDS}, for agents and replays {AGENT_SECONDS}].",
+    help=f"The time limit of a program [default: {STUDENT_SECONDS}, for agents and replays {AGENT_SECONDS}].",
 )
 @click.option("--allow-scripts", is_flag=True, help="Run the scripts of students and exercises without asking.")
 @click.option(
@@ -59,7 +73,7 @@ class Job(NamedTuple):
     "-o",
     type=click.Choice(["text", "json", "csv"]),
     default="text",
-    help="json: a line for each try; csv: for a mark book.",
+    help="json: one line per attempt; csv: for a gradebook.",
 )
 def grade(
     names: tuple[str, ...],
@@ -72,11 +86,11 @@ def grade(
     allow_scripts: bool,
     output: str,
 ) -> int:
-    """Grade exercises: every try has a new cluster, with names and addresses of its own.
+    """Grade exercises. Every attempt gets a new cluster with different names and addresses.
 
-    The name of a course stands for all of its exercises and practices.
+    A course name selects all exercises and practices of that course.
 
-    Exit code 1 means: a try has not reached all goals.
+    The exit code is 1 if any attempt does not reach all goals.
 
     \b
     Example:
@@ -85,7 +99,7 @@ def grade(
       kubesim grade tasks/* --agent "./my-agent --quiet" --parallel 4 --output json
     """
     if (students is None) == (not agents):
-        raise click.UsageError("say whose work it is: either --students DIR or --agent COMMAND")
+        raise click.UsageError("specify either --students DIR or --agent COMMAND")
     for command in agents:
         try:
             shlex.split(command)
@@ -156,7 +170,7 @@ def student_jobs(exercises: Sequence[Exercise | Task], path: Path, scratch: Path
     for remark in ignored_remarks([each._asdict() for each in ignored]):
         click.echo(visible(remark), err=True)
     if not submissions:
-        raise ServiceError(f"{path} has no directories, zip archives or downloads; there is one for each student")
+        raise ServiceError(f"{path} has no directories, zip archives or downloads; expected one per student")
     return [
         Job(Try(each.student, each.exercise), partial(grade_submission, each, limit), each.script_origins)
         for each in submissions

@@ -1,4 +1,4 @@
-"""Prints the results of `kubesim grade`: as tables for a terminal, or as CSV for a mark book."""
+"""Prints the results of `kubesim grade`: as tables for a terminal, or as CSV for a gradebook."""
 
 from __future__ import annotations
 
@@ -70,8 +70,8 @@ def why_missed(goal: Mapping[str, Any]) -> str:
     """What there was instead of a goal."""
     seen: str = goal.get("found") or goal["seen"]
     if goal["lost"]:
-        return f"broken on the way: {seen}" if seen else "broken on the way"
-    return seen or ("it held at the start" if goal["given"] else "not reached")
+        return f"violated during the attempt: {seen}" if seen else "violated during the attempt"
+    return seen or ("it was already true at the start" if goal["given"] else "not reached")
 
 
 def print_csv(grades: Sequence[Grade]) -> None:
@@ -97,7 +97,7 @@ def cell(text: str) -> str:
 def points(tries: Sequence[Grade]) -> str:
     """`2/3` points, and of several tries how many have solved it."""
     if len(tries) > 1:
-        return f"{sum(each.solved for each in tries)} of {len(tries)} tries"
+        return f"{sum(each.solved for each in tries)} of {len(tries)} attempts"
     return f"{tries[0].points}/{tries[0].possible}{' ✔' * tries[0].solved}"
 
 

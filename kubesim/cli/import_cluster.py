@@ -1,4 +1,4 @@
-"""`kubesim import`: a simulated cluster from a real one."""
+"""`kubesim import`: creates a simulated cluster from a real one."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 @click.command("import", short_help="Import a real cluster into the simulator.")
 @click.argument("files", metavar="[FILE…]", nargs=-1, type=click.Path(path_type=Path))
-@click.option("--context", metavar="NAME", help="Read the live cluster of this context; nothing is written there.")
+@click.option("--context", metavar="NAME", help="Read the live cluster of this context, without changing it.")
 @click.option(
     "--kubeconfig", metavar="FILE", type=click.Path(path_type=Path), help="The kubeconfig [default: kubectl's]."
 )
@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     "folder",
     metavar="FOLDER",
     type=click.Path(file_okay=False, path_type=Path),
-    help="Where the scenario goes.",
+    help="The directory to write the scenario to.",
 )
-@click.option("--start", "starts", is_flag=True, help="Start it as a cluster that is served, too.")
+@click.option("--start", "starts", is_flag=True, help="Also start the imported cluster.")
 @click.option(
     "-p", "--profile", "profile_name", metavar="PROFILE", default="", help="With --start: the name of its profile."
 )
@@ -39,11 +39,10 @@ def import_cluster(
     files: tuple[Path, ...], context: str | None, kubeconfig: Path | None, namespace: str, folder: Path | None, *,
     starts: bool, profile_name: str,
 ) -> int:  # fmt: skip
-    """Make a simulated cluster from a real one: its nodes, its workloads, its Pods where they run.
+    """Create a simulated cluster from a real one, with its nodes, its workloads and the placement of its Pods.
 
-    Read from files, as `kubectl get … -A -o yaml` prints them, or from a live cluster. The result is a scenario, which
-    can be run, started, and asked (`kubesim what-if`). Secrets are never read: where one is referred to, an empty one
-    stands in.
+    The input is the output of `kubectl get … -A -o yaml`, or a live cluster. The result is a scenario that you can run,
+    start, or use with `kubesim what-if`. Secrets are never read; each referenced Secret is replaced with an empty one.
 
     \b
     Example:
@@ -56,11 +55,11 @@ def import_cluster(
     from kubesim.serve.service.profile import DEFAULT_NAME
 
     if bool(files) == (context is not None):
-        raise click.UsageError("name files, or a live cluster with --context")
+        raise click.UsageError("specify files, or a live cluster with --context")
     if folder is None and not starts:
-        raise click.UsageError("say where the scenario goes with -o FOLDER, or --start it")
+        raise click.UsageError("specify an output directory with -o FOLDER, or use --start")
     if profile_name and not starts:
-        raise click.UsageError("-p goes with --start")
+        raise click.UsageError("-p requires --start")
     if folder is None:
         folder = home_folder(None) / "imported" / (profile_name or DEFAULT_NAME)  # A later start reads it again.
     try:

@@ -1,7 +1,7 @@
-"""`kubesim` in the terminal of a browser tab: those commands that ask a running cluster, as they are everywhere.
+"""`kubesim` in the terminal of the browser version: the commands that query a running cluster.
 
-They call `ask` and expect the answer at once, which a tab's one thread cannot give. So the first request without an
-answer ends the attempt, and `kubesim.serve.browser.desk` comes back with it.
+These commands call `ask` and block for the response, which the browser's single thread cannot do. So the first request
+without a stored response aborts the command, and `kubesim.serve.browser.desk` runs it again with that response.
 """
 
 from __future__ import annotations
@@ -30,8 +30,10 @@ HERE = (
 OF_OTHER_RUNS = ("--scenario", "--trace")
 ON_THE_PAGE = {
     "dashboard": "the dashboard is on this page",
-    "exercise": 'the Text panel has the goals, which tick themselves, and the hints; "Start again" is at the top',
-    "course": 'the Text panel leads to the next step, and "Library" has all',
+    "exercise": (
+        'the Text panel shows the goals, which are checked automatically, and the hints; "Start again" is at the top'
+    ),
+    "course": 'the Text panel links to the next step, and "Library" lists all steps',
     "run": '"Library" at the top has every lesson',
 }
 
@@ -44,13 +46,14 @@ def attempt(
     words: Sequence[str], answers: Sequence[Object], files: Mapping[str, str], folder: str, columns: int
 ) -> Attempt:
     """Runs a command in `folder` among these files (both by absolute paths); its first requests get `answers`."""
-    line, listed = f"{' '.join(words)} ", f"In a tab kubesim has: {', '.join(HERE)}. Each has --help.\n"
+    line, listed = f"{' '.join(words)} ", f"Commands in the browser version: {', '.join(HERE)}. Each has --help.\n"
     if not words or words[0] in ("-h", "--help", "help"):
         return Attempt(out=listed)
     if not any(line.startswith(f"{each} ") for each in HERE) or any(word.startswith(OF_OTHER_RUNS) for word in words):
         why = ON_THE_PAGE.get(words[0])
         return Attempt(
-            err=f"Error: {why}\n" if why else f"Error: this is no command of a tab. {listed}", code=BAD_INPUT
+            err=f"Error: {why}\n" if why else f"Error: this command is not available in the browser. {listed}",
+            code=BAD_INPUT,
         )
     left = list(answers)
 

@@ -1,4 +1,4 @@
-"""`kubesim kubectl`: the kubectl of this machine or our own, pointed at a cluster of ours."""
+"""`kubesim kubectl`: runs the installed or the built-in kubectl against a kubesim cluster."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ KUBECTL_CONFIG = "kubectl.config"
     context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False},
 )
 @click.argument("arguments", metavar="[--] ARGUMENT…", nargs=-1, type=click.UNPROCESSED)
-@click.option("--builtin", is_flag=True, help="Use kubesim's own kubectl even if this machine has one.")
+@click.option("--builtin", is_flag=True, help="Use the built-in kubectl even if kubectl is installed.")
 @profile_options
 def kubectl(arguments: tuple[str, ...], builtin: bool, profile_name: str, home: Path) -> int:
-    """Run kubectl on a cluster, whichever context is the current one.
+    """Run kubectl against a cluster, regardless of the current context.
 
-    It is the kubectl of this machine, or if there is none, kubesim's own. The exit code is kubectl's.
+    This uses the installed kubectl, or the built-in one if none is installed. The exit code is kubectl's.
 
     \b
     Example:
@@ -41,7 +41,8 @@ def kubectl(arguments: tuple[str, ...], builtin: bool, profile_name: str, home: 
         return os.execvpe("kubectl", ["kubectl", *arguments], environment)
     if not builtin and not (told := profile.folder / "told-of-builtin").exists():
         click.echo(
-            "kubectl is not installed, so kubesim's own is used; `kubesim kubectl help` lists its verbs.", err=True
+            "kubectl is not installed, so the built-in one is used; `kubesim kubectl help` lists its commands.",
+            err=True,
         )
         told.touch()
     from kubesim.kubectl.process import main

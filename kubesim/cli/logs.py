@@ -1,4 +1,4 @@
-"""`kubesim logs`: the log of a cluster's service."""
+"""`kubesim logs`: prints the log of a cluster's background process."""
 
 from __future__ import annotations
 
@@ -16,10 +16,12 @@ POLL_SECONDS = 0.25
 
 @click.command(short_help="Show the log of a cluster's background process.")
 @profile_options
-@click.option("--follow", "-f", is_flag=True, help="Print new lines as they come, until Ctrl-C.")
-@click.option("--lines", "-n", type=click.IntRange(min=0), default=50, show_default=True, help="How many, at most.")
+@click.option("--follow", "-f", is_flag=True, help="Follow the log until Ctrl-C.")
+@click.option(
+    "--lines", "-n", type=click.IntRange(min=0), default=50, show_default=True, help="The maximum number of lines."
+)
 def logs(profile_name: str, home: Path, follow: bool, lines: int) -> None:
-    """Show the log of a cluster's service: its start and end, faults, failures.
+    """Show the log of a cluster's background process: starts, stops, injected faults and errors.
 
     \b
     Example:

@@ -1,4 +1,4 @@
-"""What `run` and `start` say about a large cluster."""
+"""The note about numpy that `run` and `start` print for a large cluster."""
 
 from __future__ import annotations
 

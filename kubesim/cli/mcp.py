@@ -1,4 +1,4 @@
-"""`kubesim mcp`: a cluster as tools for an AI agent, in the Model Context Protocol."""
+"""`kubesim mcp`: exposes a cluster to an AI agent as Model Context Protocol tools."""
 
 from __future__ import annotations
 
@@ -17,13 +17,15 @@ from kubesim.serve.service.profile import existing
 
 
 @click.command(short_help="Serve a cluster to an AI agent over MCP.")
-@click.option("--tools", metavar="NAMES", help="Only these of kubectl, bash, wait, why, clock, fault, check.")
-@click.option("--config", is_flag=True, help="Print the JSON from which a client starts this server.")
+@click.option(
+    "--tools", metavar="NAMES", help="Enable only these tools: kubectl, bash, wait, why, clock, fault, check."
+)
+@click.option("--config", is_flag=True, help="Print the JSON configuration for an MCP client.")
 @profile_options
 def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
-    """Speak the Model Context Protocol on standard input and output, for a cluster that runs.
+    """Serve a running cluster over the Model Context Protocol on standard input and output.
 
-    The agent's commands run in a simulated shell, which sees nothing of this machine. Needs the extra `mcp`.
+    The agent's commands run in a simulated shell that has no access to this machine. Needs the `mcp` extra.
 
     \b
     Example:

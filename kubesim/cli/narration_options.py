@@ -10,8 +10,8 @@ import click
 
 TELL = {
     "story": "what happens to your objects, and why",
-    "components": "bookkeeping, too; equal things are one line",
-    "everything": "every change in a line of its own",
+    "components": "also bookkeeping, with similar changes in one line",
+    "everything": "every change on a separate line",
 }
 Fields = Mapping[str, Any]
 

@@ -1,4 +1,4 @@
-"""`kubesim new`: a folder that works, to be changed into one's own."""
+"""`kubesim new`: creates a working scenario or exercise from a template."""
 
 from __future__ import annotations
 
@@ -37,9 +37,9 @@ spec:
           image: nginx:1.27
 """
 EXERCISE = """\
-  title: Half of the web is missing
+  title: A Deployment has too few replicas
   question: |
-    "There should be four Pods of web, and I see two. Can you help?"
+    "The web Deployment should have four Pods, but I only see two. Can you help?"
   cluster:
     nodes: 2
   until: 1m  # How old the cluster is when the student gets it.
@@ -47,78 +47,78 @@ EXERCISE = """\
     - kubectl: apply -f start.yaml
   checkDurability: true  # The goals must also hold in a copy of the cluster whose Pods are replaced.
   expect:
-    - say: Four Pods of web are available
+    - say: Four web Pods are available
       now:
         get: deployment/web
         where: {status.availableReplicas: 4}
-    - say: At least two of them were available all the while
+    - say: At least two of them were available at all times
       always:
         get: deployment/web
         where: {status.availableReplicas: {atLeast: 2}}
   hints:
-    - Who decides how many Pods there are?
-    - "`kubectl scale` changes the number in a Deployment."
+    - Which field sets the number of Pods?
+    - "`kubectl scale` changes the replica count of a Deployment."
   solution: scale deployment/web --replicas=4
-  because: A Deployment keeps as many Pods as its field replicas says.
-  otherSolutions:  # Students find other ways. The goals must take them …
+  because: A Deployment keeps spec.replicas Pods running.
+  otherSolutions:  # Students find other solutions. The goals must accept these …
     - say: The manifest is changed
       run: "sed 's/replicas: 2/replicas: 4/' start.yaml | kubectl apply -f -"
     - say: One Pod at a time
       run: [kubectl scale deployment/web --replicas=3, kubectl scale deployment/web --replicas=4]
-  mistakes:  # … and refuse these.
-    - say: Two Pods that nothing replaces
+  mistakes:  # … and reject these.
+    - say: Two bare Pods without a controller
       run: kubectl run a --image=nginx --labels=app=web && kubectl run b --image=nginx --labels=app=web
-      misses: Four Pods
-    - say: The Deployment is made anew
+      misses: Four web Pods
+    - say: The Deployment is deleted and recreated
       run: [kubectl delete deployment web, kubectl create deployment web --image=nginx --replicas=4]
       misses: At least two
 """
 SCENARIO = """\
-  title: A Pod is deleted, and another one comes
+  title: A ReplicaSet replaces deleted Pods
   about: |
-    What a class reads before it sees the run.
+    The introduction that students read before the run.
   cluster:
     nodes: 2
   until: 1m
   steps:
     - at: 0s
-      say: Two web servers.
+      say: A user creates a Deployment with two replicas.
       kubectl: apply -f start.yaml
     - at: 30s
-      say: All of them are deleted.
+      say: The user deletes both Pods.
       ask:
         - question: What happens?
           choices:
-            - {text: The web is gone, say: The Deployment still wants two Pods.}
-            - {text: Two new Pods come, right: true}
-        - question: Which object has made the new Pods?
+            - {text: No Pods are left, say: The desired state is still two replicas.}
+            - {text: Two new Pods are created, right: true}
+        - question: Which object created the new Pods?
           after: 10s
           accept: [ReplicaSet]
           answer: The ReplicaSet of the Deployment.
       kubectl: delete pods -l app=web
   expect:
-    - say: In the end there are two again
+    - say: Two Pods are available at the end
       inTheEnd:
         get: deployment/web
         where: {status.availableReplicas: 2}
 """
 LESSON = """\
-# A Pod is deleted, and another one comes
+# A ReplicaSet replaces deleted Pods
 
     kubesim run {name}
 
 ## What to look for
 
-- The new Pods have other names than the old ones.
+- The new Pods have different names from the old ones.
 
 ## Questions
 
-1. How do you get rid of these Pods for good?
+1. How do you remove these Pods permanently?
 
 The answers are in [answers.md](answers.md).
 """
 ANSWERS = """\
-# Answers: A Pod is deleted, and another one comes
+# Answers: A ReplicaSet replaces deleted Pods
 
 1. Scale the Deployment to 0, or delete it.
 """
@@ -129,7 +129,7 @@ ANSWERS = """\
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def new() -> None:
-    """Make a folder with a small scenario or exercise that works. Change it into your own.
+    """Create a directory with a small working scenario or exercise that you can edit.
 
     \b
     Example:
@@ -146,7 +146,7 @@ def folder_argument(command: Command) -> Command:
 @new.command()
 @folder_argument
 def exercise(folder: Path) -> None:
-    """Make an exercise: a broken start, goals, hints, a solution, and other repairs to try the goals with.
+    """Create an exercise: a broken initial state, goals, hints, a solution, and alternative fixes to test the goals.
 
     \b
     Example:
@@ -154,13 +154,13 @@ def exercise(folder: Path) -> None:
     """
     name = name_of(folder)
     write(folder, {**with_schema("exercise", HEAD.format(kind="Exercise", name=name) + EXERCISE), "start.yaml": START})
-    click.echo(f"{folder / 'exercise.yaml'}: change it; `kubesim exercise test {folder}` tries it")
+    click.echo(f"{folder / 'exercise.yaml'}: edit it; `kubesim exercise test {folder}` tests it")
 
 
 @new.command()
 @folder_argument
 def scenario(folder: Path) -> None:
-    """Make a scenario: steps at their times, questions, what must come true, and the texts of its lesson.
+    """Create a scenario: timed steps, questions, expectations and the lesson's text.
 
     \b
     Example:
@@ -169,16 +169,16 @@ def scenario(folder: Path) -> None:
     name = name_of(folder)
     write(folder, {**with_schema("scenario", HEAD.format(kind="Scenario", name=name) + SCENARIO), "start.yaml": START})
     write(folder, {"lesson.md": LESSON.format(name=name), "answers.md": ANSWERS, "narration.txt": narration(folder)})
-    click.echo(f"{folder / 'scenario.yaml'}: change it; `kubesim run {folder}` plays it")
+    click.echo(f"{folder / 'scenario.yaml'}: edit it; `kubesim run {folder}` runs it")
 
 
 def name_of(folder: Path) -> str:
     """The name for what is made in a folder. The folder must be empty, so that nothing that is there is touched."""
     name = folder.resolve().name.lstrip("0123456789").removeprefix("-")
     if not NAME.fullmatch(name):
-        raise click.UsageError(f'"{folder.name}" cannot be its name: use lower case letters, digits and "-"')
+        raise click.UsageError(f'"{folder.name}" is not a valid name: use lowercase letters, digits and "-"')
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
-        raise click.ClickException(f"{folder} is not empty; choose a new folder")
+        raise click.ClickException(f"{folder} is not empty; choose a new directory")
     return name
 
 

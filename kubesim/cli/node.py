@@ -1,4 +1,4 @@
-"""`kubesim node`: the machines of a cluster."""
+"""`kubesim node`: manages the nodes of a cluster."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from kubesim.serve.service.profile import existing
     short_help="List, add, stop, start and delete nodes.", context_settings={"help_option_names": ["-h", "--help"]}
 )
 def node() -> None:
-    """The machines of a cluster.
+    """Manage the nodes of a cluster.
 
     \b
     Example:
@@ -30,7 +30,7 @@ def node() -> None:
 @profile_options
 @output_option
 def list_(profile_name: str, home: Path, output: str) -> None:
-    """List the nodes: whether the machine is on, and whether the control plane believes so.
+    """List the nodes, with their power state and the status that the control plane reports.
 
     \b
     Example:
@@ -49,7 +49,7 @@ def list_(profile_name: str, home: Path, output: str) -> None:
 @click.argument("name", required=False, default="")
 @profile_options
 def add(name: str, profile_name: str, home: Path) -> None:
-    """Add a machine; without a name the next node-N.
+    """Add a node. The default name is the next free node-N.
 
     \b
     Example:
@@ -63,7 +63,7 @@ def add(name: str, profile_name: str, home: Path) -> None:
 @click.argument("name", shell_complete=names_in("nodes"))
 @profile_options
 def stop(name: str, profile_name: str, home: Path) -> None:
-    """Shut a machine down. The control plane notices when its heartbeats are missed.
+    """Shut down a node. The control plane notices when the node stops sending heartbeats.
 
     \b
     Example:
@@ -77,7 +77,7 @@ def stop(name: str, profile_name: str, home: Path) -> None:
 @click.argument("name", shell_complete=names_in("nodes"))
 @profile_options
 def start(name: str, profile_name: str, home: Path) -> None:
-    """Switch a machine on.
+    """Power on a node.
 
     \b
     Example:
@@ -91,35 +91,35 @@ def start(name: str, profile_name: str, home: Path) -> None:
 @click.argument("name", shell_complete=names_in("nodes"))
 @profile_options
 def crash_runtime(name: str, profile_name: str, home: Path) -> None:
-    """Kill the container runtime of a machine. Its containers go on (docker's do not); nothing can be started.
+    """Crash a node's container runtime. Running containers survive (except with docker), but none can start.
 
     \b
     Example:
       kubesim node crash-runtime node-2
     """
     ask(existing(home, profile_name), "POST", f"nodes/{name}/crash-runtime")
-    click.echo(f"the container runtime of node {name} is dead")
+    click.echo(f"the container runtime of node {name} has crashed")
 
 
 @node.command("start-runtime")
 @click.argument("name", shell_complete=names_in("nodes"))
 @profile_options
 def start_runtime(name: str, profile_name: str, home: Path) -> None:
-    """Start the container runtime of a machine again.
+    """Restart a node's container runtime.
 
     \b
     Example:
       kubesim node start-runtime node-2
     """
     ask(existing(home, profile_name), "POST", f"nodes/{name}/start-runtime")
-    click.echo(f"the container runtime of node {name} runs")
+    click.echo(f"the container runtime of node {name} is running")
 
 
 @node.command("delete")
 @click.argument("name", shell_complete=names_in("nodes"))
 @profile_options
 def delete(name: str, profile_name: str, home: Path) -> None:
-    """Take a machine away, with its Node object. Nothing is drained before.
+    """Remove a node and delete its Node object. The node is not drained first.
 
     \b
     Example:
@@ -134,11 +134,11 @@ def delete(name: str, profile_name: str, home: Path) -> None:
 @click.option(
     "--port",
     type=click.IntRange(1, 65535),
-    help="Where the kubelet listens (default 10250); writes its configuration anew.",
+    help="The kubelet's port (default 10250); rewrites its configuration.",
 )
 @profile_options
 def join(name: str, port: int | None, profile_name: str, home: Path) -> None:
-    """Write the files with which a real kubelet on this machine joins, and say how to start it.
+    """Write the files that a real kubelet on this machine needs to join, and print how to start it.
 
     \b
     Example:

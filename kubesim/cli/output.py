@@ -1,4 +1,4 @@
-"""`--output`: text for people, JSON or YAML for programs, and minikube's forms for tools that take kubesim for it."""
+"""`--output`: text, JSON or YAML, and minikube's formats for tools that run kubesim as minikube."""
 
 from __future__ import annotations
 

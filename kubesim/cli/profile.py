@@ -1,4 +1,4 @@
-"""`kubesim list`, and `kubesim profile list` and `kubesim ip`, which minikube's users know."""
+"""`kubesim list`, and the minikube-style commands `kubesim profile` and `kubesim ip`."""
 
 from __future__ import annotations
 
@@ -22,9 +22,7 @@ from kubesim.serve.service.profile import DEFAULT_NAME, Profile, all_profiles, e
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def profile() -> None:
-    """A profile is a cluster; -p NAME or $KUBESIM_PROFILE says which one a command means.
-
-    By itself this prints the one that is meant without -p.
+    """Print the active profile. A profile is a named cluster; select one with -p NAME or $KUBESIM_PROFILE.
 
     \b
     Example:
@@ -40,10 +38,12 @@ def active_name() -> str:
 
 
 @click.command(short_help="Print a node's IP address.")
-@click.option("-n", "--node", metavar="NODE", shell_complete=names_in("nodes"), help="Which node [default: the first].")
+@click.option("-n", "--node", metavar="NODE", shell_complete=names_in("nodes"), help="The node [default: the first].")
 @profile_options
 def ip(node: str | None, profile_name: str, home: Path) -> None:
-    """Print the address of a node in the simulated network. Pods reach it; for this machine, see `kubesim service`.
+    """Print a node's IP address in the simulated network.
+
+    Only Pods can reach it. To connect from this machine, use `kubesim service`.
 
     \b
     Example:
@@ -52,7 +52,7 @@ def ip(node: str | None, profile_name: str, home: Path) -> None:
     addresses = {one["name"]: one["address"] for one in ask(existing(home, profile_name), "GET", "nodes")["nodes"]}
     if not addresses or (node is not None and node not in addresses):
         what = "there are no nodes" if node is None else f'there is no node "{node}"'
-        raise ServiceError(f"{what}; `kubesim node list` shows them all")
+        raise ServiceError(f"{what}; `kubesim node list` lists the nodes")
     click.echo(addresses[node or next(iter(addresses))])
 
 
@@ -81,7 +81,7 @@ def list_profiles(home: Path, output: str) -> None:
         cells = [(str(row["name"]), str(row["status"]), str(row["nodes"]), str(row["server"])) for row in rows]
         print_table(("PROFILE", "STATUS", "NODES", "SERVER"), cells)
     else:
-        click.echo("There are no clusters yet; `kubesim start` makes one.", err=True)
+        click.echo("There are no clusters yet; `kubesim start` creates one.", err=True)
 
 
 def as_minikube(found: Profile) -> dict[str, object]:

@@ -1,4 +1,4 @@
-"""`kubesim proxy`: what kube-proxy has made of Services on a node."""
+"""`kubesim proxy`: shows the Service rules that kube-proxy has programmed on a node."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ MODES = ("iptables", "ipvs", "nftables")
 
 @click.group(short_help="Show kube-proxy's rules on a node.", context_settings={"help_option_names": ["-h", "--help"]})
 def proxy() -> None:
-    """What kube-proxy has made of Services on a node.
+    """Show the Service rules that kube-proxy has programmed on a node.
 
     \b
     Example:
@@ -28,11 +28,13 @@ def proxy() -> None:
 @click.argument("node")
 @click.option("--mode", type=click.Choice(MODES),
               help="Print the rules for another proxy mode. ipvs is deprecated since 1.35: use nftables.")  # fmt: skip
-@click.option("--service", metavar="NS/NAME", default="", help="Only the rules of one Service, and the standing ones.")
+@click.option(
+    "--service", metavar="NS/NAME", default="", help="Print only the rules of one Service and the base rules."
+)
 @profile_options
 @output_option
 def rules(node: str, mode: str | None, service: str, profile_name: str, home: Path, output: str) -> None:
-    """Print the rules of a node as its own tools would: iptables-save, ipvsadm -Ln and ipset, or nft list.
+    """Print a node's rules in the format of iptables-save, ipvsadm -Ln and ipset, or nft list.
 
     \b
     Example:
@@ -45,7 +47,7 @@ def rules(node: str, mode: str | None, service: str, profile_name: str, home: Pa
         return
     if answer["staleSeconds"] is not None:
         click.echo(
-            f"# stale: kube-proxy ({answer['kubeProxy']}) has heard of no change for {answer['staleSeconds']:g} s"
+            f"# stale: kube-proxy ({answer['kubeProxy']}) has received no update for {answer['staleSeconds']:g} s"
         )
     click.echo("\n".join(answer["rules"]))
 
@@ -55,7 +57,7 @@ def rules(node: str, mode: str | None, service: str, profile_name: str, home: Pa
 @profile_options
 @output_option
 def services(node: str, profile_name: str, home: Path, output: str) -> None:
-    """List the Services that a node has rules for, and the endpoints that it would choose among.
+    """List the Services that a node has rules for, and their endpoints.
 
     \b
     Example:

@@ -1,4 +1,4 @@
-"""What `kubesim replay` and `kubesim record` share: options about a real cluster, and Ctrl-C."""
+"""Shared by `kubesim replay` and `kubesim record`: the options for a real cluster, and Ctrl-C handling."""
 
 from __future__ import annotations
 
@@ -41,10 +41,10 @@ def real_options(command: Command) -> Command:
         click.option("--driver", default="auto", show_default=True, metavar="NAME",
                      help="The driver for node faults: minikube, kind, k3d, kubesim, exec:FILE or none."),
         click.option("--allow-context", "allowed", multiple=True, metavar="NAME",
-                     help="Allow this context, although it does not look like a test cluster."),
+                     help="Allow this context even if it does not look like a test cluster."),
         click.option("--allow-disruption", is_flag=True, help="Allow steps that affect the whole cluster."),
-        click.option("--skip-impossible", is_flag=True, help="Leave out the steps that the driver cannot take."),
-        click.option("--any-version", is_flag=True, help="Work with a cluster of any version."),
+        click.option("--skip-impossible", is_flag=True, help="Skip the steps that the driver does not support."),
+        click.option("--any-version", is_flag=True, help="Accept any Kubernetes version."),
         click.option("--slack", type=click.FloatRange(0), default=0.0, metavar="SECONDS",
                      help="Extra time for every expectation."),
     )  # fmt: skip
@@ -89,7 +89,7 @@ def show_plan(session: Session, plan: Plan, title: str) -> None:
     import shlex
 
     click.echo(f"{title}, on context {session.access.context} ({session.access.server}, {session.version.text})")
-    click.echo(f"driver {session.driver.name}; everything in a namespace of its own, deleted in the end")
+    click.echo(f"driver {session.driver.name}; everything runs in a temporary namespace that is deleted at the end")
     renamed = [f"{ours} is {theirs}" for ours, theirs in plan.nodes.items() if ours != theirs]
     if renamed:
         click.echo(f"nodes: {', '.join(renamed)}")
@@ -101,7 +101,7 @@ def show_plan(session: Session, plan: Plan, title: str) -> None:
             lines += [f"{act.operation.text}: {shlex.join(command)}" for command in act.commands]
         lines += [f"impossible: {why}" for why in step.impossible]
         click.echo(f"step {step.number}, {step.when}:")
-        for line in lines or ["(says something)"]:
+        for line in lines or ["(narration only)"]:
             click.echo(f"  {line}")
     if plan.disrupts and not session.options.allow_disruption:
         click.echo("needs --allow-disruption")

@@ -1,4 +1,4 @@
-"""`kubesim record`: what happens on a real cluster, as a recording."""
+"""`kubesim record`: records what happens on a real cluster."""
 
 from __future__ import annotations
 
@@ -36,33 +36,35 @@ class DurationType(click.ParamType[float]):
         try:
             return parse_duration(f"{value}s" if str(value).isdecimal() else str(value))
         except ValueError:
-            self.fail(f'"{value}" is no duration; write 90s or 5m', param, ctx)
+            self.fail(f'"{value}" is not a duration; use 90s or 5m', param, ctx)
 
 
 @click.command(short_help="Record what happens on a real cluster.")
 @real_options
 @click.option(
-    "--scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names, help="Play this scenario, and record it."
+    "--scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names, help="Run this scenario and record it."
 )
-@click.option("--attach", "attaches", is_flag=True, help="Record what happens in a namespace, and touch nothing.")
-@click.option("-n", "--namespace", default="", metavar="NAME", help="With --attach: which [default: the context's].")
-@click.option("--for", "seconds", type=DurationType(), help="With --attach: how long [default: until Ctrl-C].")
+@click.option("--attach", "attaches", is_flag=True, help="Record a namespace without changing anything.")
+@click.option(
+    "-n", "--namespace", default="", metavar="NAME", help="With --attach: the namespace [default: the context's]."
+)
+@click.option("--for", "seconds", type=DurationType(), help="With --attach: the duration [default: until Ctrl-C].")
 @click.option(
     "--draft", metavar="FOLDER", type=click.Path(file_okay=False, path_type=Path),
-    help="With --attach: write a draft of a scenario here.",
+    help="With --attach: write a draft scenario to this directory.",
 )  # fmt: skip
 @click.option(
     "-o", "--output", "file", required=True, type=click.Path(dir_okay=False, path_type=Path),
-    help="The recording (.gz: compressed).",
+    help="The output file (.gz is compressed).",
 )  # fmt: skip
 def record(
     access: Access, options: Options, scenario: str | None, attaches: bool, namespace: str, seconds: float | None,
     draft: Path | None, file: Path,
 ) -> int:  # fmt: skip
-    """Record what happens on a real cluster: a scenario that is played there, or whatever happens in a namespace.
+    """Record a scenario that runs on a real cluster, or the activity in one of its namespaces.
 
-    The recording has the format of `kubesim run --trace` and can be compared with one of it. With --attach nothing is
-    touched, so any context will do; from what its users did a scenario is drafted.
+    The recording has the same format as `kubesim run --trace`, so the two can be compared. --attach only reads, so it
+    accepts any context. It can also draft a scenario from the users' actions.
 
     \b
     Example:
@@ -70,9 +72,9 @@ def record(
       kubesim record --context minikube --attach -n shop --draft shop/ -o shop.jsonl.gz
     """
     if attaches == bool(scenario):
-        raise click.UsageError("say either --scenario FILE_OR_NAME or --attach")
+        raise click.UsageError("specify either --scenario FILE_OR_NAME or --attach")
     if not attaches and (namespace or seconds is not None or draft is not None):
-        raise click.UsageError("-n, --for and --draft go with --attach; a scenario has a namespace of its own")
+        raise click.UsageError("-n, --for and --draft require --attach; a scenario runs in a temporary namespace")
     write_trace(file, b"")  # A path that cannot be written is reported before the recording begins.
     if attaches:
         return attach(access, options, namespace or access.namespace, seconds, file, draft)
@@ -106,7 +108,7 @@ def attach(
             path = drafted.write(draft_folder)
         except OSError as error:
             raise click.ClickException(f"{draft_folder} cannot be written ({error.strerror})") from None
-        click.echo(f"{path}: a draft with {len(drafted.scenario['spec']['steps'])} steps; read it, then run it")
+        click.echo(f"{path}: a draft with {len(drafted.scenario['spec']['steps'])} steps; review it before you run it")
     return 0
 
 

@@ -1,4 +1,4 @@
-"""The lines of a recording that a user names, or of the run of a scenario."""
+"""Loads a recording from a file, or produces one by running a scenario."""
 
 from __future__ import annotations
 

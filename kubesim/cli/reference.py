@@ -1,4 +1,4 @@
-"""The page of the command line: made from the commands' own help.
+"""Generates the command-line reference from the commands' help texts.
 
 python -m kubesim.cli.reference > docs/reference/cli.md
 """
@@ -18,13 +18,13 @@ INTRODUCTION = """\
 `kubesim COMMAND --help` lists the options of a command, with an example; `source <(kubesim completion bash)` enables
 completion in a shell. This page is generated: `make reference`.
 
-Commands on a cluster of `kubesim start` use the profile `kubesim`, unless `-p PROFILE` or `$KUBESIM_PROFILE` names
+Commands that act on a running cluster use the profile `kubesim`, unless `-p PROFILE` or `$KUBESIM_PROFILE` names
 another. Commands that print a table take `--output json`.
 
 | exit code | meaning |
 |---|---|
 | 0 | success |
-| 1 | an expectation does not hold, or something differs |
+| 1 | an expectation failed, or something differs |
 | 2 | bad input, or a cluster that cannot be reached |
 | 3 | a bug in kubesim |
 | 130 | interrupted |

@@ -1,4 +1,4 @@
-"""`kubesim registry` and `kubesim image`: publish images, load them onto nodes, and break registries."""
+"""`kubesim registry` and `kubesim image`: publish images, load them onto nodes, and inject registry faults."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ from kubesim.serve.service.profile import existing
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def registry() -> None:
-    """Where images come from. By default they are public.
+    """Manage the simulated image registries. By default they are public.
 
-    Well-known images have only the tags that they could have: `nginx:1.27`, but neither `nginx:1.161` nor `ngnix`.
-    `publish` makes any name exist.
+    Well-known images have only plausible tags: `nginx:1.27` exists, but `nginx:1.161` and `ngnix` do not. `publish`
+    creates an image with any name.
 
     \b
     Example:
@@ -35,7 +35,7 @@ def registry() -> None:
 @profile_options
 @output_option
 def list_changes(profile_name: str, home: Path, output: str) -> None:
-    """List what was published or deleted, and which registries are down, slow, limited or private.
+    """List the published and deleted images, and the registries that are down, slow, rate-limited or private.
 
     \b
     Example:
@@ -47,7 +47,7 @@ def list_changes(profile_name: str, home: Path, output: str) -> None:
     elif rows:
         print_table(("NAME", "STATE", "DETAILS"), rows)
     else:
-        click.echo("All registries are public and work, and nothing was published.", err=True)
+        click.echo("All registries are public and available, and no image was published.", err=True)
 
 
 def change_registry(home: Path, profile_name: str, change: dict[str, Any]) -> None:
@@ -57,15 +57,15 @@ def change_registry(home: Path, profile_name: str, change: dict[str, Any]) -> No
 
 @registry.command()
 @click.argument("image")
-@click.option("--size", help="How big it is, as a quantity (default 10 MB).")
+@click.option("--size", help="The image size, as a quantity (default 10 MB).")
 @click.option(
     "--behavior",
     metavar="JSON|FILE",
-    help="What its containers do; see docs/reference/scenarios.md, ContainerBehavior.",
+    help="How its containers behave; see ContainerBehavior in docs/reference/scenarios.md.",
 )
 @profile_options
 def publish(image: str, size: str | None, behavior: str | None, profile_name: str, home: Path) -> None:
-    """Build and push an image: its tag is there from now on, with a new digest if it was before.
+    """Simulate building and pushing an image. An existing tag gets a new digest.
 
     \b
     Example:
@@ -88,7 +88,7 @@ def publish(image: str, size: str | None, behavior: str | None, profile_name: st
         try:
             change["behavior"] = msgspec.json.decode(behavior)
         except msgspec.DecodeError as error:
-            raise ServiceError(f"--behavior is no JSON: {error}") from None
+            raise ServiceError(f"--behavior is not valid JSON: {error}") from None
     change_registry(home, profile_name, change)
 
 
@@ -96,7 +96,7 @@ def publish(image: str, size: str | None, behavior: str | None, profile_name: st
 @click.argument("name")
 @profile_options
 def delete(name: str, profile_name: str, home: Path) -> None:
-    """Take away a tag, a repository or all images of a registry; nodes that have them keep them.
+    """Delete a tag, a repository or all images of a registry. Nodes keep the images that they have pulled.
 
     \b
     Example:
@@ -112,7 +112,7 @@ def delete(name: str, profile_name: str, home: Path) -> None:
     type=click.Choice(["refused", "timeout", "no-such-host", "unavailable"]),
     default="refused",
     show_default=True,
-    help="The error that pulls get.",
+    help="How pulls fail.",
 )
 @profile_options
 def down(name: str, how: str, profile_name: str, home: Path) -> None:
@@ -129,7 +129,7 @@ def down(name: str, how: str, profile_name: str, home: Path) -> None:
 @click.argument("name")
 @profile_options
 def up(name: str, profile_name: str, home: Path) -> None:
-    """Make a registry work again, at full speed and without a limit.
+    """Make a registry available again, at full speed and without a rate limit.
 
     \b
     Example:
@@ -140,7 +140,7 @@ def up(name: str, profile_name: str, home: Path) -> None:
 
 @registry.command()
 @click.argument("name")
-@click.option("--speed", default="1M", show_default=True, help="Bytes a second, as a quantity.")
+@click.option("--speed", default="1M", show_default=True, help="Bytes per second, as a quantity.")
 @profile_options
 def slow(name: str, speed: str, profile_name: str, home: Path) -> None:
     """Limit a registry's download speed.
@@ -154,7 +154,9 @@ def slow(name: str, speed: str, profile_name: str, home: Path) -> None:
 
 @registry.command()
 @click.argument("name")
-@click.option("--pulls", type=click.IntRange(0), default=100, show_default=True, help="How many.")
+@click.option(
+    "--pulls", type=click.IntRange(0), default=100, show_default=True, help="The number of pulls allowed per window."
+)
 @click.option("--window", default="6h", show_default=True, help="The length of the window.")
 @profile_options
 def limit(name: str, pulls: int, window: str, profile_name: str, home: Path) -> None:
@@ -188,7 +190,7 @@ def private(name: str, username: str, password: str, profile_name: str, home: Pa
 
 @click.group(short_help="List and load images.", context_settings={"help_option_names": ["-h", "--help"]})
 def image() -> None:
-    """The images on a cluster's nodes. `kubesim registry` is about where they come from.
+    """Manage the images on a cluster's nodes. For registries, see `kubesim registry`.
 
     \b
     Example:
@@ -201,7 +203,7 @@ def image() -> None:
 @profile_options
 @output_option
 def ls(profile_name: str, home: Path, output: str) -> None:
-    """List the images that nodes have.
+    """List the images on the nodes.
 
     \b
     Example:
@@ -219,14 +221,14 @@ def ls(profile_name: str, home: Path, output: str) -> None:
 @click.argument("name", metavar="IMAGE")
 @profile_options
 def load(name: str, profile_name: str, home: Path) -> None:
-    """Put an image on every node, so that no Pod pulls it. It need not be in any registry.
+    """Load an image onto every node, so that Pods do not have to pull it. It does not have to be in a registry.
 
-    Nothing is read from this machine: `kubesim registry publish` says what an image's containers do. After
-    `kubesim stop` the nodes no longer have it.
+    Nothing is read from this machine; use `kubesim registry publish` to define how its containers behave. Loaded images
+    are lost on `kubesim stop`.
 
     \b
     Example:
       kubesim image load shop:dev
     """
     loaded = ask(existing(home, profile_name), "POST", "images", {"name": name})
-    click.echo(f"{loaded['name']} is on {', '.join(loaded['nodes']) or 'no node: there is none'}")
+    click.echo(f"{loaded['name']} is on {', '.join(loaded['nodes']) or 'no node, because the cluster has none'}")

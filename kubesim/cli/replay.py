@@ -1,4 +1,4 @@
-"""`kubesim replay`: a scenario on a real cluster."""
+"""`kubesim replay`: runs a scenario on a real cluster."""
 
 from __future__ import annotations
 
@@ -30,19 +30,22 @@ if TYPE_CHECKING:
 @real_options
 @click.option("--dry-run", is_flag=True, help="Print what would be done, without doing it.")
 @click.option("--force", is_flag=True, help="Run the scenario even if it is not marked replayable.")
-@click.option("--clean-up", is_flag=True, help="Only remove what earlier runs have left behind.")
+@click.option("--clean-up", is_flag=True, help="Only remove what earlier runs left behind.")
 @click.option(
-    "--trace", "trace_file", type=click.Path(dir_okay=False, path_type=Path), help="Write a recording here, too."
+    "--trace",
+    "trace_file",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Also write a recording to this file.",
 )
-@click.option("--quiet", is_flag=True, help="Print only the verdicts.")
+@click.option("--quiet", is_flag=True, help="Print only the results of the expectations.")
 def replay(
     scenario: str | None, access: Access, options: Options, dry_run: bool, force: bool, clean_up: bool,
     trace_file: Path | None, quiet: bool,
 ) -> int:  # fmt: skip
-    """Run a scenario on a real cluster: its steps at their times, with its expectations.
+    """Run a scenario on a real cluster, and check its expectations.
 
-    Everything happens in a namespace of the run's own, which is deleted in the end, also after Ctrl-C. Exit code 0 if
-    every expectation holds, 1 if one does not, 2 if the scenario or the cluster is no good.
+    The run uses a temporary namespace, which is deleted at the end, also after Ctrl-C. The exit code is 0 if all
+    expectations pass, 1 if one fails, and 2 if the scenario is invalid or the cluster cannot be used.
 
     \b
     Example:
@@ -52,7 +55,7 @@ def replay(
     if clean_up:
         return until_interrupted(lambda sim: remove_leftovers(sim, access, options))
     if not scenario:
-        raise click.UsageError("name a scenario; `kubesim scenarios list` shows those of the library")
+        raise click.UsageError("specify a scenario; `kubesim scenarios list` shows the built-in ones")
     loaded = load(scenario, force=force)
     if trace_file is not None:
         write_trace(trace_file, b"")  # A path that cannot be written is reported before the run.
@@ -67,7 +70,7 @@ def load(scenario: str, *, force: bool) -> Loaded:
         raise click.UsageError(str(error)) from None
     if not loaded.scenario.spec.replayable and not force:
         raise click.UsageError(
-            f"{loaded.path}: this scenario is not marked replayable; --force plays it on a real cluster all the same"
+            f"{loaded.path}: this scenario is not marked replayable; --force runs it on a real cluster anyway"
         )
     return loaded
 

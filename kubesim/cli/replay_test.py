@@ -1,4 +1,4 @@
-"""`kubesim replay-test`: one run that `kubesim.testing.simulate` found, played again by pytest."""
+"""`kubesim replay-test`: replays in pytest a failure that `kubesim.testing.simulate` found."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ import click
 @click.option("--until", type=float, metavar="SECONDS", help="Narrate only up to this second.")
 @click.option("--pdb", is_flag=True, help="Stop in Python's debugger where the run fails.")
 def replay_test(file: Path, until: float | None, pdb: bool) -> None:
-    """Play the run that is in FILE again, and narrate all of it.
+    """Replay the test failure in FILE, and narrate the whole run.
 
-    A test that is decorated with `simulate` writes such a file when it fails (docs/testing.md). Run this where the test
-    ran, in the project's directory. If the recorded failure is not reached, the command says so and searches again.
-    It exits with 1 if the test still fails.
+    A test decorated with `simulate` writes such a file when it fails (docs/testing.md). Run this command in the
+    directory where the test ran. If the recorded failure is not reproduced, the command reports that and searches
+    again. The exit code is 1 if the test still fails.
 
     \b
     Example:

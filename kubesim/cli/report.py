@@ -1,4 +1,4 @@
-"""`kubesim report`: a recorded run as a page, a drawing, a film or Markdown."""
+"""`kubesim report`: exports a recorded run as HTML, SVG or Markdown."""
 
 from __future__ import annotations
 
@@ -16,17 +16,25 @@ FORMS = {".svg": "svg", ".md": "markdown", ".markdown": "markdown"}
 @click.command(short_help="Export a run as HTML, SVG or Markdown.")
 @click.argument("recording", metavar="RUN", type=click.Path(path_type=Path))
 @click.argument("page", metavar="[FILE]", required=False, type=click.Path(dir_okay=False, path_type=Path))
-@click.option("--at", "seconds", metavar="TIME", callback=seconds_of, help="A moment of the run (95, 80s, 2m).")
-@click.option("--output", "-o", type=click.Choice(["html", "svg", "markdown"]), help="[default: as FILE ends]")
+@click.option("--at", "seconds", metavar="TIME", callback=seconds_of, help="A time in the run (95, 80s, 2m).")
 @click.option(
-    "--theme", type=click.Choice(["auto", "light", "dark"]), default="auto", help="Of an SVG; auto follows the reader."
+    "--output",
+    "-o",
+    type=click.Choice(["html", "svg", "markdown"]),
+    help="The format [default: from the extension of FILE].",
+)
+@click.option(
+    "--theme",
+    type=click.Choice(["auto", "light", "dark"]),
+    default="auto",
+    help="The color theme of an SVG; auto follows the viewer's setting.",
 )
 def report(recording: Path, page: Path | None, seconds: float | None, output: str | None, theme: str) -> int:
-    """Show a run: a recording of `kubesim run --trace` or `kubesim replay --trace`, or a scenario's name or folder.
+    """Export a run: a recording from `kubesim run --trace` or `kubesim replay --trace`, or a scenario.
 
-    FILE.html is a page that needs no network: the story, a timeline, the causes, and every object at any moment.
-    FILE.svg is the cluster --at a moment, or else a film of fifteen seconds. FILE.md is the story as Markdown. Without
-    a FILE, --output is printed.
+    FILE.html is a self-contained page with the narration, a timeline, the causes, and every object at any time.
+    FILE.svg shows the cluster at the time given by --at, or else a 15-second animation. FILE.md is the narration as
+    Markdown. Without FILE, the format given by --output is printed.
 
     \b
     Example:
@@ -38,12 +46,14 @@ def report(recording: Path, page: Path | None, seconds: float | None, output: st
     """
     form = output or (FORMS.get(page.suffix.lower(), "html") if page else "html")
     if page is not None and page.resolve() == recording.resolve():
-        raise click.UsageError(f"{page} is the run itself; name another file")
+        raise click.UsageError(f"{page} is the input; specify another file")
     if form == "html":
         if page is None:
-            raise click.UsageError("name a file (FILE.html, FILE.svg, FILE.md), or print it with --output markdown")
+            raise click.UsageError("specify a file (FILE.html, FILE.svg, FILE.md), or print it with --output markdown")
         if seconds is not None:
-            raise click.UsageError(f"--at goes with FILE.svg or FILE.md; a page opens there as FILE.html#t={seconds:g}")
+            raise click.UsageError(
+                f"--at requires FILE.svg or FILE.md; to open a page at that time, use FILE.html#t={seconds:g}"
+            )
         write_report(page, rows_of(recording))
         return 0
     what, text = figure_of(rows_of(recording), form, seconds, theme)
@@ -75,9 +85,9 @@ def figure_of(rows: list[dict[str, Any]], form: str, seconds: float | None, them
     if seconds is not None and seconds > data["end"]:
         raise click.UsageError(f"--at: the run ends after {data['end']:g} s")
     if form == "markdown":
-        return "The story as Markdown", markdown_of(data, title, data["end"] if seconds is None else seconds)
+        return "The narration as Markdown", markdown_of(data, title, data["end"] if seconds is None else seconds)
     if seconds is None:
-        return f"The run as a film of {FILM_SECONDS} s", svg_of(film_frames(data), title, theme)
+        return f"The run as an animation of {FILM_SECONDS} s", svg_of(film_frames(data), title, theme)
     return f"The cluster at {minutes(seconds)}", svg_of([frame_at(data, seconds)], title, theme)
 
 
@@ -90,7 +100,7 @@ def write_report(path: Path, rows: Iterable[dict[str, Any]]) -> None:
     except ReportError as error:
         raise click.ClickException(str(error)) from None
     write_page(path, text)
-    click.echo(f"The run as a page, for any browser: {path}")
+    click.echo(f"The run as an HTML page: {path}")
 
 
 def write_page(path: Path, text: str) -> None:

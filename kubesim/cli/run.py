@@ -1,4 +1,4 @@
-"""`kubesim run`: plays a scenario and narrates it."""
+"""`kubesim run`: runs a scenario and narrates it."""
 
 from __future__ import annotations
 
@@ -55,46 +55,54 @@ class SpeedType(click.ParamType[float | None]):
         except ValueError:
             speed = 0
         if not 0 < speed < math.inf:
-            self.fail(f"a speed is max, or a number above 0 of virtual seconds per second, not {value}", param, ctx)
+            self.fail(
+                f"the speed must be max or a positive number of virtual seconds per second, not {value}", param, ctx
+            )
         return speed
 
 
 @click.command(short_help="Run a scenario and narrate it.")
 @click.argument("scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names)
-@click.option("--seed", type=int, help="The random seed: the same seed gives the same run, to the byte.")
+@click.option("--seed", type=int, help="The random seed. The same seed gives exactly the same run.")
 @click.option("--speed", type=SpeedType(), default="max", help="Virtual seconds per real second, or max (default).")
 @click.option(
     "--trace",
     "trace_file",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Write a recording here (.gz: compressed).",
+    help="Write a recording to this file (.gz is compressed).",
 )
 @click.option(
     "--report",
     "report_file",
     metavar="FILE.html",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Write the run as a page: one file for any browser.",
+    help="Write the run as a self-contained HTML page.",
 )
 @click.option("--mqtt", metavar="URL", help="Publish to this MQTT broker, for instance mqtt://HOST:1883/classroom.")
-@click.option("--set", "overrides", metavar="K=V", multiple=True, help="Change a field, for instance cluster.nodes=5.")
+@click.option(
+    "--set", "overrides", metavar="K=V", multiple=True, help="Override a field, for instance cluster.nodes=5."
+)
 @click.option(
     "--tell",
     type=click.Choice(["chapters", "story", "everything"]),
     default="chapters",
     show_default=True,
-    help="chapters: the routine is folded; story: nothing is; everything: bookkeeping, too, each change in a line.",
+    help="chapters: fold routine changes; story: fold nothing; everything: also bookkeeping, one line per change.",
 )
 @click.option("--all", "everything", is_flag=True, help="The same as --tell everything.")
-@click.option("--no-ask", is_flag=True, help="Leave out the lesson's questions, as without a terminal.")
-@click.option("--log", "log", type=click.Choice(["text", "json"]), help="Structured logs to standard error.")
-@click.option("--quiet", is_flag=True, help="Print only the verdicts.")
-@click.option("--untrusted", is_flag=True, help="Refuse Python, outside files and webhook URLs in the scenario.")
+@click.option("--no-ask", is_flag=True, help="Skip the lesson's questions (the default without a terminal).")
+@click.option("--log", "log", type=click.Choice(["text", "json"]), help="Write structured logs to standard error.")
+@click.option("--quiet", is_flag=True, help="Print only the results of the expectations.")
+@click.option(
+    "--untrusted",
+    is_flag=True,
+    help="Reject a scenario that uses Python, files outside its directory, or webhook URLs.",
+)
 @click.option(
     "--shared",
     metavar="FOLDER",
     type=click.Path(exists=True, file_okay=False, path_type=Path),
-    help="For a tab's download that began at a link of `kubesim share`: your own folder of it.",
+    help="For a browser download that started from a `kubesim share` link: the directory that you shared.",
 )
 def run(
     scenario: str,
@@ -112,13 +120,15 @@ def run(
     untrusted: bool,
     shared: Path | None,
 ) -> int:
-    """Run a scenario and narrate it: one from the library by name, or a file or folder of yours.
+    """Run a scenario and narrate it: a built-in one by name, or your own file or directory.
 
-    A scenario may bring Python for its scheduler, and read files beyond its folder. You are asked once for each folder.
+    A scenario can include Python scheduler plugins and read files outside its directory. You are asked to allow this
+    once per directory.
 
-    NAME.tab.json, which "Download" saves in a browser tab, is played key by key, and its exercise is judged.
+    A NAME.tab.json file, saved with "Download" in the browser version, is replayed keystroke by keystroke, and its
+    exercise is checked.
 
-    Exit code 0 if every expectation holds, 1 if one does not, 2 if the scenario is no good.
+    The exit code is 0 if all expectations pass, 1 if one fails, and 2 if the scenario is invalid.
 
     \b
     Example:
@@ -131,7 +141,7 @@ def run(
         from kubesim.cli.site import run_journal
 
         if seed is not None or any((speed, trace_file, report_file, mqtt, overrides, log)):
-            raise click.UsageError("a tab's download is played as it was; it takes only --quiet and --shared")
+            raise click.UsageError("a browser download is replayed unchanged; only --quiet and --shared are allowed")
         return run_journal(Path(scenario), shared, quiet=quiet)
     loaded = load(scenario, overrides, untrusted=untrusted)
     files = Files(trace_file, report_file)
@@ -153,7 +163,7 @@ def run(
             tick(home_of_environment(), f"lesson/{scenario}")
         return 0
     sys.stdout.flush()
-    click.echo(f"{error}To see it again: {command_line(scenario, seed, overrides)}", err=True)
+    click.echo(f"{error}To reproduce it: {command_line(scenario, seed, overrides)}", err=True)
     return FAILED
 
 
@@ -181,7 +191,7 @@ def load(scenario: str, overrides: tuple[str, ...], *, untrusted: bool) -> Loade
 
 
 class RunOptions(NamedTuple):
-    """How a scenario is played: None stands for as fast as possible, and for no log."""
+    """How to run a scenario. None means maximum speed, and no log."""
 
     seed: int
     speed: float | None
@@ -190,7 +200,7 @@ class RunOptions(NamedTuple):
 
 
 class Telling:
-    """A run on the screen: its title, its lines or chapters, its questions, its verdicts."""
+    """Prints a run: its title, its lines or chapters, its questions and its results."""
 
     def __init__(self, loaded: Loaded, options: RunOptions, *, quiet: bool, asks: bool) -> None:
         self.timeline = Timeline(sys.stdout, quiet=quiet)
@@ -221,11 +231,11 @@ class Telling:
         """What else there is to see, and how it ended."""
         notes = []
         if self._quiz is not None and self._quiz.judged:
-            notes.append(f"Right answers: {sum(self._quiz.judged)} of {len(self._quiz.judged)}.")
+            notes.append(f"Correct answers: {sum(self._quiz.judged)} of {len(self._quiz.judged)}.")
         if self._chapters.folded:
-            notes.append(f"Lines of routine that were folded: {self._chapters.folded}; --tell story has them.")
+            notes.append(f"Routine lines folded: {self._chapters.folded}; --tell story shows them.")
         if self._is_read and not has_report:
-            notes.append("--report run.html makes a film of the run.")
+            notes.append("--report run.html saves the run as an interactive page.")
         if notes:
             self.timeline.paragraph()
             self.timeline.paragraph(" ".join(notes), "dim")
@@ -249,7 +259,7 @@ class Telling:
 
 
 class Files(NamedTuple):
-    """What a run leaves behind."""
+    """The files that a run writes."""
 
     trace: Path | None
     report: Path | None
@@ -277,7 +287,7 @@ class Files(NamedTuple):
 
 
 class Outlets(NamedTuple):
-    """Where a run's recording goes, beside the screen."""
+    """The destinations of a run's recording, other than the screen."""
 
     recording: io.BytesIO | None
     bus: RunBus | None
@@ -297,7 +307,7 @@ def bus_for(url: str | None, name: str) -> RunBus | None:
 
     address = broker(url)
     if address.is_teacher:
-        raise click.UsageError("a run is published to a broker only; write mqtt://HOST:1883/classroom")
+        raise click.UsageError("a run can only be published to an MQTT broker; use mqtt://HOST:1883/classroom")
     from kubesim.serve.bridge.run_bus import RunBus
 
     return RunBus(address, name)

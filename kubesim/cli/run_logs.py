@@ -1,7 +1,7 @@
-"""Structured logs of a run: the records of the trace, as they happen, one event a line.
+"""Structured logs of a run: the trace records as they occur, one event per line.
 
-These are the very records that the narrator and recordings read (faults, scheduling attempts, failed
-reconciles, leader changes); a log is only another way to look at them. Times are virtual.
+These are the records that the narrator and recordings use (faults, scheduling attempts, failed reconciles, leader
+changes). Times are virtual.
 """
 
 from __future__ import annotations

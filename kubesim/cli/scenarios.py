@@ -1,4 +1,4 @@
-"""`kubesim scenarios`: the library."""
+"""`kubesim scenarios`: lists and shows the built-in scenarios, and saves new ones."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from kubesim.lessons.scenario import ScenarioError, find_scenario, load_library,
 
 @click.group(short_help="List, show and save scenarios.", context_settings={"help_option_names": ["-h", "--help"]})
 def scenarios() -> None:
-    """The library of scenarios.
+    """List, show and save scenarios.
 
     \b
     Example:
@@ -27,7 +27,7 @@ def scenarios() -> None:
 
 @scenarios.command("list")
 @list_options
-@click.option("--real", is_flag=True, help="Say of each whether a real cluster can play it, or why not.")
+@click.option("--real", is_flag=True, help="Show whether each can run on a real cluster, and if not, why.")
 def list_(topic: str, search: str, home: Path, output: str, *, real: bool) -> None:
     """List the lessons by topic, with their level and a tick for those that you have seen.
 
@@ -55,9 +55,9 @@ def on_a_real_cluster(name: str) -> dict[str, object]:
 
 @scenarios.command("show")
 @click.argument("name", metavar="NAME", shell_complete=scenario_names)
-@click.option("--answers", is_flag=True, help="Show the answers to the questions of the lesson instead.")
+@click.option("--answers", is_flag=True, help="Show the answers to the lesson's questions instead.")
 def show(name: str, *, answers: bool) -> None:
-    """Show a scenario's lesson and file. Nothing of it runs.
+    """Show a scenario's lesson and its file, without running it.
 
     \b
     Example:
@@ -87,9 +87,9 @@ def show(name: str, *, answers: bool) -> None:
 @click.argument("folder", metavar="FOLDER", type=click.Path(file_okay=False, path_type=Path))
 @profile_options
 def save(folder: Path, profile_name: str, home: Path) -> None:
-    """Save what was done to the running cluster as a scenario: kubectl's changes and faults, at their times.
+    """Save the history of the running cluster as a scenario: the kubectl changes and faults, with their times.
 
-    `kubesim run FOLDER` does the same again on a new cluster, with the same outcome.
+    `kubesim run FOLDER` repeats them on a new cluster, with the same outcome.
 
     \b
     Example:
@@ -101,12 +101,12 @@ def save(folder: Path, profile_name: str, home: Path) -> None:
     from kubesim.serve.service.profile import existing
 
     if folder.is_dir() and any(folder.iterdir()):
-        raise click.ClickException(f"{folder} is not empty; choose a new folder")
+        raise click.ClickException(f"{folder} is not empty; choose a new directory")
     files: dict[str, str] = ask(existing(home, profile_name), "POST", "scenario")["files"]
     try:
         write_files(files, folder)
     except OSError as error:
         raise click.ClickException(f"{folder} cannot be written ({error.strerror})") from None
     click.echo(
-        f"{folder / 'scenario.yaml'}: what was done since the cluster began; `kubesim run {folder}` does it again"
+        f"{folder / 'scenario.yaml'}: the actions since the cluster started; `kubesim run {folder}` repeats them"
     )

@@ -1,4 +1,4 @@
-"""`kubesim scheduler compare`: one workload, two configurations of the scheduler, side by side."""
+"""`kubesim scheduler compare`: runs one workload with two scheduler configurations."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ Fields = dict[str, Any]
 
 @click.group(short_help="Compare scheduler configurations.", context_settings={"help_option_names": ["-h", "--help"]})
 def scheduler() -> None:
-    """What different configurations make of the same workload.
+    """Compare how scheduler configurations place the same workload.
 
     \b
     Example:
@@ -28,13 +28,13 @@ def scheduler() -> None:
 @click.argument("scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names)
 @click.argument("first", metavar="CONFIG")
 @click.argument("second", metavar="CONFIG")
-@click.option("--seed", type=int, help="Another seed than the scenario's.")
-@click.option("--set", "overrides", metavar="K=V", multiple=True, help="Change a field of the scenario.")
+@click.option("--seed", type=int, help="Override the scenario's seed.")
+@click.option("--set", "overrides", metavar="K=V", multiple=True, help="Override a field of the scenario.")
 @output_option
 def compare(scenario: str, first: str, second: str, seed: int | None, overrides: tuple[str, ...], output: str) -> None:
-    """Run a scenario with two scheduler configurations: utilisation by node, Pods that wait, how even the spread is.
+    """Run a scenario with two scheduler configurations, and compare node utilization, pending Pods and skew.
 
-    A CONFIG is a KubeSchedulerConfiguration file, here or in the scenario's folder, or the word default.
+    CONFIG is a KubeSchedulerConfiguration file in the current directory or the scenario's, or the word default.
 
     \b
     Example:
@@ -53,7 +53,7 @@ def compare(scenario: str, first: str, second: str, seed: int | None, overrides:
     for config, end in zip((first, second), ends, strict=True):
         waiting = ", ".join(end["pending"]) or "none"
         click.echo(
-            f"{Path(config).name}: Pods that wait: {waiting}; most and fewest Pods on a node differ by {end['skew']}"
+            f"{Path(config).name}: pending Pods: {waiting}; the Pod counts of the nodes differ by up to {end['skew']}"
         )
 
 
@@ -85,7 +85,9 @@ def _file(config: str, folder: Path) -> Path:
     for path in (Path(config), folder / config):
         if path.is_file():
             return path.absolute()
-    raise click.ClickException(f'there is no file "{config}", neither here nor in {folder}; or say {DEFAULT}')
+    raise click.ClickException(
+        f'there is no file "{config}" in the current directory or in {folder}; specify a file or {DEFAULT}'
+    )
 
 
 def _end(cluster: Any) -> Fields:

@@ -1,7 +1,7 @@
-"""`kubesim schema`: JSON schemas of the files that people write, for completion and red lines in an editor.
+"""`kubesim schema`: JSON schemas of the files that users write, for completion and validation in an editor.
 
-They are made from the models that read the files. A model knows a value as it is after reading, seconds for instance;
-what may be written for it, and the short forms that are written out before a model sees the file, are added here.
+They are generated from the models that load the files. The models only know parsed values, such as seconds, so this
+module adds the accepted input formats and the short forms that are expanded before validation.
 """
 
 from __future__ import annotations
@@ -92,7 +92,11 @@ def _with_short_forms(whole: Schema) -> Schema:
     )
     step["fault"]["anyOf"].append({"type": "array", "items": step["fault"]["anyOf"][0]})
     step["forEach"] = {"type": "object", "description": "NAME: nodes, or NAME: a list. Repeats `steps` for each."}
-    step["steps"] = {"type": "array", "items": {"$ref": "#/$defs/Step"}, "description": "What forEach repeats."}
+    step["steps"] = {
+        "type": "array",
+        "items": {"$ref": "#/$defs/Step"},
+        "description": "The steps that forEach repeats.",
+    }
     spec["parameters"] = {"type": "object", "description": "Values for ${NAME}; --set parameters.NAME=… changes one."}
     for fields in (part.get("properties", {}) for part in parts.values()):
         for name, field in fields.items():

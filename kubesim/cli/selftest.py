@@ -1,6 +1,6 @@
-"""`kubesim compare --selftest`: a few lessons on a user's own cluster and simulated, in one file that can be sent.
+"""`kubesim compare --selftest`: runs a few lessons on a real and a simulated cluster, and zips the results.
 
-So a driver that was only tried with stand-ins is confirmed, or what differs is seen.
+Users can send the file to confirm that a driver works with their cluster, or to report the differences.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ def selftest(wish: RealRuns, rules: Rules) -> int:
         raise click.UsageError(f"{file}: cannot be written ({error.strerror})") from None
     for name, result in lessons.items():
         click.echo(f"{name}: {summary(result)}")
-    click.echo(f"{file} has the results and the recordings of both sides; read it before you send it to anybody.")
+    click.echo(f"{file} contains the results and the recordings of both sides; review it before you share it.")
     return FAILED if any(result.get("problem") or result["differs"] for result in lessons.values()) else 0
 
 
@@ -70,6 +70,6 @@ def machine(wish: RealRuns) -> dict[str, Any]:
 def summary(result: dict[str, Any]) -> str:
     """One lesson in a few words."""
     if "problem" in result:
-        return f"not played: {result['problem']}"
+        return f"not run: {result['problem']}"
     count = len(result["differences"])
     return f"{count} differences" if count > 1 else "1 difference" if count else "nothing differs"

@@ -1,4 +1,4 @@
-"""`kubesim service`: a Service of a cluster in the browser, and the list of Services."""
+"""`kubesim service`: opens a Service in the browser, or lists the Services."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from kubesim.serve.service.profile import existing
 
 @click.command(short_help="Open a Service, or list all Services.")
 @click.argument("name", metavar="NAME|list", shell_complete=names_in("/api/v1/services"))
-@click.option("-n", "--namespace", help="The Service's namespace [default: default; of the list: all].")
-@click.option("--url", is_flag=True, help="Only print the URL, open no browser.")
+@click.option("-n", "--namespace", help="The Service's namespace [default: default; for list: all].")
+@click.option("--url", is_flag=True, help="Print the URL instead of opening a browser.")
 @profile_options
 @output_option
 def service(name: str, namespace: str | None, profile_name: str, home: Path, output: str, *, url: bool) -> None:

@@ -1,4 +1,4 @@
-"""What the commands about a background service share: the choice of profile, and the handling of errors."""
+"""Shared by the commands for a background cluster: profile selection and error handling."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ MINIKUBE_CODES: dict[type, int] = {NoProfileError: 85, StoppedError: 83}
 
 
 class Number(click.FloatRange):
-    """A number between two bounds. click itself lets "nan" through."""
+    """A number within bounds. Unlike click's range type, it rejects "nan"."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         """Refuses what is no number, or beyond a bound."""
         number = super().convert(value, param, ctx)
-        return self.fail(f'"{value}" is no number', param, ctx) if math.isnan(number) else number
+        return self.fail(f'"{value}" is not a number', param, ctx) if math.isnan(number) else number
 
 
 SPEED = Number(SPEED_MIN, SPEED_MAX)
@@ -55,7 +55,7 @@ def data_dir_option(command: Command) -> Command:
         metavar="DIR",
         envvar="KUBESIM_HOME",
         type=click.Path(file_okay=False, path_type=Path),
-        help="Where profiles are kept [$KUBESIM_HOME; default: ~/.local/state/kubesim].",
+        help="The directory for profiles [$KUBESIM_HOME; default: ~/.local/state/kubesim].",
     )
     return option(wrapper)
 
@@ -83,7 +83,7 @@ def each_profile(command: Command, *, may_be_missing: bool = False) -> Command:
     def wrapper(profile_name: str, home: Path, *, everything: bool, **options: Any) -> None:
         named = click.get_current_context().get_parameter_source("profile_name") is ParameterSource.COMMANDLINE
         if everything and named:
-            raise click.UsageError("say either -p PROFILE or --all")
+            raise click.UsageError("specify either -p PROFILE or --all")
         failures: list[str] = []
         try:
             profiles = all_profiles(home) if everything else [existing(home, profile_name)]
@@ -118,9 +118,9 @@ def classroom_options(command: Callable[..., Any]) -> Callable[..., Any]:
 
     def checked(_: click.Context, __: click.Parameter, name: str | None) -> str | None:
         if name and (len(name) > 64 or not name.isprintable() or any(sign in name for sign in "/+#")):
-            raise click.BadParameter("a name has up to 64 letters, and no /, + or #")
+            raise click.BadParameter("a name can have at most 64 characters, and no /, + or #")
         return name
 
-    url = 'Show the cluster to a teacher: mqtt://BROKER:1883/ROOM or http://TEACHER:8089/ROOM; "" for none.'
-    student = click.option("--student", metavar="NAME", callback=checked, help="Your name on the teacher's screen.")
+    url = 'Join a classroom: mqtt://BROKER:1883/ROOM or http://TEACHER:8089/ROOM; "" to leave.'
+    student = click.option("--student", metavar="NAME", callback=checked, help="Your name in the classroom.")
     return click.option("--mqtt", "--classroom", "mqtt", metavar="URL", help=url)(student(command))

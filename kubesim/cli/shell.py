@@ -1,4 +1,4 @@
-"""`kubesim shell`: the student's shell on this terminal, pointed at a cluster."""
+"""`kubesim shell`: runs the simulated shell in this terminal, connected to a cluster."""
 
 from __future__ import annotations
 
@@ -31,17 +31,17 @@ COPIED_BYTES_MAX = 16 << 20
 
 
 @click.command(short_help="Open a simulated shell with a built-in kubectl.")
-@click.option("-c", "script", metavar="COMMANDS", help="Run these and end, with their exit code.")
+@click.option("-c", "script", metavar="COMMANDS", help="Run these commands and exit with their exit code.")
 @click.option(
     "--files", "folder", type=click.Path(exists=True, file_okay=False, path_type=Path),
-    help="Copy the files of this folder into the shell's home, but for hidden ones.",
+    help="Copy the files of this directory, except hidden ones, into the shell's home.",
 )  # fmt: skip
 @profile_options
 def shell(script: str | None, folder: Path | None, profile_name: str, home: Path) -> int:
-    """Open a simulated bash with the built-in kubectl, pipes, the usual tools, history and Tab.
+    """Open a simulated bash with the built-in kubectl, pipes, common tools, history and tab completion.
 
-    Its files are its own: `rm -rf /` harms nothing. Its home folder and history are kept with the cluster.
-    `vi FILE` and `kubectl edit` open your $EDITOR on a temporary copy.
+    Its file system is simulated, so even `rm -rf /` is harmless. Its home directory and history are stored with the
+    cluster. `vi FILE` and `kubectl edit` open your $EDITOR on a temporary copy.
 
     \b
     Example:
@@ -63,14 +63,17 @@ async def sit_down(profile: Profile, script: str | None, folder: Path | None) ->
     try:
         student.restore(before := kept(path))
     except ValueError:
-        raise ServiceError(f"{path} is damaged; move it away to begin with an empty home folder") from None
+        raise ServiceError(f"{path} is damaged; move it away to start with an empty home directory") from None
     try:
         for name, data in files_in(folder) if folder else ():
             student.write(name, data)
     except OSError as error:
         raise ServiceError(f"{folder} cannot be copied: {error}") from None
     if is_terminal and script is None:
-        click.echo(f'A shell on "{profile.name}", with files of its own. Try `kubectl get nodes`; `exit` ends it.')
+        click.echo(
+            f'A simulated shell on "{profile.name}", with a separate file system. Try `kubectl get nodes`; `exit` '
+            "closes it."
+        )
     try:
         return await talk(student, script, is_terminal=is_terminal)
     finally:
@@ -112,7 +115,7 @@ async def edit(usual_mode: list[Any], path: str, text: str) -> str | None:
         editor = os.environ.get("KUBE_EDITOR")
         return click.edit(text, editor, extension=extension if extension[1:].isalnum() else ".txt")
     except click.ClickException as error:
-        raise OSError(f"{error.message}; $EDITOR names another editor") from None
+        raise OSError(f"{error.message}; set $EDITOR to use another editor") from None
     finally:
         termios.tcsetattr(sys.stdin, termios.TCSADRAIN, raw_mode)
 
@@ -124,7 +127,9 @@ def files_in(folder: Path) -> Iterator[tuple[str, bytes]]:
         name = path.relative_to(folder).as_posix()
         if "/." not in f"/{name}" and path.is_file() and not path.is_symlink():
             if (total := total + path.stat().st_size) > COPIED_BYTES_MAX:
-                raise OSError(f"it has more than {COPIED_BYTES_MAX >> 20} MiB; name the folder with the manifests")
+                raise OSError(
+                    f"it is larger than {COPIED_BYTES_MAX >> 20} MiB; specify the directory with the manifests"
+                )
             yield name, path.read_bytes()
 
 

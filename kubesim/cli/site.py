@@ -1,4 +1,4 @@
-"""`kubesim site` and `kubesim share`: the cluster in a browser tab. Also `kubesim run` of what a tab has saved."""
+"""`kubesim site` and `kubesim share` for the browser version, and `kubesim run` for its downloads."""
 
 from __future__ import annotations
 
@@ -21,20 +21,27 @@ ESCAPE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 def web_address(_: click.Context, __: click.Parameter, text: str | None) -> str | None:
     """The address of a folder or of its page."""
     if text and not re.fullmatch(r"https?://[^\s/?#]+[^\s?#]*", text):
-        raise click.BadParameter(f'"{text}" is no address such as https://example.com/kubesim/')
+        raise click.BadParameter(f'"{text}" is not a URL such as https://example.com/kubesim/')
     return text if not text or text.endswith(("/", ".html")) else f"{text}/"
 
 
 @click.command(short_help="Build or serve the browser version.")
 @click.argument("folder", required=False, type=click.Path(file_okay=False, path_type=Path))
-@click.option("--serve", is_flag=True, help="Serve it on this machine until Ctrl-C; then FOLDER may be left out.")
-@click.option("--port", type=click.IntRange(0, 65535), default=PORT, show_default=True, help="For --serve; 0: any.")
-@click.option("--cdn", is_flag=True, help="Leave Pyodide on its makers' public address.")
+@click.option("--serve", is_flag=True, help="Serve the site locally until Ctrl-C; FOLDER is then optional.")
+@click.option(
+    "--port",
+    type=click.IntRange(0, 65535),
+    default=PORT,
+    show_default=True,
+    help="The port to serve on; 0 picks a free port.",
+)
+@click.option("--cdn", is_flag=True, help="Load Pyodide from its public CDN instead of including it.")
 def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
-    """Write a site with all lessons, exercises and courses, on clusters that run in the visitor's browser.
+    """Build the browser version: a static site with all lessons, exercises and courses.
 
-    Any web server can serve it, and nothing is sent anywhere. The first build needs Node.js, npm, pip and the network,
-    and takes a minute or two. docs/browser.md tells of links, embedding and GitHub Pages.
+    The clusters run in the visitor's browser, so any web server can host it and no data is sent anywhere. The first
+    build needs Node.js, npm, pip and network access, and takes a minute or two. See docs/browser.md for links,
+    embedding and GitHub Pages.
 
     \b
     Example:
@@ -45,7 +52,7 @@ def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
     from kubesim.serve.browser.site.files import CDN, build_site, server_of
 
     if folder is None and not serve:
-        raise click.UsageError("name a FOLDER for the files, or try them with --serve")
+        raise click.UsageError("specify a FOLDER for the site, or use --serve")
     try:
         folder = folder or cache_folder() / "served"
         with server_of(folder, port) if serve else nullcontext() as server:  # A taken port is known before the build.
@@ -54,9 +61,12 @@ def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
             finally:
                 show_progress("")
             if server is None:
-                click.echo(f"{folder} holds the site ({size / 1e6:.1f} MB); --serve shows it, as does any web server.")
+                click.echo(
+                    f"{folder} contains the site ({size / 1000000.0:.1f} MB); use --serve or any web server to "
+                    "serve it."
+                )
                 return
-            click.echo(f"Open http://127.0.0.1:{server.server_port}/?lesson=node-failure (Ctrl-C ends this server).")
+            click.echo(f"Open http://127.0.0.1:{server.server_port}/?lesson=node-failure (Ctrl-C stops the server).")
             server.serve_forever()
     except SiteError as error:
         raise click.ClickException(str(error)) from None
@@ -72,14 +82,14 @@ def show_progress(text: str) -> None:
 @click.argument("folder", type=click.Path(exists=True, path_type=Path))
 @click.option(
     "--site", "address", metavar="URL", envvar="KUBESIM_SITE", default=f"http://127.0.0.1:{PORT}/",
-    callback=web_address, help="Where your site is [$KUBESIM_SITE; default: that of `kubesim site --serve`].",
+    callback=web_address, help="The URL of your site [$KUBESIM_SITE; default: that of `kubesim site --serve`].",
 )  # fmt: skip
-@click.option("--embed", is_flag=True, help="A link for an iframe: one panel, which loads when it is asked to.")
+@click.option("--embed", is_flag=True, help="Print a link for an iframe: a single panel that loads on demand.")
 def share(folder: Path, address: str, *, embed: bool) -> None:
-    """Print a link that carries a folder with a scenario.yaml or an exercise.yaml.
+    """Print a link that contains a directory with a scenario.yaml or an exercise.yaml.
 
-    The files travel behind the #, so no server sees them. Whoever has the link has all of them, an exercise's solution
-    too; hidden files and answers.md stay here. A folder with Python is refused.
+    The files are encoded in the URL fragment, so no server receives them. Anyone with the link can read them, including
+    an exercise's solution. Hidden files and answers.md are not included. A directory with Python code is rejected.
 
     \b
     Example:
@@ -92,7 +102,9 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
 
     folder = folder.parent if folder.name in MAIN_FILES else folder
     if not any((folder / name).is_file() for name in MAIN_FILES):
-        raise click.UsageError(f"{folder} is no folder with an {' or a '.join(MAIN_FILES)}; `kubesim new` makes one")
+        raise click.UsageError(
+            f"{folder} is not a directory with an {' or a '.join(MAIN_FILES)}; `kubesim new` creates one"
+        )
     with TemporaryDirectory() as place:  # What the link carries is checked, not what lies here.
         try:
             main = unpack(text := packed(folder), Path(place))
@@ -101,7 +113,10 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
             raise click.UsageError(str(error).replace(f"{place}/", "")) from None
     click.echo(f"{address}{'?embed' if embed else ''}#shared={text}")
     if len(text) > LINK_LETTERS_SAFE:
-        click.echo(f"Warning: chats and mail may cut off {len(text):,} letters; put the link on a page.", err=True)
+        click.echo(
+            f"Warning: chat and email programs may truncate a link of {len(text):,} characters; put it on a web page.",
+            err=True,
+        )
 
 
 def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:
@@ -114,14 +129,14 @@ def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:
         ended = replay(read_journal(path, shared))
     except OpeningError as error:
         raise click.UsageError(str(error)) from None
-    click.echo(visible(f"{path}: {shared or ended.step or 'three nodes'}, {ended.seconds:.0f} s of the cluster's time"))
+    click.echo(visible(f"{path}: {shared or ended.step or 'three nodes'}, {ended.seconds:.0f} s of virtual time"))
     for line in [] if quiet else ESCAPE.sub("", ended.terminal).split("\n"):
         click.echo(visible(f"│ {line.rstrip().rpartition(chr(13))[2]}"))  # A line that was edited is drawn anew.
     if ended.sheet:
         print_goals(ended.sheet["goals"])
-        click.echo(f"{'Solved' if ended.sheet['solved'] else 'Not solved'}; hints taken: {len(ended.sheet['hints'])}.")
+        click.echo(f"{'Solved' if ended.sheet['solved'] else 'Not solved'}; hints used: {len(ended.sheet['hints'])}.")
     if ended.is_same:
-        click.echo(f"etcd ends as in the tab, to the byte (SHA-256 {ended.digest[:16]}).")
+        click.echo(f"The final etcd state is identical to the browser's (SHA-256 {ended.digest[:16]}).")
     for note in ended.notes():
         click.echo(visible(f"Note: {note}."))
     is_trusted = ended.is_same or ended.is_other_build

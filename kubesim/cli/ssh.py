@@ -1,4 +1,4 @@
-"""`kubesim ssh`: a shell on the simulated machine of a node."""
+"""`kubesim ssh`: opens a shell on a simulated node."""
 
 from __future__ import annotations
 
@@ -32,15 +32,18 @@ PAUSED = "The clock is paused: a command that takes time waits until you run `ku
     "command", metavar="[NODE] [COMMAND…]", nargs=-1, type=click.UNPROCESSED, shell_complete=names_in("nodes")
 )
 @click.option(
-    "-n", "--node", shell_complete=names_in("nodes"), help="The node, as in minikube: all else is the command."
+    "-n",
+    "--node",
+    shell_complete=names_in("nodes"),
+    help="The node, as in minikube; all arguments are then the command.",
 )
 @profile_options
 def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Path) -> int:
-    """Run a command on the simulated machine of a node, or open a shell there.
+    """Run a command on a simulated node, or open a shell there.
 
-    It is no real SSH connection: the shell, its programs and its files are simulated. Beside the usual programs there
-    are crictl (ps, pods, images, logs), systemctl and journalctl for the kubelet, and etcdctl and etcdutl for
-    snapshots. The exit code is that of the command.
+    This is not a real SSH connection: the shell, its programs and its files are simulated. In addition to common tools,
+    it has crictl (ps, pods, images, logs), systemctl and journalctl for the kubelet, and etcdctl and etcdutl for
+    snapshots. The exit code is the command's.
 
     \b
     Example:
@@ -94,7 +97,7 @@ async def talk(profile: Profile, address: str) -> int:
             finally:
                 for task in tasks:
                     task.cancel()
-    raise click.ClickException("the connection was lost; `kubesim status` shows whether the cluster runs")
+    raise click.ClickException("the connection was lost; `kubesim status` shows whether the cluster is running")
 
 
 @contextmanager

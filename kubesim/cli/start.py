@@ -1,4 +1,4 @@
-"""`kubesim start`: a cluster as a background service, and kubectl pointed at it."""
+"""`kubesim start`: starts a cluster as a background process and adds it to the kubeconfig."""
 
 from __future__ import annotations
 
@@ -35,19 +35,19 @@ MEBIBYTES_MIN = 512
 WITHOUT_EFFECT = {  # By the reason; a name with "=" needs a value.
     "the nodes are simulated, in one process": "driver= vm-driver= vm disk-size= base-image= iso-url= native-ssh "
     "no-vtx-check force-systemd auto-update-drivers",
-    "the kubeconfig always has the certificates in it": "embed-certs",
-    "there is nothing to force or to ask": "force interactive delete-on-failure",
+    "the certificates are always embedded in the kubeconfig": "embed-certs",
+    "there are no prompts to skip": "force interactive delete-on-failure",
     "`start` always waits until the cluster is ready": "wait= wait-timeout=",
     "no image is downloaded": "cache-images preload image-repository= registry-mirror= insecure-registry=",
     "the Pod network is simulated, with NetworkPolicies": "cni= network-plugin=",
-    "--addons names the addons": "install-addons",
+    "use --addons to select addons": "install-addons",
     "`kubesim logs` prints the log": "alsologtostderr logtostderr",
 }
 OUR_VERSIONS = ("stable", "latest", KUBERNETES_VERSION.rpartition(".")[0])
 
 
 class MemoryType(click.ParamType[str]):
-    """What minikube takes (`4096`, `4g`, `4096mb`) or Kubernetes (`4Gi`), as a quantity."""
+    """A memory size in minikube's format (`4096`, `4g`, `4096mb`) or Kubernetes' (`4Gi`), as a quantity."""
 
     name = "memory"
 
@@ -55,10 +55,10 @@ class MemoryType(click.ParamType[str]):
         """Refuses what is no amount, or too little for a node."""
         found = AMOUNT.fullmatch(str(value))
         if found is None:
-            self.fail(f'"{value}" is no amount of memory; write 4096 (MB), 4g or 4Gi', param, ctx)
+            self.fail(f'"{value}" is not a memory size; use 4096 (MB), 4g or 4Gi', param, ctx)
         mebibytes = int(int(found[1]) * MEBIBYTES[found[2].lower()])
         if mebibytes < MEBIBYTES_MIN:
-            self.fail(f"{value} is too little for a node; {MEBIBYTES_MIN}m is the least", param, ctx)
+            self.fail(f"{value} is too small for a node; the minimum is {MEBIBYTES_MIN}m", param, ctx)
         return f"{mebibytes}Mi"
 
 
@@ -70,7 +70,7 @@ def addon_names(ctx: click.Context, param: click.Parameter, value: tuple[str, ..
 
         for name in names:
             if name not in ADDONS:
-                raise click.BadParameter(f'there is no addon "{name}"; there is {", ".join(ADDONS)}', ctx, param)
+                raise click.BadParameter(f'unknown addon "{name}"; available: {", ".join(ADDONS)}', ctx, param)
     return names or None
 
 
@@ -80,7 +80,7 @@ def without_effect(name: str, why: str) -> Callable[[Command], Command]:
 
     def note(_ctx: click.Context, _param: click.Parameter, values: tuple[str, ...]) -> None:
         if values:
-            click.echo(f"{option} {values[-1]}".rstrip() + f" changes nothing: {why}.", err=True)
+            click.echo(f"{option} {values[-1]}".rstrip() + f" has no effect: {why}.", err=True)
 
     switch: dict[str, Any] = {} if name.endswith("=") else {"is_flag": False, "flag_value": ""}
     return click.option(option, multiple=True, hidden=True, expose_value=False, callback=note, **switch)
@@ -89,7 +89,7 @@ def without_effect(name: str, why: str) -> Callable[[Command], Command]:
 def note_version(_ctx: click.Context, _param: click.Parameter, value: str | None) -> None:
     """Says that `--kubernetes-version` has no effect, unless it names the emulated one."""
     if value is not None and not f"v{value.removeprefix('v')}".startswith(OUR_VERSIONS) and value not in OUR_VERSIONS:
-        click.echo(f"--kubernetes-version {value} changes nothing: kubesim emulates {KUBERNETES_VERSION}.", err=True)
+        click.echo(f"--kubernetes-version {value} has no effect: kubesim emulates {KUBERNETES_VERSION}.", err=True)
 
 
 def minikube_options(command: Command) -> Command:
@@ -116,7 +116,7 @@ HOST = "127.0.0.1"
 
 
 class ComponentsType(click.ParamType[tuple[str, ...]]):
-    """Names of components, with commas between them."""
+    """A comma-separated list of components."""
 
     name = "components"
 
@@ -125,7 +125,7 @@ class ComponentsType(click.ParamType[tuple[str, ...]]):
         names = tuple(dict.fromkeys(name.strip() for name in str(value).split(",") if name.strip()))
         for name in names:
             if name not in COMPONENTS:
-                self.fail(f'"{name}" cannot be left out; what can is {", ".join(COMPONENTS)}', param, ctx)
+                self.fail(f'"{name}" cannot be disabled; choose from {", ".join(COMPONENTS)}', param, ctx)
         return names
 
 
@@ -141,30 +141,34 @@ class SizeType(click.ParamType[int]):
         try:
             size = parse_size(str(value))
         except ValueError:
-            self.fail(f'"{value}" is no size; write 256MB or 1Gi', param, ctx)
+            self.fail(f'"{value}" is not a size; use 256MB or 1Gi', param, ctx)
         if size < HISTORY_BYTES_MIN:
-            self.fail(f"{value} is too little; 1MB is the least", param, ctx)
+            self.fail(f"{value} is too small; the minimum is 1MB", param, ctx)
         return size
 
 
 def odd(_: click.Context, __: click.Parameter, members: int | None) -> int | None:
     """Refuses an even number of members, which tolerates no more failures than one less."""
     if members is not None and members % 2 == 0:
-        raise click.BadParameter(f"{members} members bear no more failures than {members - 1}; take 1, 3 or 5")
+        raise click.BadParameter(f"{members} members tolerate no more failures than {members - 1}; use 1, 3 or 5")
     return members
 
 
 @click.command(short_help="Start a cluster and point kubectl at it.")
 @profile_options
-@click.option("--nodes", "-n", type=click.IntRange(0, NODES_MAX), help="How many nodes a new cluster has (default 3).")
+@click.option(
+    "--nodes", "-n", type=click.IntRange(0, NODES_MAX), help="The number of nodes of a new cluster (default 3)."
+)
 @click.option(
     "--kubeconfig",
     "kubeconfig_file",
     metavar="PATH",
     type=click.Path(path_type=Path),
-    help="Write the context here [default: the first file of $KUBECONFIG, else ~/.kube/config].",
+    help="The kubeconfig to update [default: the first file of $KUBECONFIG, else ~/.kube/config].",
 )
-@click.option("--port", type=click.IntRange(0, 65535), help="Serve at this port [default: the last one, or any free].")
+@click.option(
+    "--port", type=click.IntRange(0, 65535), help="The API server port [default: the previous port, or a free one]."
+)
 @click.option("--speed", type=SPEED, help="Virtual seconds per second (default 1).")
 @click.option(
     "--behavior", type=click.Choice(["plausible", "hollow"]), help="How containers behave (default plausible)."
@@ -172,58 +176,66 @@ def odd(_: click.Context, __: click.Parameter, members: int | None) -> int | Non
 @click.option(
     "--container-runtime",
     type=click.Choice(["containerd", "docker", "cri-o"]),
-    help="What runs the containers on all nodes (default containerd).",
+    help="The container runtime of all nodes (default containerd).",
 )
-@click.option("--without", metavar="COMPONENTS", type=ComponentsType(), help=f"Leave out {', '.join(COMPONENTS)}.")
 @click.option(
-    "--history", "history_bytes", metavar="SIZE", type=SizeType(), help="Memory for the past (default 256MB)."
+    "--without", metavar="COMPONENTS", type=ComponentsType(), help=f"Disable any of: {', '.join(COMPONENTS)}."
+)
+@click.option(
+    "--history",
+    "history_bytes",
+    metavar="SIZE",
+    type=SizeType(),
+    help="The memory limit for the cluster's history (default 256MB).",
 )
 @click.option(
     "--scheduler-config",
     metavar="FILE",
     type=click.Path(),
-    help="Configure the scheduler: a KubeSchedulerConfiguration.",
+    help="A KubeSchedulerConfiguration file.",
 )
 @click.option(
     "--scenario",
     metavar="FILE_OR_NAME",
     shell_complete=scenario_names,
-    help="Make the cluster that a scenario describes, and play its steps.",
+    help="Create the cluster that a scenario describes, and run its steps.",
 )
 @classroom_options
-@click.option("--mqtt-commands/--no-mqtt-commands", default=None, help="Carry out commands from the bus (default: no).")
+@click.option("--mqtt-commands/--no-mqtt-commands", default=None, help="Accept commands over MQTT (default: no).")
 @click.option(
     "--scheduler-annotations/--no-scheduler-annotations",
     default=None,
     help="Annotate Pods with scheduling attempts, as kube-scheduler-simulator does.",
 )
 @minikube_options
-@click.option("--audit-log", metavar="FILE", type=click.Path(), help="Write every request here, a line of JSON each.")
+@click.option(
+    "--audit-log", metavar="FILE", type=click.Path(), help="Log every request to this file, one JSON line each."
+)
 @click.option(
     "--etcd-members",
     type=click.IntRange(1, 5),
     callback=odd,
-    help="How many members the etcd of a new cluster has: 1 (default), 3 or 5. Faults can strike each.",
+    help="The number of etcd members of a new cluster: 1 (default), 3 or 5.",
 )
 @click.option(
     "--apiservers",
     type=click.IntRange(1, 5),
-    help="How many apiservers answer behind the port (default 1). Faults can strike each.",
+    help="The number of API servers behind the port (default 1).",
 )
 @click.option(
     "--rate-limits/--no-rate-limits",
     default=None,
-    help="Limit each controller to 20 requests a second and the scheduler to 50, as in a real cluster (default: no).",
+    help="Limit each controller to 20 requests per second and the scheduler to 50, as in a real cluster (default: no).",
 )
 @etcd_port_option
 @etcd_servers_options
 @click.option(
     "--durability",
     type=click.Choice(["crash", "power-loss"]),
-    help="What an acknowledged write survives: the death of the process (default), or also a power cut.",
+    help="What an acknowledged write survives: a process crash (default), or also a power failure.",
 )
 @click.option("--discard-damaged", is_flag=True, help="Drop the unreadable part of a damaged state.")
-@click.option("--foreground", is_flag=True, help="Run in the foreground and log to the terminal; Ctrl-C ends it.")
+@click.option("--foreground", is_flag=True, help="Run in the foreground and log to the terminal; Ctrl-C stops it.")
 def start(
     profile_name: str,
     home: Path,
@@ -233,12 +245,12 @@ def start(
     discard_damaged: bool,
     **changes: Any,
 ) -> int:
-    """Start a cluster, or one that was stopped, and point kubectl at it.
+    """Start a new or stopped cluster, and point kubectl at it.
 
-    The cluster runs in the background until `kubesim stop`. Its state is kept as it goes: whatever ends the process,
-    the next start goes on with all that was acknowledged. The context in the kubeconfig is named after the profile
-    and becomes the current one. Options of minikube that mean nothing here (--driver, --embed-certs, --force, --wait,
-    --cni and others) are taken, and say so.
+    The cluster runs in the background until `kubesim stop`. Its state is saved continuously, so acknowledged writes
+    survive a crash of the process. The kubeconfig context is named after the profile and becomes the current context.
+    minikube options that do not apply (--driver, --embed-certs, --force, --wait, --cni and others) are accepted and
+    ignored with a note.
 
     \b
     Example:
@@ -292,13 +304,13 @@ def scenario_settings(profile: Profile, changes: dict[str, Any]) -> dict[str, An
 
     if profile.has_state():
         raise ServiceError(
-            f'profile "{profile.name}" has a cluster already; `kubesim delete -p {profile.name}` removes it, '
-            "or -p NAME makes another"
+            f'profile "{profile.name}" already has a cluster; `kubesim delete -p {profile.name}` removes it, '
+            "or -p NAME creates another"
         )
     described = ("nodes", "cpus", "memory", "behavior", "container_runtime", "scheduler_config", "etcd_members")
     for option in (*described, "apiservers"):
         if changes[option] is not None:
-            raise ServiceError(f"--scenario describes the whole cluster; leave out --{option.replace('_', '-')}")
+            raise ServiceError(f"--scenario describes the whole cluster; remove --{option.replace('_', '-')}")
     loaded = checked_scenario(changes["scenario"])
     scenario = loaded.scenario
     names = tuple(node.name for node in nodes_of(scenario))
@@ -345,7 +357,7 @@ def chosen_settings(profile: Profile, changes: dict[str, Any]) -> Settings:
     wanted, names = changes.pop("nodes"), changes.pop("names", None)
     if "kubelet" in (changes["without"] or ()):
         if wanted:
-            raise ServiceError("without kubelet there are no machines; leave out --nodes")
+            raise ServiceError("a cluster without kubelets has no nodes; remove --nodes")
         wanted = 0
     if profile.has_state():
         if changes.get("etcd_members") not in (None, settings.etcd_members):
@@ -353,8 +365,8 @@ def chosen_settings(profile: Profile, changes: dict[str, Any]) -> Settings:
             click.echo(f'The etcd of profile "{profile.name}" keeps its {settings.etcd_members} members.', err=True)
         if wanted is not None and wanted != len(settings.nodes):
             click.echo(
-                f'Profile "{profile.name}" has {len(settings.nodes)} nodes already; '
-                "`kubesim node add` and `kubesim node delete` change that.",
+                f'Profile "{profile.name}" already has {len(settings.nodes)} nodes; `kubesim node add` and '
+                "`kubesim node delete` change that.",
                 err=True,
             )
     elif names is not None:
@@ -376,7 +388,9 @@ def chosen_port(wanted: int | None, last: int) -> int:
     if wanted is None:
         return last if is_free(last) else 0
     if not is_free(wanted):
-        raise ServiceError(f"port {wanted} is in use by another program; choose another with --port, or 0 for any")
+        raise ServiceError(
+            f"port {wanted} is in use by another program; choose another with --port, or 0 for a free one"
+        )
     return wanted
 
 
@@ -387,7 +401,7 @@ def is_free(port: int) -> bool:
         try:
             probe.bind((HOST, port))
         except PermissionError:
-            raise ServiceError(f"port {port} is not for everybody; choose one above 1023 with --port") from None
+            raise ServiceError(f"port {port} is a privileged port; choose one above 1023 with --port") from None
         except OSError:
             return False
     return True
@@ -406,7 +420,7 @@ def already_running(profile: Profile, pid: int, kubeconfig_file: Path | None) ->
     path = (
         kubeconfig.target(kubeconfig_file) if kubeconfig_file or not settings.kubeconfig else Path(settings.kubeconfig)
     )
-    click.echo(f'Profile "{profile.name}" is running already (process {pid}).')
+    click.echo(f'Profile "{profile.name}" is already running (process {pid}).')
     if settings.port:
         write_kubeconfig(profile, settings.port, path)
         profile.save(msgspec.structs.replace(settings, kubeconfig=str(path)))
@@ -422,7 +436,7 @@ def warn_of_ignored_options(profile: Profile, changes: dict[str, Any]) -> None:
     given = [f"--{names.get(name, name).replace('_', '-')}" for name in other]
     if given:
         click.echo(
-            f"Nothing changes: {', '.join(given)} counts at a start only; `kubesim stop -p {profile.name}` first.",
+            f"Ignored {', '.join(given)}: this only applies at startup; run `kubesim stop -p {profile.name}` first.",
             err=True,
         )
 
@@ -436,10 +450,11 @@ def discard_damage(profile: Profile) -> None:
         lost = discard_damaged(profile.etcd_folder)
     except DamagedError as error:
         raise ServiceError(
-            f"{error}, and without that the rest means nothing; `kubesim delete -p {profile.name}` removes the profile"
+            f"{error}, and the rest of the state is unusable without it; `kubesim delete -p {profile.name}` "
+            "removes the profile"
         ) from None
     for name in lost:
-        click.echo(f"{name} was damaged; as it was, it is {profile.etcd_folder / name}.damaged", err=True)
+        click.echo(f"{name} was damaged; the original is saved as {profile.etcd_folder / name}.damaged", err=True)
     if not lost:
         click.echo("Nothing is damaged.", err=True)
 
@@ -460,11 +475,11 @@ def report(profile: Profile, settings: Settings, path: Path, ready: dict[str, An
     advise_numpy(count)
     nodes = f"{count} node{'' if count == 1 else 's'}"
     click.echo(f'"{profile.name}" is up: Kubernetes {KUBERNETES_VERSION}, {nodes}, https://{HOST}:{ready["port"]}')
-    click.echo(f'kubectl uses it now: context "{profile.name}" in {path}')
+    click.echo(f'kubectl uses context "{profile.name}" in {path}')
     if settings.etcd_port:
-        click.echo(f"Its etcd: etcdctl --endpoints={HOST}:{settings.etcd_port} get /registry/ --prefix --keys-only")
+        click.echo(f"etcd: etcdctl --endpoints={HOST}:{settings.etcd_port} get /registry/ --prefix --keys-only")
     if settings.speed != 1:
-        click.echo(f"{settings.speed:g} virtual seconds pass per second")
+        click.echo(f"The clock runs at {settings.speed:g} virtual seconds per second")
     if "kubelet" in settings.without:
         from kubesim.serve.service.join import FIRST_NODE, write_files
 

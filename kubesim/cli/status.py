@@ -1,4 +1,4 @@
-"""`kubesim status`: how a cluster is, component by component."""
+"""`kubesim status`: shows the status of a cluster and each of its components."""
 
 from __future__ import annotations
 
@@ -22,9 +22,14 @@ FIELD = re.compile(r"\{\{\s*\.(\w+)\s*\}\}")
 @click.command(short_help="Show the status of a cluster.")
 @profile_options
 @minikube_output_option
-@click.option("--format", "-f", "template", help="As in minikube, for each node: {{.Name}} {{.Host}} {{.APIServer}}.")
+@click.option(
+    "--format",
+    "-f",
+    "template",
+    help="A template that is printed for each node, as in minikube: {{.Name}} {{.Host}} {{.APIServer}}.",
+)
 def status(profile_name: str, home: Path, output: str, template: str | None) -> int:
-    """Show a cluster's components, nodes and clock. Exit code 1 if it is stopped.
+    """Show a cluster's components, nodes and clock. The exit code is 1 if it is stopped.
 
     \b
     Example:

@@ -1,4 +1,4 @@
-"""`kubesim stop`: ends a cluster and keeps its state."""
+"""`kubesim stop`: stops a cluster and keeps its state."""
 
 from __future__ import annotations
 
@@ -12,10 +12,9 @@ from kubesim.serve.service.profile import Profile
 @click.command(short_help="Stop a cluster and keep its state.")
 @each_profile
 def stop(profile: Profile) -> None:
-    """Stop a cluster. Its objects are kept in the profile's folder, and `kubesim start` goes on with them.
+    """Stop a cluster. Its objects are kept in the profile's directory, and `kubesim start` restores them.
 
-    What runs on its nodes ends, as when machines are switched off: containers start anew. Older revisions of objects
-    are not kept.
+    The nodes are powered off, so all containers restart on the next start. Older revisions of objects are not kept.
 
     \b
     Example:

@@ -1,4 +1,4 @@
-"""`kubesim sweep`: a scenario or a test with many seeds and settings."""
+"""`kubesim sweep`: runs a scenario or a test with many seeds and settings."""
 
 from __future__ import annotations
 
@@ -36,21 +36,27 @@ def varied(_: click.Context, __: click.Parameter, values: Sequence[str]) -> dict
 
 @click.command(short_help="Run a scenario or a test with many seeds.")
 @click.argument("target", metavar="SCENARIO_OR_TEST")
-@click.option("--seeds", type=click.IntRange(1), default=100, show_default=True, help="How many seeds.")
+@click.option("--seeds", type=click.IntRange(1), default=100, show_default=True, help="The number of seeds.")
 @click.option("--first", type=click.IntRange(0), default=1, show_default=True, help="The first seed.")
-@click.option("--vary", metavar="NAME=V,V", multiple=True, callback=varied, help="Play each seed with each value.")
-@click.option("--jobs", type=click.IntRange(1), default=os.cpu_count, help="How many processes. Default: one per CPU.")
-@click.option("--dask", metavar="ADDRESS", help="Play on the workers of a Dask cluster, for instance tcp://HOST:8786.")
+@click.option(
+    "--vary", metavar="NAME=V,V", multiple=True, callback=varied, help="Run each seed with each of these values."
+)
+@click.option(
+    "--jobs", type=click.IntRange(1), default=os.cpu_count, help="The number of processes. Default: one per CPU."
+)
+@click.option("--dask", metavar="ADDRESS", help="Run on the workers of a Dask cluster, for instance tcp://HOST:8786.")
 @click.option(
     "--results",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Write a line of JSON for each run here. Default: .kubesim/NAME.sweep.jsonl.",
+    help="Write one JSON line per run to this file. Default: .kubesim/NAME.sweep.jsonl.",
 )
-@click.option("--resume", is_flag=True, help="Go on with a sweep that was interrupted, or with more seeds.")
+@click.option("--resume", is_flag=True, help="Continue an interrupted sweep, or add more seeds.")
 @click.option("--again", "anew", is_flag=True, help="Replace the results of an earlier sweep.")
-@click.option("--plot", metavar="FILE.svg", type=click.Path(dir_okay=False, path_type=Path), help="Draw a figure here.")
-@click.option("--figure", help="Which figure is drawn. Default: the first.")
-@click.option("--untrusted", is_flag=True, help="Refuse Python and outside files in the scenario.")
+@click.option(
+    "--plot", metavar="FILE.svg", type=click.Path(dir_okay=False, path_type=Path), help="Write a plot to this file."
+)
+@click.option("--figure", help="The metric to plot. Default: the first.")
+@click.option("--untrusted", is_flag=True, help="Reject a scenario that uses Python or files outside its directory.")
 def sweep(
     target: str,
     seeds: int,
@@ -65,10 +71,10 @@ def sweep(
     figure: str | None,
     untrusted: bool,
 ) -> int:
-    """Play a scenario or a test with many seeds, and sum up what went wrong.
+    """Run a scenario or a test with many seeds, and summarize the failures.
 
-    A test is named as for pytest. Its cluster gets the seed and the values of --vary (arguments of SimCluster). For a
-    scenario --vary takes fields, as `kubesim run --set` does. Exit code 1 if any run failed.
+    Specify a test by its pytest node ID. Its cluster gets the seed and the --vary values as arguments of SimCluster.
+    For a scenario, --vary overrides fields like `kubesim run --set`. The exit code is 1 if any run fails.
 
     \b
     Example:
@@ -105,7 +111,7 @@ def check_consent(target: str, variants: Sequence[Planned], *, untrusted: bool) 
 
     if is_test(target):
         if untrusted:
-            raise click.UsageError(f"{target} is a test and runs Python on this machine; --untrusted refuses that")
+            raise click.UsageError(f"{target} is a test and runs Python on this machine; --untrusted forbids that")
         return
     try:
         path = find_scenario(target)
@@ -126,10 +132,10 @@ def earlier(path: Path, target: str, *, resume: bool, anew: bool) -> list[Outcom
         done = [] if anew else done  # Read all the same: a file that holds no results is not ours to empty.
         if done and not resume:
             raise click.ClickException(
-                f"{path} has results already: add --resume or --again, or name another --results"
+                f"{path} already has results: add --resume or --again, or choose another file with --results"
             )
         if done and is_newer(target, path):
-            raise click.ClickException(f"{target} has changed since {path} was written; --again begins anew")
+            raise click.ClickException(f"{target} has changed since {path} was written; --again starts over")
         write_results(path, done)
     except (ValueError, OSError) as error:
         raise click.ClickException(str(error)) from None
@@ -168,14 +174,14 @@ def summarise(target: str, outcomes: Sequence[Outcome], results: Path) -> None:
 
     causes = causes_of(outcomes)
     failed = sum(cause.times for cause in causes)
-    click.echo(f"{target}: {len(outcomes)} runs, {failed} failed; each is a line of {results}")
+    click.echo(f"{target}: {len(outcomes)} runs, {failed} failed; the results are in {results}")
     for cause in causes[:CAUSES_MAX]:
         click.echo(f"\n{cause.times} x {visible(cause.simplest.failure)}\n  simplest: {again(target, cause.simplest)}")
     if len(causes) > CAUSES_MAX:
         click.echo(f"\nand {len(causes) - CAUSES_MAX} more causes")
     summaries = summaries_of(outcomes)
     if summaries:
-        unit = "" if is_test(target) else "  seconds until it held"
+        unit = "" if is_test(target) else "  seconds until it passed"
         click.echo(f"\n{'least':>10}{'median':>10}{'most':>10}{unit}")
     for summary in summaries:
         click.echo(f"{summary.least:>10.5g}{summary.median:>10.5g}{summary.most:>10.5g}  {visible(summary.name)}")

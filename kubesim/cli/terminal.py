@@ -1,4 +1,4 @@
-"""Where text goes: colours on a terminal, plain lines elsewhere; and how wide prose is there."""
+"""Terminal output: colors on a terminal, plain text elsewhere, and the width of wrapped text."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`kubesim trace-packet`: the way of one connection, hop by hop."""
+"""`kubesim trace-packet`: traces one connection, hop by hop."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ from kubesim.serve.service.profile import existing
 @click.argument("source", metavar="FROM")
 @click.argument("target", metavar="TO")
 @click.option(
-    "-n", "--namespace", default="default", show_default=True, help="The namespace of Pods and Services that name none."
+    "-n", "--namespace", default="default", show_default=True, help="The default namespace for Pods and Services."
 )
 @click.option(
     "--scenario",
     metavar="FILE_OR_NAME",
     shell_complete=scenario_names,
-    help="In a run of this scenario instead of a running cluster.",
+    help="Use a run of this scenario instead of a running cluster.",
 )
 @click.option(
-    "--at", "seconds", metavar="TIME", callback=seconds_of, help="When in the run (120, 80s, 2m); default: its end."
+    "--at", "seconds", metavar="TIME", callback=seconds_of, help="The time in the run (120, 80s, 2m); default: the end."
 )
 @profile_options
 @output_option
@@ -37,10 +37,10 @@ def trace_packet(
     source: str, target: str, namespace: str, scenario: str | None, seconds: float | None, profile_name: str,
     home: Path, output: str,
 ) -> int:  # fmt: skip
-    """Show how a connection goes: the name, the rules that it meets, the endpoint, the container, the answer.
+    """Trace a connection: the DNS lookup, the matching rules, the endpoint, the container and the response.
 
-    FROM is a Pod (NAME or NAMESPACE/NAME), a node, or "outside". TO is a Service, pod/NAME, a node, a DNS name, an
-    address or a URL, with :PORT where it matters. Exit code 1 if there is no answer.
+    FROM is a Pod (NAME or NAMESPACE/NAME), a node, or "outside". TO is a Service, pod/NAME, a node, a DNS name, an IP
+    address or a URL, with an optional :PORT. The exit code is 1 if there is no response.
 
     \b
     Example:
@@ -52,7 +52,7 @@ def trace_packet(
     if scenario is not None:
         answer = in_scenario(scenario, seconds, body)
     elif seconds is not None:
-        raise click.UsageError("--at needs a --scenario: a running cluster has only its present")
+        raise click.UsageError("--at requires --scenario: a running cluster can only be traced at the current time")
     else:
         answer = ask(existing(home, profile_name), "POST", "trace-packet", body)
     if output == "json":

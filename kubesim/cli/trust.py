@@ -43,7 +43,7 @@ class Prompt:
         """ScenarioError unless the action may go ahead."""
         message = visible(f"{self._path} {action} ({subject})")
         if self._refuses:
-            raise ScenarioError(f"{message}; --untrusted refuses that")
+            raise ScenarioError(f"{message}; --untrusted forbids that")
         folder = self._path.parent.resolve()
         list_file = home_of_environment() / TRUSTED_LIST
         if self._is_trusted or message in self._warned or str(folder) in known(list_file):

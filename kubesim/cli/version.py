@@ -13,7 +13,7 @@ MINIKUBE_VERSION = "v1.38.1"  # The one whose habits were recorded.
 
 
 @click.command(short_help="Print the version.")
-@click.option("--short", is_flag=True, help="Only the number.")
+@click.option("--short", is_flag=True, help="Print only the version number.")
 @minikube_output_option
 def version(short: bool, output: str) -> None:
     """Print kubesim's version and the Kubernetes version that it emulates.

@@ -17,12 +17,12 @@ ASK_SECONDS = 0.3
 @click.command(short_help="Narrate a running cluster live.")
 @tell_option
 @profile_options
-@click.option("--output", "-o", type=click.Choice(["text", "json"]), default="text", help="json: one object a line.")
+@click.option("--output", "-o", type=click.Choice(["text", "json"]), default="text", help="json: one object per line.")
 def watch(tell: str, profile_name: str, home: Path, output: str) -> None:
-    """Narrate what happens in the running cluster: who did what, and because of what. Ctrl-C ends it.
+    """Narrate the running cluster until Ctrl-C: which component did what, and why.
 
-    Work with kubectl in another window meanwhile. The words are those of `kubesim run`; the times are the cluster's
-    (UTC).
+    Use kubectl in another terminal while it runs. The narration is the same as in `kubesim run`. Times are the
+    cluster's, in UTC.
 
     \b
     Example:

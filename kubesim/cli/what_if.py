@@ -1,4 +1,4 @@
-"""`kubesim what-if`: a question to a cluster, answered by a copy of it in virtual time."""
+"""`kubesim what-if`: tries a change on a copy of a cluster, in virtual time."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ MINUTES = DurationType()
 
 @click.group("what-if", short_help="Try a change on a copy of a cluster.", context_settings=HELP)
 def what_if() -> None:
-    """Ask what would happen to a cluster: the change is played on a copy of it in virtual time.
+    """Try a change on a copy of a cluster, in virtual time.
 
-    The cluster is a scenario or an imported folder (--on), a profile that runs (-p), or a live cluster (--context).
-    The cluster itself is not changed. Exit code 0 if every Pod is placed; 1 if one is not, if Pods were not running
+    The source is a scenario or an imported directory (--on), a running profile (-p), or a live cluster (--context). It
+    is not changed. The exit code is 0 if every Pod is scheduled. It is 1 if a Pod is not, if Pods were not running
     before the change, or if there are no Pods to evaluate.
 
     \b
@@ -57,13 +57,14 @@ def question_options(command: Command) -> Command:
     for decorate in reversed(
         (
             click.option("--on", metavar="FILE_OR_NAME", shell_complete=scenario_names,
-                         help="A scenario, or what `kubesim import` made."),
-            click.option("-p", "--profile", "profile_name", metavar="PROFILE", help="A cluster of `kubesim start`."),
+                         help="A scenario, or the output of `kubesim import`."),
+            click.option("-p", "--profile", "profile_name", metavar="PROFILE", help="A running kubesim cluster."),
             click.option("--context", metavar="NAME", help="A live cluster, which is only read."),
-            click.option("--kubeconfig", metavar="FILE", type=click.Path(path_type=Path), help="With --context."),
+            click.option("--kubeconfig", metavar="FILE", type=click.Path(path_type=Path),
+                         help="With --context: the kubeconfig file."),
             click.option("--data-dir", metavar="DIR", envvar="KUBESIM_HOME",
-                         type=click.Path(file_okay=False, path_type=Path), help="With -p: where profiles are kept."),
-            click.option("--seed", type=int, help="The random seed, which decides between equal nodes."),
+                         type=click.Path(file_okay=False, path_type=Path), help="With -p: the directory for profiles."),
+            click.option("--seed", type=int, help="The random seed, which breaks ties between nodes."),
         )
     ):  # fmt: skip
         asked = decorate(asked)
@@ -71,7 +72,7 @@ def question_options(command: Command) -> Command:
 
 
 class Copy:
-    """A cluster to ask."""
+    """The copy of a cluster that a change is tried on."""
 
     def __init__(self, loaded: Loaded, seed: int | None) -> None:
         self._loaded = loaded
@@ -99,7 +100,7 @@ def meant(
     from kubesim.lessons.scenario import ScenarioError, load_scenario
 
     if sum(each is not None for each in (on, profile_name, context)) != 1:
-        raise click.UsageError("say which cluster: --on FILE_OR_NAME, -p PROFILE or --context NAME")
+        raise click.UsageError("specify a cluster: --on FILE_OR_NAME, -p PROFILE or --context NAME")
     if on is not None:
         try:
             yield load_with_consent(on)
@@ -136,10 +137,17 @@ def kubeconfig_of(profile_name: str, data_dir: Path | None) -> Path:
 
 @what_if.command("drain")
 @click.argument("nodes", metavar="NODE…", nargs=-1, required=True)
-@click.option("--for", "seconds", type=MINUTES, default="10m", show_default=True, help="How long budgets may refuse.")
+@click.option(
+    "--for",
+    "seconds",
+    type=MINUTES,
+    default="10m",
+    show_default=True,
+    help="How long to retry evictions that a PodDisruptionBudget rejects.",
+)
 @question_options
 def drain(nodes: tuple[str, ...], seconds: float, *, copy: Copy, output: str) -> int:
-    """What moves where if these nodes are drained, what a budget blocks, what finds no place.
+    """Drain nodes: show which Pods move, which a PodDisruptionBudget blocks, and which are unschedulable.
 
     \b
     Example:
@@ -155,7 +163,7 @@ def drain(nodes: tuple[str, ...], seconds: float, *, copy: Copy, output: str) ->
 @click.option("--for", "seconds", type=MINUTES, default="10m", show_default=True, help="How long the failure lasts.")
 @question_options
 def crash(nodes: tuple[str, ...], seconds: float, *, copy: Copy, output: str) -> int:
-    """What happens if these nodes die and stay dead.
+    """Show what happens if these nodes fail and do not recover.
 
     \b
     Example:
@@ -170,10 +178,10 @@ def crash(nodes: tuple[str, ...], seconds: float, *, copy: Copy, output: str) ->
 @click.argument("target", metavar="KIND/NAME")
 @click.argument("replicas", metavar="N", type=click.IntRange(0))
 @click.option("-n", "--namespace", default="default", show_default=True, help="The workload's namespace.")
-@click.option("--for", "seconds", type=MINUTES, default="10m", show_default=True, help="How long it may take.")
+@click.option("--for", "seconds", type=MINUTES, default="10m", show_default=True, help="The time limit.")
 @question_options
 def scale(target: str, replicas: int, namespace: str, seconds: float, *, copy: Copy, output: str) -> int:
-    """Where the Pods go if a workload gets another size.
+    """Scale a workload and show where its Pods are scheduled.
 
     \b
     Example:
@@ -187,10 +195,10 @@ def scale(target: str, replicas: int, namespace: str, seconds: float, *, copy: C
 @what_if.command("fit")
 @click.argument("file", metavar="FILE", type=click.Path(path_type=Path))
 @click.option("--replicas", type=click.IntRange(1), help="The number of replicas [default: the manifest's].")
-@click.option("--max", "as_many", is_flag=True, help="As many as fit.")
+@click.option("--max", "as_many", is_flag=True, help="Find the maximum number that fits.")
 @question_options
 def fit(file: Path, replicas: int | None, *, as_many: bool, copy: Copy, output: str) -> int:
-    """How many instances of a Pod or workload fit, on which nodes, and what stops the next one.
+    """Show how many replicas of a Pod or workload fit, on which nodes, and why the next one does not.
 
     \b
     Example:
@@ -203,7 +211,7 @@ def fit(file: Path, replicas: int | None, *, as_many: bool, copy: Copy, output: 
     from kubesim.interop.what_if import fit as question
 
     if as_many and replicas is not None:
-        raise click.UsageError("say either --replicas or --max")
+        raise click.UsageError("specify either --replicas or --max")
     try:
         objects = read_objects([file])
     except ImportingError as error:

@@ -1,4 +1,4 @@
-"""Answers of `kubesim what-if` as tables."""
+"""Prints the results of `kubesim what-if` as tables."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def print_answer(answer: Answer) -> None:
         click.echo(f"\n{len(pods)} Pods: {why}\n  {', '.join(pods)}")
     for each in answer.blocked:
         end = "never" if each.seconds is None else f"after {each.seconds:.0f} s"
-        click.echo(f"\nrefused: {each.pod} (went through {end})\n  {each.message}")
+        click.echo(f"\nrefused: {each.pod} (succeeded {end})\n  {each.message}")
     for note in answer.notes:
         click.echo(f"\n{note}")
     print_not_running(answer.not_running)
@@ -62,11 +62,11 @@ def summary(answer: Answer) -> str:
     if not answer.moves and not answer.blocked:
         return f"{answer.question}: no Pod has to move"
     good = sum(move.is_good for move in answer.moves)
-    told = f"{answer.question}: {good} of {len(answer.moves)} Pods come out well"
+    told = f"{answer.question}: {good} of {len(answer.moves)} Pods recover"
     if any(move.seconds is not None for move in answer.moves):
         told += f", the last after {answer.seconds:.1f} s"
     forever = sum(each.seconds is None for each in answer.blocked)
-    return told + (f"; {forever} refused to the end" if forever else "")
+    return told + (f"; {forever} never evicted" if forever else "")
 
 
 def print_capacity(found: Capacity) -> None:

@@ -1,4 +1,4 @@
-"""`kubesim why`: why an object is as it is, or does not become what it should."""
+"""`kubesim why`: explains the state of an object and its causes."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ from kubesim.serve.service import ServiceError
 @click.option(
     "--at",
     metavar="TIME",
-    help="At a past moment: 5m (ago), 14:05:10 (UTC) or a whole date; of a recording or scenario 5m after its start.",
+    help="An earlier time: 5m (ago), 14:05:10 (UTC) or a full date. In a recording or scenario, 5m is after the start.",
 )
 @click.option(
-    "--trace", "trace_file", type=click.Path(dir_okay=False, path_type=Path), help="Ask a recording of `run --trace`."
+    "--trace", "trace_file", type=click.Path(dir_okay=False, path_type=Path), help="Use a recording from `run --trace`."
 )
 @click.option(
-    "--scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names, help="Run a scenario, and ask about that run."
+    "--scenario", metavar="FILE_OR_NAME", shell_complete=scenario_names, help="Run this scenario and explain that run."
 )
 @profile_options
 @output_option
@@ -39,12 +39,11 @@ def why(
     home: Path,
     output: str,
 ) -> None:
-    """Say why an object is as it is: what it is now, what it waits for, and what led to it, back to the first cause.
+    """Explain an object: its current state, what it is waiting for, and the chain of causes that led to it.
 
-    KIND is as kubectl has it (pod, deploy, svc, node, job …); a NAME alone is a Pod, or the
-    youngest of those that begin with it. `refusal` is the last request that was refused for want of a right. The
-    cluster that is asked is the running one of the profile, or that of a recording or of a scenario. docs/why.md tells
-    how to read the answer.
+    KIND is as in kubectl (pod, deploy, svc, node, job …). NAME alone is a Pod, or the newest Pod with that prefix.
+    `refusal` is the last request that was denied for lack of permissions. It reads the profile's running cluster, a
+    recording or a scenario. docs/why.md explains the output.
 
     \b
     Example:

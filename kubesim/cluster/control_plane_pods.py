@@ -1,12 +1,12 @@
-"""The parts of the control plane as `kubectl get pods -n kube-system` shows them: static Pods of the first node.
+"""Shows the control plane components as static Pods of the first node, in the kube-system namespace.
 
-A cluster made by kubeadm or minikube runs etcd, the apiserver, the controller manager and the scheduler from manifests
-in /etc/kubernetes/manifests. Here they run on a machine of their own, so these Pods are their likeness: each is there
-while its component runs, and prints the events that the component reports. Switching off the first node stops none of
-them.
+kubeadm and minikube run etcd, the API server, the controller manager and the scheduler from manifests in
+/etc/kubernetes/manifests. Here they run on a separate host, and these Pods only represent them: each exists while its
+component is running, and logs the component's events. Powering off the first node does not stop the components.
 
-Once a manifest was changed on the node, it is the other way round: the component runs while its container does, and
-etcd starts from the snapshot that was restored into its data directory. Flags other than --data-dir are not read.
+Once a manifest has been edited on the node, the dependency is reversed: the component runs only while its container
+does, and etcd starts from the snapshot that was restored into its data directory. Flags other than --data-dir are
+ignored.
 
 Upstream: cmd/kubeadm/app/phases/controlplane/manifests.go.
 """
@@ -91,7 +91,7 @@ def _manifest(name: str, version: str, requests: Mapping[str, str], *arguments: 
 
 
 class ControlPlanePods:
-    """The static Pods of a cluster's first node. Their folder is `node`'s, so it outlives the kubelet."""
+    """The static Pods of a cluster's first node. Their directory belongs to `node`, so it survives kubelet restarts."""
 
     def __init__(self, node: NodeConfig) -> None:
         self._manifests = manifests()

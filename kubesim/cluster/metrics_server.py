@@ -1,10 +1,11 @@
-"""metrics-server: asks each kubelet every 15 s what its containers use, and answers `kubectl top` and autoscalers.
+"""metrics-server: scrapes each kubelet every 15 s and serves resource usage to `kubectl top` and the HPA.
 
-The real one is a Pod that reads /metrics/resource of each kubelet, keeps two samples in memory and serves the API
-metrics.k8s.io, to which an APIService points. Here a Pod with its image stands for it: while that is not ready the
-apiserver passes nothing on, but the work is done by this component on the control plane's machine, and the kubelets
-are asked for /stats/summary, whose rates need no second sample.
-Upstream: sigs.k8s.io/metrics-server. Left out: the history of usage, network and disk, watches.
+The real one is a Pod that reads /metrics/resource from each kubelet, keeps two samples in memory and serves the
+metrics.k8s.io API through an APIService. Here that Pod is a placeholder: the API server forwards requests only while it
+is ready, but this component does the work on the control plane host. It reads /stats/summary, whose rates need no
+second sample.
+
+Upstream: sigs.k8s.io/metrics-server. Left out: usage history, network and disk metrics, watches.
 """
 
 from __future__ import annotations
@@ -39,14 +40,14 @@ ALSO_KNOWN_AS = {NODE_METRICS: "nodemetrics", POD_METRICS: "podmetrics"}
 
 
 class Sample(msgspec.Struct, frozen=True):
-    """What something used when it was asked for."""
+    """The resource usage at the time of a scrape."""
 
     timestamp: str
     usage: dict[str, tuple[int, int]]  # By container ("" for a node): nanocores, bytes.
 
 
 class MetricsServer:
-    """Works through `client`; its endpoint stands on the machine `host`."""
+    """The metrics server. It uses `client`, and its endpoint is on `host`."""
 
     def __init__(self, sim: Simulation, client: Client, host: str) -> None:
         self._sim = sim

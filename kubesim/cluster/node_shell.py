@@ -1,8 +1,9 @@
-"""A shell on the simulated machine of a node, with the programs that act on the cluster itself.
+"""A shell on a simulated node, with the programs that act on the cluster itself.
 
-`systemctl` starts and stops the kubelet, and the kubelet reads what is changed in /etc/kubernetes/manifests. `etcdctl`
-saves a snapshot and `etcdutl` makes a data directory of it; `control_plane_pods` starts etcd from there.
-Left out: all other commands of these three, and certificates: flags that name some are taken and not read.
+`systemctl` starts and stops the kubelet, which also watches /etc/kubernetes/manifests. `etcdctl` saves a snapshot and
+`etcdutl` restores it into a data directory, from which `control_plane_pods` starts etcd.
+
+Left out: all other subcommands of these three. Certificate flags are accepted and ignored.
 """
 
 from __future__ import annotations
@@ -39,7 +40,8 @@ LOOK_SECONDS = 1.0  # Stands for inotify, by which a real kubelet hears of a cha
 DATABASE = "member/snap/db"  # In etcd's data directory.
 ETCD_FLAGS = ["endpoints=", "cacert=", "cert=", "key=", "data-dir=", "write-out=", "bump-revision=", "mark-compacted"]
 ETCD_ONLY = (
-    "kubesim plays `etcdctl snapshot save FILE`, `etcdutl snapshot status FILE` and `etcdutl snapshot restore FILE`"
+    "kubesim supports only `etcdctl snapshot save FILE`, `etcdutl snapshot status FILE` and `etcdutl snapshot "
+    "restore FILE`"
 )
 
 
@@ -116,7 +118,7 @@ def etcd_tool(cluster: SimCluster, verbs: Sequence[str], shell: Shell, words: Se
     if len(rest) != 3 or rest[0] != "snapshot" or rest[1] not in verbs:
         return failed(ETCD_ONLY)
     if not isinstance(cluster.etcd, Balancer):
-        return failed("kubesim saves and restores only an etcd of several members here: --etcd-members 3")
+        return failed("snapshots on a node need an etcd with several members: use --etcd-members 3")
     verb = rest[1]
     path = shell.path(rest[2])
     if verb == "save":

@@ -1,4 +1,4 @@
-"""Waiter in virtual time: until something holds, or until a cluster is quiet. Every wait has an end."""
+"""Waits in virtual time until a condition is true or the cluster is idle. Every wait has a timeout."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ STALLED_SECONDS = 30 * 60
 
 
 class NotReachedError(Exception):
-    """A condition did not come true in the virtual time that it was given."""
+    """A condition did not become true before its timeout in virtual time."""
 
 
 class Waiter:
@@ -53,7 +53,7 @@ class Waiter:
                 quiet_since_ns = max(started_ns, self._last_change_ns)
                 stalled_ns = quiet_since_ns + nanoseconds(stalled_seconds)
                 if now_ns >= deadline_ns:
-                    raise NotReachedError(f"waited {timeout_seconds:g} virtual seconds in vain for {what}")
+                    raise NotReachedError(f"timed out after {timeout_seconds:g} virtual seconds waiting for {what}")
                 if now_ns >= stalled_ns:
                     raise StalledError(what, (now_ns - quiet_since_ns) / 1e9)
                 with suppress(TimeoutError):

@@ -81,7 +81,7 @@ def test_the_manifest_of_a_refused_object_is_named_with_line_and_field(call: Any
         (["node-failur"], 'no scenario is called "node-failur"; did you mean "node-failure"?'),
         (["nothing-like-it"], "there is node-failure, "),
         (["none.yaml"], "none.yaml: there is no such file"),
-        (["node-failure", "--speed", "0"], "a speed is max, or a number above 0"),
+        (["node-failure", "--speed", "0"], "the speed must be max or a positive number"),
         (["node-failure", "--speed", "fast"], "not fast"),
         (["node-failure", "--speed", "inf"], "not inf"),
         (["node-failure", "--seed", "x"], "--seed"),

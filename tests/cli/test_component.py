@@ -40,7 +40,10 @@ def test_a_cluster_that_is_not_there_is_said_in_one_sentence(call: Call, file: s
         (("scheduler", "--config", "/no/file"), "/no/file"),
         (("controller-manager", "--controllers", "x"), '"x" is not in the list of known controllers: '),
         (("controller-manager", "--root-ca-file", "/no/ca"), "/no/ca cannot be read (No such file or directory)"),
-        (("controller-manager", "--service-account-private-key-file", "/no/key"), "/no/key holds no RSA private key"),
+        (
+            ("controller-manager", "--service-account-private-key-file", "/no/key"),
+            "/no/key does not contain a PEM-encoded RSA private key",
+        ),
         (("kubelet", "--node-labels", "a"), '--node-labels: "a" has no value; write KEY=VALUE'),
         (("kubelet", "--register-with-taints", "a"), '"a" is no taint; write key=value:effect'),
     ],
@@ -62,4 +65,4 @@ def test_a_kubeconfig_that_is_not_there_is_refused(call: Call) -> None:
 def test_machines_without_kubelets_are_none(call: Call, tmp_path: Path) -> None:
     """Teaches: a node is what its kubelet registers."""
     code, _, err = call("start", "--data-dir", str(tmp_path), "--without", "kubelet", "--nodes", "2")
-    assert (code, err) == (2, "Error: without kubelet there are no machines; leave out --nodes\n")
+    assert (code, err) == (2, "Error: a cluster without kubelets has no nodes; remove --nodes\n")

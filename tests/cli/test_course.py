@@ -59,7 +59,7 @@ def test_a_lesson_of_a_course_needs_no_cluster(call: Call) -> None:
     """Teaches: the place is kept from one command to the next."""
     assert "8. Find the bug (step 1 of 1)" in call("course", "start", "first-class", "8").out
     assert "You are at lesson/find-the-bug in first-class" in call("course").out
-    assert "That was the last step of first-class. Steps still open: 16;" in call("course", "next").out
+    assert "That was the last step of first-class. Steps left: 16;" in call("course", "next").out
 
 
 def test_bad_input_is_one_sentence(call: Call, home: Path) -> None:

@@ -22,8 +22,8 @@ def _running(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize(
     ("found", "words"),
     [
-        (True, "The cluster is in your browser now."),
-        (False, f"No browser was found here; open this address, which works once:\n{ADDRESS}"),
+        (True, "The dashboard is open in your browser."),
+        (False, f"No browser was found. Open this single-use URL:\n{ADDRESS}"),
     ],
 )
 def test_the_browser_is_opened_or_the_address_told(

@@ -32,7 +32,7 @@ def test_a_cluster_of_the_user_is_never_taken(call: Call, home: Path) -> None:
     for command in (("start", "pending-for-lack-of-memory"), ("reset",), ("check",)):
         outcome = call("exercise", *command, "-p", "lesson")
         assert outcome.code == 2
-        assert 'profile "lesson" is a cluster of your own, no exercise; choose another with -p' in outcome.err
+        assert 'profile "lesson" is a regular cluster, not an exercise; choose another with -p' in outcome.err
 
 
 def test_a_hint_is_given_at_a_time_and_the_solution_at_once(call: Call, home: Path) -> None:
@@ -50,5 +50,5 @@ def test_bad_input_is_one_sentence(call: Call) -> None:
     assert 'no exercise is called "service-without-answer"; did you mean' in (
         call("exercise", "start", "service-without-answer").err
     )
-    assert 'called "xyz"; `kubesim exercise list` shows what there is\n' in call("exercise", "start", "xyz").err
+    assert 'called "xyz"; `kubesim exercise list` lists the exercises\n' in call("exercise", "start", "xyz").err
     assert call("exercise", "test", "pending-for-lack-of-memory").out.startswith("✔")

@@ -27,7 +27,7 @@ def test_the_table_is_as_narrow_as_it_can_be(capsys: pytest.CaptureFixture[str])
 def test_of_several_tries_the_solved_ones_are_counted(capsys: pytest.CaptureFixture[str]) -> None:
     """Teaches: an agent is lucky at times."""
     print_grades([grade("agent", "dns", 3), grade("agent", "dns", 0)])
-    assert "agent     1 of 2 tries   3/6\n" in capsys.readouterr().out
+    assert "agent     1 of 2 attempts   3/6\n" in capsys.readouterr().out
 
 
 def test_who_hands_in_nothing_has_no_points_and_needs_no_cluster(call: Call, tmp_path: Path) -> None:
@@ -41,11 +41,11 @@ def test_who_hands_in_nothing_has_no_points_and_needs_no_cluster(call: Call, tmp
 def test_what_is_missing_is_one_sentence(call: Call, tmp_path: Path) -> None:
     """Teaches: what to do instead."""
     assert "either --students DIR or --agent COMMAND" in call("grade", "impatient-probe").err
-    assert "there is one for each student" in call("grade", "impatient-probe", "--students", str(tmp_path)).err
+    assert "expected one per student" in call("grade", "impatient-probe", "--students", str(tmp_path)).err
     (tmp_path / "alice" / "impatient-probe").mkdir(parents=True)
     (tmp_path / "alice" / "impatient-probe" / "solve.sh").write_text("")
     refused = call("grade", "impatient-probe", "--students", str(tmp_path))
-    assert "alice/impatient-probe/solve.sh. Read them, then allow that with --allow-scripts" in refused.err
+    assert "alice/impatient-probe/solve.sh. Read them, then allow them with --allow-scripts" in refused.err
 
 
 def test_goals_that_held_at_the_start_count_only_beside_one_that_was_reached() -> None:
@@ -62,12 +62,12 @@ def test_table_and_mark_book_say_what_was_missed(capsys: pytest.CaptureFixture[s
     print_grades(grades)
     assert capsys.readouterr().out.splitlines()[-2:] == [
         '=eve      dns        Names it   a.txt says "node-9"',
-        "=eve      dns        Stays up   broken on the way",
+        "=eve      dns        Stays up   violated during the attempt",
     ]
     print_csv(grades)
     assert capsys.readouterr().out.splitlines() == [
         "student,dns,points,possible,percent,remarks",
-        '\'=eve,1,1,3,33,"dns: Names it (a.txt says ""node-9""); dns: Stays up (broken on the way)"',
+        '\'=eve,1,1,3,33,"dns: Names it (a.txt says ""node-9""); dns: Stays up (violated during the attempt)"',
     ]
 
 

@@ -44,10 +44,10 @@ def test_files_become_a_scenario_that_runs(call: Call, cluster: Path, tmp_path: 
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        ([], "name files, or a live cluster with --context"),
-        (["cluster.yaml"], "say where the scenario goes with -o FOLDER"),
-        (["cluster.yaml", "--context", "x", "-o", "y"], "name files, or a live cluster"),
-        (["cluster.yaml", "-o", "y", "-p", "x"], "-p goes with --start"),
+        ([], "specify files, or a live cluster with --context"),
+        (["cluster.yaml"], "specify an output directory with -o FOLDER"),
+        (["cluster.yaml", "--context", "x", "-o", "y"], "specify files, or a live cluster"),
+        (["cluster.yaml", "-o", "y", "-p", "x"], "-p requires --start"),
         (["nowhere.yaml", "-o", "y"], "nowhere.yaml: cannot read this file (No such file or directory)"),
         (["cluster.yaml", "-o", "cluster.yaml/x"], "cannot be written"),
         (["--context", "nowhere", "--kubeconfig", "none", "-o", "y"], "none"),

@@ -53,7 +53,7 @@ def test_kubectl_is_pointed_at_the_profile(
     monkeypatch.setattr(os, "execvpe", lambda *arguments: seen.append(arguments))
     monkeypatch.setenv("PATH", str(tmp_path))
     first, second = (call("kubectl", "-p", "lesson", "config", "current-context") for _ in range(2))
-    assert (first.code, first.out, "kubesim's own is used" in first.err) == (0, "lesson\n", True)
+    assert (first.code, first.out, "the built-in one is used" in first.err) == (0, "lesson\n", True)
     assert (second.out, second.err, seen) == ("lesson\n", "", []), "it says so once"
     call("kubectl", "-p", "lesson", "config", "set-context", "--current", "--namespace=shop")
     assert "namespace: shop" in call("kubectl", "-p", "lesson", "config", "view").out, "what was set stays"
@@ -87,7 +87,7 @@ def test_a_node_has_an_address(call: Call, running: Profile, monkeypatch: pytest
     assert call("ip", "-p", "lesson").out == "192.168.49.2\n"
     assert call("ip", "-p", "lesson", "-n", "node-2").out == "192.168.49.3\n"
     assert call("ip", "-p", "lesson", "-n", "x").err == (
-        'Error: there is no node "x"; `kubesim node list` shows them all\n'
+        'Error: there is no node "x"; `kubesim node list` lists the nodes\n'
     )
 
 
@@ -110,11 +110,11 @@ def test_memory_is_written_as_for_minikube(text: str, quantity: str) -> None:
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        (("--memory", "lots"), '"lots" is no amount of memory; write 4096 (MB), 4g or 4Gi'),
-        (("--memory", "4"), "4 is too little for a node; 512m is the least"),
-        (("--addons", "dns,nope"), 'there is no addon "nope"; there is metrics-server'),
-        (("--driver", "docker", "--speed", "0"), "--driver docker changes nothing: the nodes are simulated"),
-        (("--kubernetes-version", "v1.30.1", "--speed", "0"), "v1.30.1 changes nothing: kubesim emulates v1.36.2"),
+        (("--memory", "lots"), '"lots" is not a memory size; use 4096 (MB), 4g or 4Gi'),
+        (("--memory", "4"), "4 is too small for a node; the minimum is 512m"),
+        (("--addons", "dns,nope"), 'unknown addon "nope"; available: metrics-server'),
+        (("--driver", "docker", "--speed", "0"), "--driver docker has no effect: the nodes are simulated"),
+        (("--kubernetes-version", "v1.30.1", "--speed", "0"), "v1.30.1 has no effect: kubesim emulates v1.36.2"),
     ],
 )
 def test_options_of_minikube_say_what_they_do_here(
@@ -129,7 +129,7 @@ def test_options_of_minikube_say_what_they_do_here(
 @pytest.mark.parametrize("version", ["stable", "latest", "v1.36.0", "1.36.2", "v1.36"])
 def test_the_version_that_is_emulated_is_no_news(call: Call, home: Path, version: str) -> None:
     """Teaches: who asks for what there is hears nothing."""
-    assert "changes nothing" not in call("start", "--kubernetes-version", version, "--speed", "0").err
+    assert "has no effect" not in call("start", "--kubernetes-version", version, "--speed", "0").err
 
 
 def test_a_shell_completes_what_a_cluster_has(running: Profile, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -13,9 +13,9 @@ def test_a_new_exercise_passes_its_test(call: Call, tmp_path: Path) -> None:
     assert call("new", "exercise", str(folder)).code == 0
     outcome = call("exercise", "test", str(folder))
     first, *repairs = outcome.out.splitlines()
-    assert (outcome.code, first) == (0, "✔ The start is broken, and the solution repairs it.")
-    assert [line.partition(":")[0] for line in repairs] == ["✔ taken"] * 2 + ["✔ refused"] * 2
-    assert outcome.err.endswith("all the while\nAn empty answer gets 0 of 2 points.\n")
+    assert (outcome.code, first) == (0, "✔ The initial state is broken, and the solution fixes it.")
+    assert [line.partition(":")[0] for line in repairs] == ["✔ accepted"] * 2 + ["✔ rejected"] * 2
+    assert outcome.err.endswith("at all times\nAn empty answer gets 0 of 2 points.\n")
 
 
 def test_goals_that_judge_wrongly_are_found(call: Call, tmp_path: Path) -> None:
@@ -28,8 +28,8 @@ def test_goals_that_judge_wrongly_are_found(call: Call, tmp_path: Path) -> None:
     outcome = call("exercise", "test", str(folder))
     assert outcome.code == 1
     assert [line for line in outcome.out.splitlines() if line.startswith("✘")] == [
-        "✘ The manifest is changed: not solved: Four Pods of web are available",
-        "✘ Two Pods that nothing replaces: it counts as solved, at least for a moment",
+        "✘ The manifest is changed: not solved: Four web Pods are available",
+        "✘ Two bare Pods without a controller: it counts as solved, at least for a moment",
     ]
 
 
@@ -50,8 +50,8 @@ def test_nothing_that_is_there_is_touched(call: Call, tmp_path: Path) -> None:
     (tmp_path / "mine" / "notes.txt").write_text("keep me")
     outcome = call("new", "exercise", str(tmp_path / "mine"))
     assert outcome.code == 2
-    assert "is not empty; choose a new folder" in outcome.err
+    assert "is not empty; choose a new directory" in outcome.err
     assert [path.name for path in (tmp_path / "mine").iterdir()] == ["notes.txt"]
-    assert 'cannot be its name: use lower case letters, digits and "-"' in (
+    assert 'is not a valid name: use lowercase letters, digits and "-"' in (
         call("new", "scenario", str(tmp_path / "My Lesson")).err
     )

@@ -8,7 +8,7 @@ import pytest
 
 from tests.cli.conftest import Call
 
-NO_BROKER = '"http://x" is no broker; write mqtt://HOST:1883/classroom, or mqtts:// for TLS'
+NO_BROKER = '"http://x" is not a broker URL; use mqtt://HOST:1883/classroom, or mqtts:// for TLS'
 
 
 @pytest.mark.parametrize(
@@ -27,14 +27,14 @@ def test_a_broker_that_is_not_there_is_said_by_the_screen(call: Call) -> None:
     """Teaches: exit code 2 for what cannot be reached."""
     code, _, err = call("classroom", "mqtt://127.0.0.1:1/room", "--once")
     assert code == 2
-    assert "the broker mqtt://127.0.0.1:1/room is not reached: [Errno 111] Connection refused" in err
+    assert "cannot reach the broker mqtt://127.0.0.1:1/room: [Errno 111] Connection refused" in err
 
 
 @pytest.mark.parametrize(
     ("arguments", "sentence"),
     [
-        (("--nodes", "5"), "--scenario describes the whole cluster; leave out --nodes"),
-        (("--behavior", "hollow"), "--scenario describes the whole cluster; leave out --behavior"),
+        (("--nodes", "5"), "--scenario describes the whole cluster; remove --nodes"),
+        (("--behavior", "hollow"), "--scenario describes the whole cluster; remove --behavior"),
     ],
 )
 def test_a_scenario_leaves_nothing_to_choose(

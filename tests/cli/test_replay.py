@@ -37,14 +37,14 @@ def file(tmp_path: Path) -> str:
         (("replay", "node-failure", "--context", "production"), "--allow-context production"),
         (("replay", "node-failure"), 'context "kind-a" (https://127.0.0.1:1) cannot be reached: dial 127.0.0.1:1'),
         (("replay", "no-such-scenario"), 'no scenario is called "no-such-scenario"'),
-        (("replay",), "name a scenario"),
+        (("replay",), "specify a scenario"),
         (("replay", "node-failure", "--driver", "vagrant"), 'there is no driver "vagrant"'),
         (("replay", "drain", "--trace", "/no/folder/x"), "cannot write the trace"),
         (("replay", "--clean-up"), "cannot be reached"),
-        (("record", "-o", "never.jsonl"), "say either --scenario FILE_OR_NAME or --attach"),
-        (("record", "--attach", "--scenario", "drain", "-o", "never.jsonl"), "say either --scenario"),
-        (("record", "--scenario", "drain", "-n", "a", "-o", "never.jsonl"), "go with --attach"),
-        (("record", "--attach", "--for", "soon", "-o", "never.jsonl"), '"soon" is no duration; write 90s or 5m'),
+        (("record", "-o", "never.jsonl"), "specify either --scenario FILE_OR_NAME or --attach"),
+        (("record", "--attach", "--scenario", "drain", "-o", "never.jsonl"), "specify either --scenario"),
+        (("record", "--scenario", "drain", "-n", "a", "-o", "never.jsonl"), "require --attach"),
+        (("record", "--attach", "--for", "soon", "-o", "never.jsonl"), '"soon" is not a duration; use 90s or 5m'),
         (("record", "--attach", "-o", "/no/folder/x"), "cannot write the trace"),
     ],
 )
@@ -65,7 +65,7 @@ def test_a_scenario_that_is_not_for_real_clusters_must_be_forced(call: Call, fil
     scenario.write_text(f"{{apiVersion: kubesim.dev/v1alpha1, kind: Scenario, metadata: {{name: mine}}, spec: {spec}}}")
     code, _, err = call("replay", str(scenario), "--kubeconfig", file)
     assert code == 2
-    assert "is not marked replayable; --force plays it on a real cluster all the same" in err
+    assert "is not marked replayable; --force runs it on a real cluster anyway" in err
     code, _, err = call("replay", str(scenario), "--force", "--kubeconfig", file)
     assert (code, "cannot be reached" in err) == (2, True)
 

@@ -11,7 +11,7 @@ def test_a_run_leaves_a_page(call: Any, files: Any, tmp_path: Path) -> None:
     page = tmp_path / "run.html"
     done = call("run", files.scenario, "--quiet", "--report", str(page))
     assert done.code == 0
-    assert f"The run as a page, for any browser: {page}" in done.out
+    assert f"The run as an HTML page: {page}" in done.out
     assert page.read_text().startswith("<!doctype html>")
 
 
@@ -51,7 +51,7 @@ def test_what_is_no_recording_is_told_in_a_sentence(call: Any, files: Any, tmp_p
 def test_the_end_of_the_files_name_says_what_is_made(call: Any, tmp_path: Path) -> None:
     """Teaches: an SVG is a film, or with --at a moment; Markdown is printed if no file is named."""
     file = tmp_path / "run.svg"
-    assert call("report", "scale-up-and-down", str(file)).out == f"The run as a film of 15 s: {file}\n"
+    assert call("report", "scale-up-and-down", str(file)).out == f"The run as an animation of 15 s: {file}\n"
     assert "prefers-color-scheme" in file.read_text()
     assert call("report", "scale-up-and-down", "--at", "5s", "--theme", "dark", str(file)).code == 0
     assert "@" not in file.read_text()

@@ -67,7 +67,7 @@ def test_an_expectation_that_fails_ends_with_1_and_says_why(call: Any, files: An
     last = done.out.partition("The last that happened before:")[2]
     assert "Pod hello is Running" in last
     assert "crash node-1" not in last, "what came later is no reason"
-    assert f"To see it again: kubesim run {files.scenario} --seed 4 --set until=11s" in done.err
+    assert f"To reproduce it: kubesim run {files.scenario} --seed 4 --set until=11s" in done.err
 
 
 def test_a_step_that_waits_in_vain_ends_with_1(call: Any, files: Any) -> None:
@@ -76,7 +76,7 @@ def test_a_step_that_waits_in_vain_ends_with_1(call: Any, files: Any) -> None:
     done = call("run", files.scenario)
     assert done.code == 1
     assert "line 13: steps.1.when: a step waited until the end of the run for pod/nobody" in done.err
-    assert "To see it again: kubesim run" in done.err
+    assert "To reproduce it: kubesim run" in done.err
 
 
 def test_the_seed_of_the_command_line_wins(call: Any, files: Any) -> None:

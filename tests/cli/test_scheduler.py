@@ -18,7 +18,7 @@ def test_packing_leaves_a_node_for_the_big_pod_and_spreading_does_not(call: Call
     assert sorted(node["cpu"] for node in packed["nodes"]) == [20, 90, 100]
     told = call(*LESSON, "default", "most-allocated.yaml")
     assert told.out.splitlines()[-2] == (
-        "default: Pods that wait: default/big; most and fewest Pods on a node differ by 0"
+        "default: pending Pods: default/big; the Pod counts of the nodes differ by up to 0"
     )
 
 
@@ -26,5 +26,5 @@ def test_a_configuration_that_is_not_there_is_refused(call: Call) -> None:
     """Teaches: a file, or the word default."""
     outcome = call(*LESSON, "default", "nowhere.yaml")
     assert outcome.code == 2
-    assert outcome.err.startswith('Error: there is no file "nowhere.yaml", neither here nor in ')
+    assert outcome.err.startswith('Error: there is no file "nowhere.yaml" in the current directory or in ')
     assert call("scheduler", "compare", "no-such", "default", "default").code == 2

@@ -52,7 +52,7 @@ def test_an_unknown_profile_is_one_clear_sentence(
     home: Path, capsys: pytest.CaptureFixture[str], command: tuple[str, ...]
 ) -> None:
     """Teaches: every command says the same of the same trouble, and ends with 2."""
-    sentence = 'Error: there is no profile "lesson"; `kubesim start` makes one\n'
+    sentence = 'Error: there is no profile "lesson"; `kubesim start` creates one\n'
     assert run(capsys, *command, "-p", "lesson") == (2, "", sentence)
 
 
@@ -88,7 +88,7 @@ def test_a_port_in_use_is_told_before_anything_is_made(
     code, _, errors = run(capsys, "start", "--port", str(taken_port))
     assert code == 2
     assert errors == (
-        f"Error: port {taken_port} is in use by another program; choose another with --port, or 0 for any\n"
+        f"Error: port {taken_port} is in use by another program; choose another with --port, or 0 for a free one\n"
     )
     assert not home.exists()
 
@@ -116,9 +116,9 @@ def test_a_second_start_says_that_it_runs_already(home: Path, capsys: pytest.Cap
     assert lock is not None
     write_pid(lock, 4242)
     try:
-        told = 'Profile "kubesim" is running already (process 4242).\n'
+        told = 'Profile "kubesim" is already running (process 4242).\n'
         assert run(capsys, "start") == (0, told, "")
-        ignored = "Nothing changes: --nodes counts at a start only; `kubesim stop -p kubesim` first.\n"
+        ignored = "Ignored --nodes: this only applies at startup; run `kubesim stop -p kubesim` first.\n"
         assert run(capsys, "start", "--nodes", "5") == (0, told, ignored)
     finally:
         os.close(lock)
@@ -132,7 +132,7 @@ def test_stop_and_delete_take_all_clusters_or_the_one_that_is_named(
     for name in ("a", "b"):
         Profile(home, name).save(Settings())
     assert run(capsys, "stop", "--all") == (0, 'Profile "a" was not running.\nProfile "b" was not running.\n', "")
-    assert run(capsys, "delete", "--all", "-p", "a") == (2, "", "Error: say either -p PROFILE or --all\n")
+    assert run(capsys, "delete", "--all", "-p", "a") == (2, "", "Error: specify either -p PROFILE or --all\n")
     assert run(capsys, "delete", "--all") == (0, '"a" is deleted\n"b" is deleted\n', "")
     assert list(home.iterdir()) == []
 
@@ -142,7 +142,7 @@ def test_a_speed_has_bounds(home: Path, capsys: pytest.CaptureFixture[str], spee
     """Teaches: time that stands still is `kubesim pause`."""
     code, _, said = run(capsys, "speed", speed)
     assert (code, said.count("\n")) == (2, 1)
-    assert "0.001<=x<=100000.0" in said or '"nan" is no number' in said
+    assert "0.001<=x<=100000.0" in said or '"nan" is not a number' in said
 
 
 def test_delete_takes_only_what_is_ours(home: Path, capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
@@ -160,14 +160,14 @@ def test_delete_takes_only_what_is_ours(home: Path, capsys: pytest.CaptureFixtur
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        (("--without", "scheduler,etcd"), '"etcd" cannot be left out; what can is scheduler, controller-'),
-        (("-p", "No Name"), '"No Name" cannot name a profile'),
+        (("--without", "scheduler,etcd"), '"etcd" cannot be disabled; choose from scheduler, controller-'),
+        (("-p", "No Name"), '"No Name" is not a valid profile name'),
         (("--nodes", "-1"), "--nodes"),
         (("--speed", "0"), "--speed"),
         (("--behavior", "odd"), "--behavior"),
-        (("--etcd-servers", "127.0.0.1"), '"127.0.0.1" is no URL of an etcd; write http://HOST:PORT'),
-        (("--etcd-servers", "http://127.0.0.1:99999"), "is no URL of an etcd"),
-        (("--etcd-cafile", __file__), "about --etcd-servers, which is missing"),
+        (("--etcd-servers", "127.0.0.1"), '"127.0.0.1" is not an etcd URL; use http://HOST:PORT'),
+        (("--etcd-servers", "http://127.0.0.1:99999"), "is not an etcd URL"),
+        (("--etcd-cafile", __file__), "require --etcd-servers"),
     ],
 )
 def test_bad_input_to_start_ends_with_2(
@@ -186,16 +186,16 @@ def test_an_etcd_that_runs_already_leaves_little_to_choose(
     """Teaches: it has its members and its port; and a cluster with an etcd of its own keeps that."""
     etcd = ("--etcd-servers", f"http://127.0.0.1:{taken_port}")
     for more, words in (
-        (("--etcd-members", "3"), "leave out --etcd-members"),
-        (("--durability", "crash"), "leave out --durability"),
-        (("--etcd-certfile", __file__), "give both --etcd-certfile and --etcd-keyfile"),
+        (("--etcd-members", "3"), "remove --etcd-members"),
+        (("--durability", "crash"), "remove --durability"),
+        (("--etcd-certfile", __file__), "specify both --etcd-certfile and --etcd-keyfile"),
     ):
         code, _, errors = run(capsys, "start", *etcd, *more)
         assert (code, words in errors) == (2, True), errors
     folder = Profile(home).etcd_folder
     folder.mkdir(parents=True)
     (folder / "0000000000000000.wal").touch()
-    assert "are in an etcd of its own; -p NAME makes another" in run(capsys, "start", *etcd)[2]
+    assert "stores its objects in the built-in etcd; use -p NAME to create another" in run(capsys, "start", *etcd)[2]
 
 
 def test_logs_show_the_end_of_the_file(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -210,7 +210,7 @@ def test_logs_show_the_end_of_the_file(home: Path, capsys: pytest.CaptureFixture
 
 @pytest.mark.parametrize(
     ("size", "sentence"),
-    [("lots", '"lots" is no size; write 256MB or 1Gi'), ("10k", "10k is too little; 1MB is the least")],
+    [("lots", '"lots" is not a size; use 256MB or 1Gi'), ("10k", "10k is too small; the minimum is 1MB")],
 )
 def test_a_history_of_no_size_is_refused(
     home: Path, capsys: pytest.CaptureFixture[str], size: str, sentence: str

@@ -35,7 +35,7 @@ def test_a_packet_is_traced_at_a_moment_of_a_scenario(capsys: pytest.CaptureFixt
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        (("a", "b", "--at", "3"), "--at needs a --scenario"),
+        (("a", "b", "--at", "3"), "--at requires --scenario"),
         (("a", "b", "--scenario", "nonsense"), "nonsense"),
         (("a", "b", "--scenario", "stale-proxy", "--at", "9999"), "the run of stale-proxy ends at 300 s"),
         (("nobody", "web", "--scenario", "stale-proxy", "--at", "1"), 'there is no Pod "default/nobody"'),
@@ -60,4 +60,4 @@ def test_an_unknown_profile_is_named(
     """Teaches: rules and packets belong to a cluster."""
     monkeypatch.setenv("KUBESIM_HOME", str(tmp_path))
     code, out, err = run(capsys, *command, "-p", "lesson")
-    assert (code, out, err) == (2, "", 'Error: there is no profile "lesson"; `kubesim start` makes one\n')
+    assert (code, out, err) == (2, "", 'Error: there is no profile "lesson"; `kubesim start` creates one\n')

@@ -63,7 +63,7 @@ def test_it_can_be_refused_and_is_never_run_to_be_shown(foreign: Files, call: Ca
     """Teaches: look at a stranger's scenario with `show`, run it with --untrusted."""
     code, out, err = call("run", foreign.scenario, "--untrusted")
     assert (code, out) == (2, "")
-    assert err.endswith("runs Python on this machine (mine.py:Mine); --untrusted refuses that\n")
+    assert err.endswith("runs Python on this machine (mine.py:Mine); --untrusted forbids that\n")
     code, out, _ = call("scenarios", "show", foreign.scenario)
     assert (code, "I run" in out, "schedulerConfig" in out) == (0, False, True)
 

@@ -15,7 +15,7 @@ def test_a_drain_is_told_as_a_table(call: Call, tmp_path: Path) -> None:
     done = call("what-if", "drain", "node-2", "--on", "rolling-update")
     assert done.code == 0
     assert done.out.splitlines()[0].split() == ["POD", "FROM", "SUCCESSOR", "TO", "STATE", "AFTER"]
-    assert "drain node-2: 3 of 3 Pods come out well, the last after" in done.out
+    assert "drain node-2: 3 of 3 Pods recover, the last after" in done.out
 
 
 def test_programs_are_told_in_json(call: Call, tmp_path: Path) -> None:
@@ -43,17 +43,17 @@ def test_what_does_not_fit_ends_with_one(call: Call, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        (["drain", "node-1"], "say which cluster: --on FILE_OR_NAME, -p PROFILE or --context NAME"),
-        (["drain", "node-1", "--on", "x", "-p", "y"], "say which cluster"),
+        (["drain", "node-1"], "specify a cluster: --on FILE_OR_NAME, -p PROFILE or --context NAME"),
+        (["drain", "node-1", "--on", "x", "-p", "y"], "specify a cluster"),
         (["drain", "--on", "x"], "NODE"),
         (["drain", "node-1", "--on", "no-such-scenario"], "no-such-scenario"),
         (["drain", "node-9", "--on", "rolling-update"], 'nodes "node-9" not found; there are node-1, node-2, node-3'),
-        (["drain", "node-1", "--on", "rolling-update", "--for", "soon"], "is no duration"),
+        (["drain", "node-1", "--on", "rolling-update", "--for", "soon"], "is not a duration"),
         (["drain", "node-1", "-p", "nobody"], 'there is no profile "nobody"'),
         (["drain", "node-1", "--context", "x", "--kubeconfig", "none"], "none"),
         (["scale", "web", "2", "--on", "rolling-update"], "cannot be scaled; write deployment/NAME"),
         (["fit", "nowhere.yaml", "--max", "--on", "rolling-update"], "nowhere.yaml: cannot read this file"),
-        (["fit", "x.yaml", "--max", "--replicas", "2", "--on", "rolling-update"], "say either --replicas or --max"),
+        (["fit", "x.yaml", "--max", "--replicas", "2", "--on", "rolling-update"], "specify either --replicas or --max"),
     ],
 )
 def test_bad_input_ends_with_two(

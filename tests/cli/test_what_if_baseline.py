@@ -61,7 +61,7 @@ def test_every_question_names_the_pods_that_were_pending(call: Call, question: s
     assert text.code == 1
     assert "were not running before the change" in text.out
     assert "Pending: 0/2 nodes are available" in text.out
-    assert "come out well" not in text.out
+    assert "recover" not in text.out
     data = what_if(call, application, f"{question} -o json")
     answer = json.loads(data.out)[0] if question.startswith("fit") else json.loads(data.out)
     assert (data.code, answer["ok"]) == (1, False)

@@ -59,7 +59,7 @@ async def test_run_until_ends_in_the_instant_in_which_it_holds(cluster: SimClust
 
 async def test_run_until_says_what_it_waited_for_in_vain(cluster: SimCluster) -> None:
     """Teaches: the sentence of an error is for its reader."""
-    with pytest.raises(NotReachedError, match=r"^waited 20 virtual seconds in vain for a fourth node$"):
+    with pytest.raises(NotReachedError, match=r"^timed out after 20 virtual seconds waiting for a fourth node$"):
         await cluster.run_until(lambda: len(cluster.all(NODES)) == 4, timeout_seconds=20, what="a fourth node")
     assert cluster.sim.clock.now() == 30.0
 

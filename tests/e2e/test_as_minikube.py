@@ -47,7 +47,7 @@ def test_pytest_kubernetes_takes_it_for_its_minikube(machine: Served) -> None:
 def test_a_script_for_minikube_runs(machine: Served) -> None:
     """Teaches: what means nothing here is taken with a sentence; the exit code of `status` says what is the matter."""
     said = machine.run("minikube", "start", "-n", "2", "--force", "--wait=all", "--install-addons=false")
-    assert said.count("changes nothing") == 3
+    assert said.count("has no effect") == 3
     assert machine.run("minikube", "status", "-f", "{{.APIServer}} ") == "Running Irrelevant "
     assert machine.run("minikube", "ssh", "hostname") == "node-1\n"
     assert machine.kubesim("ssh", "-n", "node-2", "--", "sudo", "hostname") == "node-2\n"

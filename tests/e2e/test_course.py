@@ -69,7 +69,7 @@ def test_a_course_leads_from_its_first_step_to_its_last(
             ask(Profile(student.home / "profiles", "exercise"), "POST", "skip", {"seconds": 100})
         told = call("course", "next", "--wait", "60")
         assert told.code == 0, f"{step}: {told.out}{told.err}"
-    assert told.out.endswith("You have done them all.\n")
+    assert told.out.endswith("You have completed all steps.\n")
     questions = sum(file_of(step).read_text().count("question:") - (not step.startswith("lesson/")) for step in steps)
     assert answered == [True] * questions
 

@@ -98,7 +98,7 @@ def test_a_failure_is_watched_gone_back_to_saved_and_done_again_without_a_mouse(
     with ZipFile(saved) as archive:
         archive.extractall(tmp_path)
     told = unstarted.kubesim("run", str(tmp_path / "kubesim"))
-    assert "Node node-2 is lost" in told
+    assert "Node node-2 is not Ready" in told
     assert "2 of 2 expectations hold" in told
     assert browser.complaints == []
 
@@ -129,15 +129,15 @@ def test_an_exercise_is_ticked_while_a_student_works(unstarted: Any, browser: An
     folder = tmp_path / "half"
     unstarted.kubesim("new", "exercise", str(folder))
     file = folder / "exercise.yaml"
-    file.write_text(file.read_text().replace("Half of the web", "Half of <b>the</b> web"))
+    file.write_text(file.read_text().replace("has too few", "has <b>too</b> few"))
     unstarted.kubesim("exercise", "start", str(folder))
     browser.open(unstarted.kubesim("dashboard", "--url", "-p", "exercise").strip())
     browser.until("document.querySelectorAll('.exercise [data-holds=true]').length === 1")
-    assert "Half of <b>the</b> web is missing 1 of 2" in browser.text()
+    assert "A Deployment has <b>too</b> few replicas 1 of 2" in browser.text()
     browser.tab_to("Hint")
     browser.press("Enter")
-    browser.until("document.querySelector('.exercise .hints')?.textContent === 'Who decides how many Pods there are?'")
-    assert "Who decides how many" in unstarted.kubesim("exercise", "hint")
+    browser.until("document.querySelector('.exercise .hints')?.textContent === 'Which field sets the number of Pods?'")
+    assert "Which field sets the number" in unstarted.kubesim("exercise", "hint")
     unstarted.kubectl("scale", "deployment/web", "--replicas=4")
     browser.until("document.querySelector('.exercise h3').textContent.endsWith('solved')")
     unstarted.kubesim("exercise", "reset")

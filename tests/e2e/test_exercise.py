@@ -31,7 +31,7 @@ class Student(Served):
         """An exercise in the format of others."""
         code, told = self.exercise("start", name, "--allow-scripts", "--replace")
         assert code == 0, told
-        assert "may not be as its author meant it" not in told
+        assert "may not be set up as intended" not in told
 
     def check(self) -> list[bool]:
         """Which goals hold."""
@@ -64,7 +64,7 @@ def test_a_student_repairs_a_service_and_begins_again(student: Student) -> None:
     assert student.exercise("check")[0] == 1
     code, told = student.exercise("start", "impatient-probe")
     assert code == 2
-    assert '"service-without-an-answer" is under way, and what you have done there would be lost' in told
+    assert '"service-without-an-answer" is in progress, and your work in it would be lost' in told
 
 
 def test_exercises_in_the_formats_of_others_start_fail_are_solved_and_pass(
@@ -75,7 +75,7 @@ def test_exercises_in_the_formats_of_others_start_fail_are_solved_and_pass(
     monkeypatch.chdir(tmp_path)
     code, told = student.exercise("start", "bakery")
     assert code == 2
-    assert "runs scripts on this machine, with your rights: setup.sh, verify.sh, cleanup.sh" in told
+    assert "runs scripts on this machine, with your permissions: setup.sh, verify.sh, cleanup.sh" in told
     student.start("bakery")
     assert student.check() == [False, False, False]
     student.kubectl("set", "image", "-n", "bakery", "deployment/oven", "oven=nginx:1.27")

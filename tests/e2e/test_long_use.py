@@ -124,7 +124,7 @@ def test_each_of_two_starts_returns_with_a_context(user: User) -> None:
 
     with ThreadPoolExecutor(2) as pool:
         said = "".join(pool.map(start, range(2)))
-    assert (said.count("is up"), said.count("is running already"), said.count("Nothing changes")) == (1, 1, 0)
+    assert (said.count("is up"), said.count("is already running"), said.count("Ignored")) == (1, 1, 0)
 
 
 def test_stop_says_that_its_snapshot_failed(user: User) -> None:

@@ -125,7 +125,7 @@ def test_commands_are_refused_unless_they_were_allowed(
     cluster.kubesim("start", "--nodes", "1", "--mqtt", broker.url())
     until(lambda: bool(watcher.heard("/bridge")), "the bridge")
     command(broker, "fault", {"id": "1", "crash": "node-1"})
-    assert answer(watcher, "1")["error"] == "commands are off; `kubesim start --mqtt-commands` allows them"
+    assert answer(watcher, "1")["error"] == "commands are disabled; `kubesim start --mqtt-commands` enables them"
     assert "running" in watcher.heard("/components/kubelet.node-1/")[-1].payload
 
 

@@ -49,7 +49,7 @@ def test_a_student_works_at_a_terminal_and_finds_the_files_again(web: Served) ->
                 "nginx!",
             ),
             ("kubesim ssh node-2 'hostname | rev'\r", "2-edon"),
-            ("kubesim delete\r", "Here kubesim has"),
+            ("kubesim delete\r", "kubesim commands in this shell"),
             ("echo one > a\r", "\n"),
         ):
             shell.send(typed)

@@ -136,7 +136,9 @@ def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(
     browser.save_to(tmp_path)
     student.click("Download")
     assert patiently((saved := tmp_path / f"{EXERCISE}.tab.json").exists)
-    assert "Solved; hints taken: 0.\netcd ends as in" in unstarted.kubesim("run", str(saved), "--shared", str(folder))
+    assert "Solved; hints used: 0.\netcd state is identical" in unstarted.kubesim(
+        "run", str(saved), "--shared", str(folder)
+    )
 
 
 def test_the_first_class_is_played_from_its_first_step_to_its_last(address: str, student: Student) -> None:

@@ -263,7 +263,7 @@ def test_a_service_that_was_killed_leaves_nothing_in_the_way(shell: Shell) -> No
     shell.kubesim("start", "--nodes", "1")
     pid = shell.state()["pid"]
     assert isinstance(pid, int)
-    assert f"is running already (process {pid})" in shell.kubesim("start")
+    assert f"is already running (process {pid})" in shell.kubesim("start")
     os.kill(pid, signal.SIGKILL)
     shell.kubesim("start")
     assert shell.state()["pid"] != pid

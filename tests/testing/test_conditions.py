@@ -22,7 +22,7 @@ async def test_what_comes_true_in_time_is_waited_for(cluster: SimCluster) -> Non
     cluster.faults.crash("node-2")
     await eventually(is_lost, within=60)
     assert cluster.sim.clock.now() == 55
-    with pytest.raises(AssertionError, match=r"waited 5 virtual seconds in vain for c\.count\(PODS\) == 1$"):
+    with pytest.raises(AssertionError, match=r"timed out after 5 virtual seconds waiting for c\.count\(PODS\) == 1$"):
         await eventually(lambda c: c.count(PODS) == 1, within=5)
 
 

@@ -29,7 +29,7 @@ def test_the_example_finds_a_controller_that_looks_only_once(pytester: pytest.Py
     (pytester.path / "zone_labeler.py").write_text(mistaken, encoding="utf-8")
     result = pytester.runpytest_subprocess("-p", "no:xdist", "-p", "no:cacheprovider", "-k", "every_pod_carries")
     result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines(["*NotReachedError: waited 1 virtual seconds in vain for the condition"])
+    result.stdout.fnmatch_lines(["*NotReachedError: timed out after 1 virtual seconds waiting for the condition"])
 
 
 def test_the_example_of_a_kopf_operator_passes(pytester: pytest.Pytester) -> None:

@@ -179,7 +179,7 @@ def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
         await cluster.apply(site("blog"))
         await eventually(lambda c: c.count(SITES, made=True) == 1, within=1000)
 
-    with pytest.raises(AssertionError, match=r"in vain .*\nwith lose the answer of write 1,"):
+    with pytest.raises(AssertionError, match=r"waiting for .*\nwith lose the answer of write 1,"):
         simulate(operator=kopf_operator(registry), explore=faults.lost_answers(), runs=3, kinds=[DEFINITION])(
             one_site
         )()

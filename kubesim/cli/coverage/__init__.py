@@ -1,1 +1,1 @@
-"""What the simulator has, as a page: see `kubesim.cli.coverage.reference`."""
+"""Generates the page of supported kinds and plugins; see `kubesim.cli.coverage.reference`."""

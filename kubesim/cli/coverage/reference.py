@@ -1,4 +1,4 @@
-"""What is there, kind by kind and plugin by plugin: made from the tables that do the work.
+"""Generates the page of supported kinds and plugins from the tables that the components use.
 
 python -m kubesim.cli.coverage.reference > docs/reference/coverage.md
 """
@@ -20,8 +20,7 @@ from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS as SCHEDULER_PLUG
 INTRODUCTION = """\
 # Supported kinds and plugins
 
-What each of them leaves out is listed in its module's docstring, and in general in [fidelity.md](../fidelity.md). This
-page is generated: `make reference`.
+[fidelity.md](../fidelity.md) lists the known differences from Kubernetes. This page is generated: `make reference`.
 """
 # Answered by the review handlers and the token issuer, beside the registry.
 ANSWERED_APART = {"token"}

@@ -1,4 +1,4 @@
-"""`kubesim top`: checks that there is something to show, and a terminal to show it on."""
+"""`kubesim top`: checks for a running cluster and a terminal, then starts the terminal UI."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ from kubesim.extras import install_advice
 @click.command(short_help="Show the cluster in the terminal.")
 @profile_options
 def top(profile_name: str, home: Path) -> None:
-    """Show the running cluster in the terminal, also over ssh: what happens on its nodes, and why.
+    """Show the running cluster in the terminal, also over SSH: the nodes, the Pods and the causes of changes.
 
-    It is the view of `kubesim dashboard`, with the same keys: space pauses the cluster, → lets one component write one
-    thing, Enter says why an object is as it is. The last line names the others.
+    It has the same view and keys as `kubesim dashboard`: Space pauses the cluster, → advances it by one write, and
+    Enter explains the selected object. The bottom line lists the other keys.
 
     \b
     Example:

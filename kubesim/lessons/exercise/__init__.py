@@ -1,4 +1,4 @@
-"""Exercises: a student gets a broken cluster, and checks say which goals of the repair are reached."""
+"""Exercises: a student gets a broken cluster, and checks report which goals are reached."""
 
 from kubesim.lessons.exercise.formats import read_task
 from kubesim.lessons.exercise.library import exercises, find_exercise

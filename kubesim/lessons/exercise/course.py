@@ -1,8 +1,8 @@
-"""The path through the library: topics and levels (courses/topics.yaml), and courses (courses/NN-name/course.yaml).
+"""The structure of the library: topics and levels (courses/topics.yaml), and courses (courses/NN-name/course.yaml).
 
-A step is called KIND/NAME. A lesson is watched, an exercise is solved, and a practice is an exercise whose text shows
-the commands. Each begins on a new cluster, so a student can join at any step. Nothing here keeps state: what a student
-has done is a `Learned`, which the command line keeps in files and a browser in its storage.
+A step is named KIND/NAME. A student watches a lesson and solves an exercise; a practice is an exercise whose text shows
+the commands. Each step starts on a new cluster, so a student can join at any step. This module is stateless: the
+command line stores a student's progress in files, and the browser version in local storage.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ class Course(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Learned(msgspec.Struct, frozen=True):
-    """The steps that a student has done, the course that is under way, and the step at which the student is."""
+    """A student's progress: the completed steps, the current course and the current step."""
 
     done: tuple[str, ...] = ()
     course: str = ""

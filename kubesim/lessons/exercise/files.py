@@ -1,4 +1,4 @@
-"""Judges the files that a student writes: an answer, or a manifest that need not be applied."""
+"""Checks the files that a student writes: an answer, or a manifest that does not have to be applied."""
 
 from __future__ import annotations
 
@@ -111,7 +111,10 @@ def judge_objects(fields: Mapping[str, Any], name: str, text: str, world: World)
         objects: list[Any] = list(go_yaml.load_all(text))
     except (yaml.YAMLError, ValueError) as error:
         mark = getattr(error, "problem_mark", None)
-        return False, f"{name} is no YAML{f', see line {min(mark.line + 1, len(text.splitlines()))}' if mark else ''}"
+        return (
+            False,
+            f"{name} is not valid YAML{f', see line {min(mark.line + 1, len(text.splitlines()))}' if mark else ''}",
+        )
     where = Where(fields)
     return any(where.holds(each, world) for each in objects), ""
 

@@ -1,4 +1,4 @@
-"""Where exercises are: those that come with kubesim, and any file or folder of the user's own."""
+"""Finds exercises: the built-in ones by name, and the user's by path."""
 
 from __future__ import annotations
 
@@ -22,4 +22,4 @@ def find_exercise(file_or_name: str) -> Path:
         for name in READERS:
             if (folder / name).is_file():
                 return folder / name
-    return find_file(file_or_name, exercises(), FILE, "exercise", "`kubesim exercise list` shows what there is")
+    return find_file(file_or_name, exercises(), FILE, "exercise", "`kubesim exercise list` lists the exercises")

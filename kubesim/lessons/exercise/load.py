@@ -1,4 +1,4 @@
-"""Reading an exercise file. What is broken in it has a file, a line and a sentence, as in a scenario."""
+"""Loads and validates an exercise file. As for scenarios, errors give the file and the line."""
 
 from __future__ import annotations
 

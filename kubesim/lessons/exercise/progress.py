@@ -1,7 +1,7 @@
-"""How far a student is: looks on from the moment in which the cluster is the student's, and judges every goal.
+"""Tracks a student's progress: observes the cluster from the start of the exercise and evaluates every goal.
 
-The objects are looked at once per instant, after everything of it has been published; questions (a request,
-a permission) are put when they are asked for.
+Object checks are evaluated once per instant of virtual time, after all its changes have been published. Active checks
+(a request, a permission) run on demand.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ from kubesim.lessons.scenario.comparisons import ANY_OF, Where, show
 from kubesim.sim import Clock
 
 COMMAND_SECONDS = 10
-SEEN_BY_SENDER = {REFUSED: "connection refused", "unresolved": "the name is not known"}
+SEEN_BY_SENDER = {REFUSED: "connection refused", "unresolved": "the DNS name does not resolve"}
 
 
 class Result(NamedTuple):
-    """One goal, in its own words. `lost`: it can only be reached from a new start. `seen`: what there is instead.
+    """The result of one goal. `lost`: it can only be reached after a reset. `seen`: the actual state.
 
-    `given`: it held at the start, so it is to be kept and not to be reached. `found` is for the teacher: the fields
-    in question, which would give the way away. `temporary`: it holds, but failed the durability check.
+    `given`: it held at the start, so it is to be kept and not to be reached. `found` is for the teacher: the fields in
+    question, which would give the way away. `temporary`: it holds, but failed the durability check.
     """
 
     say: str
@@ -52,7 +52,7 @@ def points_of(results: Sequence[Result]) -> int:
 
 
 class Watched:
-    """A goal, and whether its check holds now, has held, and has not held since the beginning."""
+    """A goal, and whether its check is true now, has ever been true, and has ever been false."""
 
     def __init__(self, goal: Goal, clock: Clock) -> None:
         self.goal = goal
@@ -90,7 +90,7 @@ class Watched:
 
 
 class Progress:
-    """Judges one exercise on one cluster, from `begin` on. `files` is the folder in which the student works."""
+    """Evaluates one exercise on one cluster after `begin`. `files` is the student's working directory."""
 
     def __init__(self, cluster: SimCluster, exercise: Exercise, files: Workspace = Path()) -> None:
         self._cluster = cluster

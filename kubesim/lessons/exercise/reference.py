@@ -1,4 +1,4 @@
-"""The field reference of exercise files, made from the models that read them.
+"""Generates the field reference of exercise files from their models.
 
 python -m kubesim.lessons.exercise.reference > docs/reference/exercises.md
 """

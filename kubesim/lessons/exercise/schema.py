@@ -1,4 +1,4 @@
-"""What an exercise file may say: a scenario's cluster, steps and expectations, with a question, hints and a solution.
+"""The schema of an exercise file: a scenario's cluster, steps and expectations, plus question, hints and solution.
 
 The field reference in docs/reference/exercises.md is generated from these models.
 """
@@ -21,29 +21,29 @@ SHELL_BLOCK = re.compile(r"^```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
 class Request(Model):
-    """A connection that is made whenever the student asks for a check."""
+    """A connection that is tested whenever the student runs a check."""
 
     from_: str = Field(alias="from", description="A Pod (NAME or NAMESPACE/NAME), a node, or `outside`.")
-    to: str = Field(description="`web`, `http://shop.example.com/cart`, `pod/NAME`, with :PORT where it matters.")
-    namespace: str = Field("default", description="Of Pods and Services without one.")
-    answered: bool = Field(True, description="false: the request must fail, or be answered with an error.")
+    to: str = Field(description="`web`, `http://shop.example.com/cart`, `pod/NAME`, with an optional :PORT.")
+    namespace: str = Field("default", description="The default namespace for Pods and Services.")
+    answered: bool = Field(True, description="false: the request must fail, or get an error response.")
 
 
 class Access(Model):
-    """What a user may do, as `kubectl auth can-i --as` answers it."""
+    """A permission check, like `kubectl auth can-i --as`."""
 
     as_: str = Field(alias="as", description="`system:serviceaccount:NAMESPACE:NAME`, or a user.")
     verb: str = Field(description="`get`, `list`, `create`, `delete` …")
     resource: str = Field(description="`pods`, `deployments`, `pods/log`.")
-    namespace: str = Field("default", description="Empty: in all.")
-    allowed: bool = Field(True, description="false: must be forbidden.")
+    namespace: str = Field("default", description="The namespace; empty means all namespaces.")
+    allowed: bool = Field(True, description="false: the action must be forbidden.")
 
 
 class Value(Model):
-    """The value that a field of an object has, where it is another one in each cluster."""
+    """The value of an object's field, for values that differ between clusters."""
 
-    get: str = Field(description="KIND/NAME; in `lacks` also KIND, for all of them.")
-    namespace: str = Field("default", description="Of that object.")
+    get: str = Field(description="KIND/NAME. In `lacks`, KIND alone selects all objects of that kind.")
+    namespace: str = Field("default", description="The namespace of the object.")
     field: str = Field(description="`spec.nodeName`")
 
 
@@ -51,14 +51,18 @@ Parts = Annotated[list[str | Value], BeforeValidator(as_list)]
 
 
 class File(Model):
-    """A file that the student writes, in the folder in which the exercise was started."""
+    """A file that the student writes, in the directory in which the exercise was started."""
 
     path: str = Field(pattern=FILE_PATH, description="`answer.txt`, `web/pod.yaml`.")
-    contains: Parts = Field(default=[], description="All of these texts stand in it; spaces do not matter.")
+    contains: Parts = Field(
+        default=[], description="The file must contain all of these strings; whitespace is ignored."
+    )
     lacks: Parts = Field(
         default=[],
-        description="None of these stands in it, unless it is wanted: `{get: nodes, field: metadata.name}` refuses "
-        "a list of all nodes as the name of one.",
+        description=(
+            "The file must contain none of these, unless `contains` requires it: "
+            "`{get: nodes, field: metadata.name}` rejects a list of all nodes when one name is expected."
+        ),
     )
     where: dict[str, Any] = Field(
         default={}, description="Fields of an object in this YAML or JSON file, as in a check."
@@ -72,35 +76,45 @@ class File(Model):
     @model_validator(mode="after")
     def _something(self) -> Self:
         if not self.contains and not self.where:
-            raise ValueError("say what the file contains, or where its fields are")
+            raise ValueError("a file goal needs `contains` or `where`")
         return self
 
 
 class Command(Model):
-    """A command that is run whenever the student asks for a check, so it should change nothing.
+    """A command that runs whenever the student runs a check, so it should not change anything.
 
     It runs in kubesim's own shell, which has kubectl and `kubesim ssh` and does not reach the machine.
     """
 
-    run: Sentence = Field(description="`kubectl exec web -- cat /data/note`; it has ten seconds of the cluster.")
+    run: Sentence = Field(description="`kubectl exec web -- cat /data/note`; the time limit is ten virtual seconds.")
     succeeds: bool = Field(True, description="false: it must fail.")
-    prints: Any = Field(None, description="What it prints, errors included: a text, or tests as in a check's `where`.")
+    prints: Any = Field(
+        None, description="The expected output, including standard error: a string, or tests as in a check's `where`."
+    )
     where: dict[str, Any] = Field(default={}, description="Fields of the YAML or JSON that it prints.")
 
 
 class Goal(Model):
-    """One thing that has to be so when the exercise is solved."""
+    """A condition that must be true for the exercise to be solved."""
 
-    say: Sentence = Field(description="What the student reads: the goal in words, and not the way there.")
-    now: Check | None = Field(None, description="Holds when the student asks.")
-    eventually: Check | None = Field(None, description="Has held at some moment since the student began.")
-    always: Check | None = Field(None, description="Has held at every moment since the student began.")
-    never: Check | None = Field(None, description="Has held at no moment since the student began.")
-    request: Request | None = Field(None, description="Is answered when the student asks.")
-    file: File | None = Field(None, description="Is as it should be when the student asks.")
-    access: Access | None = Field(None, description="Is allowed, or forbidden, when the student asks.")
-    command: Command | None = Field(None, description="Ends as it should when the student asks.")
-    points: int = Field(1, ge=1, description="How much it counts.")
+    say: Sentence = Field(description="The text that the student sees. Describe the goal, not the solution.")
+    now: Check | None = Field(None, description="Must be true when the student runs a check.")
+    eventually: Check | None = Field(None, description="Must have been true at least once since the start.")
+    always: Check | None = Field(None, description="Must have been true at all times since the start.")
+    never: Check | None = Field(None, description="Must never have been true since the start.")
+    request: Request | None = Field(
+        None, description="A request that must get a response when the student runs a check."
+    )
+    file: File | None = Field(
+        None, description="A file that must have the expected content when the student runs a check."
+    )
+    access: Access | None = Field(
+        None, description="An action that must be allowed, or forbidden, when the student runs a check."
+    )
+    command: Command | None = Field(
+        None, description="A command that must give the expected result when the student runs a check."
+    )
+    points: int = Field(1, ge=1, description="The points for this goal.")
     check_durability: bool = Field(
         True, description="false: the exercise's durability check skips this goal, for example one about a certain Pod."
     )
@@ -108,7 +122,7 @@ class Goal(Model):
     @model_validator(mode="after")
     def _one_kind(self) -> Self:
         if sum(getattr(self, kind) is not None for kind in (*CHECKS, *QUESTIONS)) != 1:
-            raise ValueError(f"a goal has exactly one of {', '.join((*CHECKS, *QUESTIONS))}")
+            raise ValueError(f"a goal must have exactly one of {', '.join((*CHECKS, *QUESTIONS))}")
         return self
 
     @property
@@ -133,56 +147,58 @@ QUESTIONS = ("request", "access", "file", "command")  # They are put when the st
 
 
 class Repair(Model):
-    """What a student might do instead of the solution. `kubesim exercise test` plays it."""
+    """An alternative that a student might try instead of the solution. `kubesim exercise test` runs it."""
 
-    say: Sentence = Field(description="What it is, in a few words.")
+    say: Sentence = Field(description="A short description.")
     run: Lines = Field(
         min_length=1, description="Shell commands, 40 seconds apart, which must succeed. They can read the manifests."
     )
 
 
 class Mistake(Repair):
-    """A repair that must never count as solved."""
+    """An incorrect fix that must never count as solved."""
 
-    misses: str = Field("", description="The beginning of the goal that refuses it; absent: any goal.")
+    misses: str = Field("", description="The first words of the goal that must fail; by default, any goal.")
 
 
 class ExerciseSpec(Model):
     """The exercise itself."""
 
-    title: Sentence = Field(description="One line, as in a table of contents.")
+    title: Sentence = Field(description="A one-line title.")
     tags: list[str] = Field(default=[], description="Kubernetes terms to search for, such as CrashLoopBackOff or RBAC.")
-    question: Sentence = Field(description="What a colleague would say who asks for help.")
+    question: Sentence = Field(description="The problem, as a colleague who asks for help would describe it.")
     guided: bool = Field(
-        False, description="The question is Markdown that shows the way: its `sh` blocks are the solution."
+        False, description="The question is Markdown with instructions: its `sh` blocks are the solution."
     )
-    seed: int = Field(1, description="Chance in tests: the same seed is the same run.")
-    cluster: ClusterSpec = Field(default_factory=ClusterSpec, description="Absent: three nodes.")
+    seed: int = Field(1, description="The random seed for tests. The same seed gives the same run.")
+    cluster: ClusterSpec = Field(default_factory=ClusterSpec, description="The cluster; by default, three nodes.")
     control_plane_pods: bool = Field(False, description="The first node has the static Pods of the control plane.")
     until: Seconds = Field(60, description="How old the cluster is when the student gets it.")
-    steps: list[Step] = Field(default=[], description="What has happened until then, as in a scenario.")
-    prepare: Lines = Field(default=[], description="Shell commands after that, 20 seconds apart.")
+    steps: list[Step] = Field(default=[], description="The steps that set up the broken state, as in a scenario.")
+    prepare: Lines = Field(default=[], description="Shell commands that run after the steps, 20 seconds apart.")
     gives: dict[str, str] = Field(
-        default={}, description="Files for the student's folder, by path. One that is there is kept."
+        default={}, description="Files for the student's directory, by path. Existing files are kept."
     )
     needs: Lines = Field(
         default=[],
-        description="Other programs that the student needs: `helm`. Then only the start is tested.",
+        description="Other programs that the student needs, such as `helm`. If set, only the initial state is tested.",
     )
-    expect: list[Goal] = Field(min_length=1, description="What has to be so in the end.")
+    expect: list[Goal] = Field(min_length=1, description="The goals.")
     check_durability: bool = Field(
         False,
         description="The goals must also hold in a copy of the cluster, for some minutes after the Pods that have a "
         "controller are replaced.",
     )
-    hints: list[Sentence] = Field(min_length=1, description="From where to look to what to change.")
+    hints: list[Sentence] = Field(min_length=1, description="Hints, ordered from where to look to what to change.")
     solution: Lines = Field(default=[], description="kubectl commands, without the word kubectl.")
-    files: dict[str, Parts] = Field(default={}, description="What the solution writes, by file.")
-    script: Lines = Field(default=[], description="Shell commands of the solution, after those two.")
-    because: Sentence = Field(description="Why that is the solution.")
+    files: dict[str, Parts] = Field(default={}, description="The files that the solution writes, by path.")
+    script: Lines = Field(
+        default=[], description="Shell commands of the solution, which run after its files and kubectl commands."
+    )
+    because: Sentence = Field(description="The explanation of the solution.")
     ask: Questions = Field(default=[], description="Questions that a course asks once it is solved.")
-    other_solutions: list[Repair] = Field(default=[], description="Unusual repairs that must be taken.")
-    mistakes: list[Mistake] = Field(default=[], description="Wrong repairs that must be refused.")
+    other_solutions: list[Repair] = Field(default=[], description="Alternative fixes that must be accepted.")
+    mistakes: list[Mistake] = Field(default=[], description="Incorrect fixes that must be rejected.")
 
     @property
     def scripts(self) -> list[str]:
@@ -195,10 +211,12 @@ class ExerciseSpec(Model):
             raise ValueError("solution is missing")
         for path in self.gives:
             if not re.fullmatch(FILE_PATH, path):
-                raise ValueError(f'gives: "{path}" is no path inside of the student\'s folder, such as web/pod.yaml')
+                raise ValueError(
+                    f'gives: "{path}" must be a path inside the student\'s directory, such as web/pod.yaml'
+                )
         for mistake in self.mistakes:
             if not any(goal.say.startswith(mistake.misses) for goal in self.expect):
-                raise ValueError(f'a mistake misses "{mistake.misses}", and no goal begins so')
+                raise ValueError(f'a mistake misses "{mistake.misses}", but no goal starts with that text')
         return self
 
 
@@ -206,6 +224,6 @@ class ExerciseFile(Model):
     """An exercise file."""
 
     api_version: Literal["kubesim.dev/v1alpha1"] = Field(description="The version of this format.")
-    kind: Literal["Exercise"] = Field(description="What this file is.")
-    metadata: Metadata = Field(description="Its name.")
-    spec: ExerciseSpec = Field(description="Everything else.")
+    kind: Literal["Exercise"] = Field(description="The kind of file.")
+    metadata: Metadata = Field(description="The exercise's name.")
+    spec: ExerciseSpec = Field(description="The exercise's definition.")

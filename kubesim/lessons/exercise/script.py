@@ -1,12 +1,12 @@
-"""Runs a script that others have written for an exercise, with nothing around it but the exercise.
+"""Runs the third-party scripts of an exercise in a minimal environment.
 
-It finds a kubeconfig that holds the exercise's cluster alone, a home folder of its own, and none of the user's
-variables, so no credentials either. Two programs come first on its PATH: `sleep` moves the cluster's time on instead of
-waiting, and `kubectl` counts its --timeout in the cluster's time (`kubesim.lessons.exercise.virtual_time`). When the
-script ends, or its time is up, all processes that it has started end. `kubesim` is there for `kubesim ssh`.
+A script gets a kubeconfig with only the exercise's cluster, a separate home directory, and none of the user's
+environment variables or credentials. Two programs come first on its PATH: `sleep` advances virtual time instead of
+waiting, and `kubectl` counts its --timeout in virtual time (`kubesim.lessons.exercise.virtual_time`). `kubesim` is
+available for `kubesim ssh`. When the script exits or times out, all its child processes are killed.
 
-This keeps a script away from the user's clusters and secrets; it is no sandbox. A script can still write wherever the
-user can.
+This keeps a script away from the user's clusters and secrets, but it is not a sandbox: a script can still write
+wherever the user can.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ OUTPUT_BYTES_MAX = 64_000
 
 
 class Ended(NamedTuple):
-    """How a script ended. `code` is None if its time, so many seconds, was up."""
+    """The result of a script. `code` is None if it timed out."""
 
     code: int | None
     output: str
@@ -44,12 +44,12 @@ class Ended(NamedTuple):
     def problem(self, name: str) -> str:
         """A sentence about a script of this name that did not end well."""
         if self.code is None:
-            return f"{name} did not end within {self.seconds_max:g} seconds and was stopped"
-        return f"{name} ended with exit code {self.code}: {self.last_line}" if self.code else ""
+            return f"{name} did not finish within {self.seconds_max:g} seconds and was stopped"
+        return f"{name} exited with code {self.code}: {self.last_line}" if self.code else ""
 
 
 class Place(NamedTuple):
-    """Where the scripts of one exercise run: a folder with their programs, their home and what they print."""
+    """The environment of an exercise's scripts: a directory with their programs, their home and their output."""
 
     folder: Path
 

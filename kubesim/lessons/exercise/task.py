@@ -1,7 +1,7 @@
-"""A task in another tool's format: texts to read, and scripts that prepare a cluster and check what was made of it.
+"""A task in another tool's format: instructions, and scripts that set up a cluster and verify the result.
 
-`kubesim.lessons.exercise.formats` reads them. The scripts run as their authors wrote them;
-`kubesim.lessons.exercise.script` says with what around them.
+`kubesim.lessons.exercise.formats` loads tasks. The scripts run unchanged, in the environment that
+`kubesim.lessons.exercise.script` provides.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ CONTEXT = re.compile(r"(?:use-context|--context[= ])\s*[\"']?([A-Za-z0-9][\w.@:/
 
 
 class Check(NamedTuple):
-    """One thing that is checked: by a script that ends with exit code 0, or by a pattern for the student's answer."""
+    """One check: a script that must exit with code 0, or a pattern for the student's answer."""
 
     say: str
     script: Path | None = None
@@ -27,7 +27,7 @@ class Check(NamedTuple):
 
 
 class Step(NamedTuple):
-    """What a student reads and does at a time."""
+    """One step of a task: its instructions and checks."""
 
     title: str
     text: str  # Markdown.

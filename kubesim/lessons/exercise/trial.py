@@ -1,7 +1,7 @@
-"""An exercise is tried before a class gets it, each time on a new cluster in virtual time.
+"""Tests an exercise, using a new cluster in virtual time for each attempt.
 
-Its start must be broken. Its solution and every other solution must reach all goals. No mistake may be called solved,
-not for a moment either: a student who reads "Solved" stops.
+The initial state must be broken. The solution and all alternative solutions must reach every goal. A mistake must never
+count as solved, even briefly, because a student who sees "Solved" stops working.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ async def play_start(cluster: SimCluster, exercise: Exercise) -> None:
 
 
 class Attempt:
-    """A student at a shell whose home has `files`, and the judge who looks on."""
+    """A simulated student: a shell whose home has `files`, and the goal checks."""
 
     def __init__(self, cluster: SimCluster, exercise: Exercise, files: Mapping[str, str]) -> None:
         from kubesim.lessons.exercise.workplace import shell_on  # Most exercises start without a shell.
@@ -125,7 +125,7 @@ async def trial(exercise: Exercise, *, seed: int | None = None, untouched: list[
         if untouched is not None:
             untouched += results
         if await attempt.was_solved():
-            return ["the start already satisfies its goals, at least for a moment"]
+            return ["the initial state already satisfies its goals, at least for a moment"]
         if exercise.spec.needs:
             return []
         problems = await solve(attempt.cluster, exercise)
@@ -148,7 +148,7 @@ async def try_repair(exercise: Exercise, repair: Repair, *, seed: int | None = N
                 break
         if await attempt.was_solved():
             return [*problems, "it counts as solved, at least for a moment"]
-        return problems if missed else [*problems, f'it does not miss "{repair.misses}"']
+        return problems if missed else [*problems, f'it does not fail the goal "{repair.misses}"']
 
 
 async def solve(cluster: SimCluster, exercise: Exercise) -> list[str]:
@@ -160,6 +160,6 @@ async def solve(cluster: SimCluster, exercise: Exercise) -> list[str]:
             with because(f"kubectl {line}"):
                 await kubectl.run(line)
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
-            problems.append(f'"kubectl {line}" was refused: {error}')
+            problems.append(f'"kubectl {line}" failed: {error}')
         await cluster.run_for(COMMAND_SECONDS)
     return problems

@@ -1,10 +1,10 @@
-"""`sleep` and `kubectl` as the scripts of an exercise find them: both count in the time of the cluster.
+"""`sleep` and `kubectl` for the scripts of an exercise: both use virtual time.
 
-    virtual_time.py sleep CONTROL SECONDS…    moves the cluster's time on, by its control endpoint
-    virtual_time.py kubectl PROGRAM …         the real kubectl; what it waits for at most is divided by SPEED
+    virtual_time.py sleep CONTROL SECONDS…    advances virtual time through the control API
+    virtual_time.py kubectl PROGRAM …         the real kubectl; its timeouts are divided by SPEED
 
-While scripts run, SPEED virtual seconds pass in a real one. This file runs as a program of its own, without kubesim:
-a script calls it often, so it has to start at once.
+While scripts run, SPEED virtual seconds pass per real second. This file runs as a standalone program that does not
+import kubesim, because scripts call it often and it must start quickly.
 """
 
 from __future__ import annotations
@@ -58,7 +58,8 @@ def sleep(control: str, durations: list[str]) -> int:
     parts = [seconds_of(text) for text in durations]
     if not parts or None in parts:
         print(
-            f"sleep: {' '.join(durations) or 'a duration is missing'}: say how long, such as 5 or 1m", file=sys.stderr
+            f"sleep: {' '.join(durations) or 'a duration is missing'}: specify a duration, such as 5 or 1m",
+            file=sys.stderr,
         )
         return 1
     seconds = sum(part or 0 for part in parts)

@@ -1,4 +1,4 @@
-"""A student's shell on a cluster in this process: for goals that run a command, and for trying repairs.
+"""A simulated shell on an in-process cluster, for goals that run a command and for testing solutions.
 
 It has the built-in kubectl, files that exist only in memory, and `kubesim ssh`. Nothing in it reaches this machine.
 """
@@ -36,14 +36,14 @@ async def run_within(shell: StudentShell, script: str, seconds: float) -> Ended:
         async with asyncio.timeout(seconds):
             return await shell.run(script)
     except TimeoutError:
-        return Ended("", f"it did not end within {seconds:g} seconds", TIMED_OUT)
+        return Ended("", f"it did not finish within {seconds:g} seconds", TIMED_OUT)
 
 
 async def ssh(cluster: SimCluster, words: Sequence[str], console: Console) -> int:
     """`kubesim ssh NODE COMMAND…`."""
     nodes = {node.name: node for node in cluster.nodes if cluster.faults.hosts[node.name].is_on}
     if len(words) < 3 or words[0] != "ssh" or words[1] not in nodes:
-        console.err(f"of kubesim there is only `kubesim ssh NODE COMMAND` here, for {', '.join(nodes)}\n")
+        console.err(f"only `kubesim ssh NODE COMMAND` is available here, for {', '.join(nodes)}\n")
         return 2
     theirs, ours = session_pair()
     theirs.end_channel(STDIN)

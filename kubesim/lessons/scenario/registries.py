@@ -43,7 +43,7 @@ class RegistryAction(Model):
         if len(given) != 1:
             raise ValueError(f"a change to a registry is exactly one of {', '.join(VERBS)}")
         if self.publish is not None and not is_valid_image(self.publish):
-            raise ValueError(f'"{self.publish}" is no image name')
+            raise ValueError(f'"{self.publish}" is not a valid image name')
         if self.private is not None and not (self.username and self.password):
             raise ValueError("private needs a username and a password")
         if self.slow is not None and value(self.speed) <= 0:

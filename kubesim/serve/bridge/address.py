@@ -1,9 +1,9 @@
-"""The address of a broker and the credentials for it: `mqtt://[USER[:PASSWORD]@]HOST[:PORT][/PREFIX][?cafile=…]`.
+"""Parses a broker URL: `mqtt://[USER[:PASSWORD]@]HOST[:PORT][/PREFIX][?cafile=…]`.
 
-`mqtts` is MQTT over TLS. The prefix stands before every topic, so that several classrooms share one broker. The
-password may stand in the environment variable KUBESIM_MQTT_PASSWORD instead, where no process list shows it.
+`mqtts` is MQTT over TLS. The prefix is prepended to every topic, so that several classrooms can share a broker. The
+password can also be set in KUBESIM_MQTT_PASSWORD, which keeps it out of the process list.
 
-`http://HOST[:PORT]/ROOM` is no broker, but a teacher's `kubesim classroom` that takes its place (posting.py).
+`http://HOST[:PORT]/ROOM` addresses a teacher's `kubesim classroom` instead of a broker (posting.py).
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ PREFIX_BYTES_MAX = 1024
 
 
 class AddressError(ValueError):
-    """The URL is no broker's; the message says what is wrong with it."""
+    """The broker URL is invalid; the message says why."""
 
 
 @dataclass(frozen=True)
@@ -61,26 +61,26 @@ def parse_address(url: str, environment: Mapping[str, str]) -> BrokerAddress:
     """The broker that `url` names; AddressError says what is wrong with it."""
     parts = urlsplit(url)
     if parts.scheme == "http" and not parts.path.strip("/"):
-        advice = "write mqtt://HOST:1883/classroom, or mqtts:// for TLS; without a broker, http://TEACHER:8089/ROOM"
-        raise AddressError(f'"{shown(url)}" is no broker; {advice}')
+        advice = "use mqtt://HOST:1883/classroom, or mqtts:// for TLS; without a broker, http://TEACHER:8089/ROOM"
+        raise AddressError(f'"{shown(url)}" is not a broker URL; {advice}')
     if parts.scheme not in PORTS:
-        raise AddressError(f'"{url}" is no broker; write mqtt://HOST:1883/classroom, or mqtts:// for TLS')
+        raise AddressError(f'"{url}" is not a broker URL; use mqtt://HOST:1883/classroom, or mqtts:// for TLS')
     try:
         port = parts.port
         if port == 0:
             raise ValueError
     except ValueError:
-        raise AddressError(f"the port in {shown(url)} is no number from 1 to 65535") from None
+        raise AddressError(f"the port in {shown(url)} must be a number from 1 to 65535") from None
     if not parts.hostname:
-        raise AddressError(f"{shown(url)} names no host; write mqtt://HOST:1883/classroom")
+        raise AddressError(f"{shown(url)} has no host; use mqtt://HOST:1883/classroom")
     prefix = unquote(parts.path).strip("/")
     if "+" in prefix or "#" in prefix or "\0" in prefix or len(prefix.encode()) > PREFIX_BYTES_MAX:
-        raise AddressError(f'"{prefix}" cannot stand before topics: use no "+" and no "#", and at most 1024 bytes')
+        raise AddressError(f'"{prefix}" is not a valid topic prefix: use at most 1024 bytes, without "+" or "#"')
     options = tls_options(url, parts.query, parts.scheme)
     password = unquote(parts.password) if parts.password is not None else environment.get(PASSWORD_VARIABLE)
     username = unquote(parts.username) if parts.username else None
     if password is not None and username is None and parts.password is not None:
-        raise AddressError(f"{shown(url)} has a password and no user; write mqtt://USER:PASSWORD@HOST")
+        raise AddressError(f"{shown(url)} has a password but no user; use mqtt://USER:PASSWORD@HOST")
     return BrokerAddress(
         host=parts.hostname,
         port=port or PORTS[parts.scheme],
@@ -98,11 +98,11 @@ def tls_options(url: str, query: str, scheme: str) -> dict[str, str]:
     options = dict(parse_qsl(query, keep_blank_values=True))
     for name in options:
         if name not in TLS_OPTIONS:
-            raise AddressError(f'"{name}" is no option of {shown(url)}; there is {", ".join(TLS_OPTIONS)}')
+            raise AddressError(f'"{name}" is not an option of {shown(url)}; available: {", ".join(TLS_OPTIONS)}')
     if options and scheme != "mqtts":
-        raise AddressError(f"{shown(url)} speaks no TLS, so it needs no {next(iter(options))}; write mqtts://")
+        raise AddressError(f"{shown(url)} does not use TLS, so it takes no {next(iter(options))}; use mqtts://")
     if "keyfile" in options and "certfile" not in options:
-        raise AddressError(f"{shown(url)} has a keyfile and no certfile")
+        raise AddressError(f"{shown(url)} has a keyfile but no certfile")
     return options
 
 

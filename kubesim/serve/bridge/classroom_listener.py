@@ -1,4 +1,4 @@
-"""Hears a classroom, in wall time: from a broker, which is called again if it goes away, or from posts."""
+"""Receives the messages of a classroom in real time: from a broker, with reconnects, or as HTTP posts."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ OnProblem = Callable[[str], None]
 
 
 class Post(msgspec.Struct, frozen=True):
-    """What a cluster posts: its retained messages, by their topics below its own."""
+    """The body of a post: a cluster's retained messages, keyed by topic relative to the cluster."""
 
     cluster: str
     states: dict[str, dict[str, Any]]
@@ -57,7 +57,7 @@ def letterbox(prefix: str, roster: Roster) -> web.Application:
         if request.method == "GET":
             return web.Response(status=204)
         if request.content_type != "application/json":  # Which a strange page cannot send without asking.
-            return web.Response(status=415, text="a post is application/json")
+            return web.Response(status=415, text="the content type must be application/json")
         try:
             post = msgspec.json.decode(await request.read(), type=Post)
         except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
@@ -103,7 +103,7 @@ async def remove_gone(address: BrokerAddress | None, roster: Roster) -> str:
             for topic in topics:
                 await client.publish(topic, b"", qos=1, retain=True)
     except Failures as error:
-        return f"the broker {address} still has them: {error}"
+        return f"cannot remove them from the broker {address}: {error}"
     return ""
 
 

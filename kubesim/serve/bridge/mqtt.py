@@ -1,12 +1,11 @@
-"""The connection to a broker: a thread with a loop of its own, in wall time.
+"""The connection to an MQTT broker, on a separate thread with a real-time event loop.
 
-A simulated cluster's time may run fast, slowly or not at all, while a broker wants its keep-alive every few real
-seconds; and a broker that is slow must not slow the cluster. So the two share nothing but the outbox. A broker that
-goes away is called again with a back-off of 1 second that doubles up to 30; then everything retained is said again, and
-the trace goes on where it was, with what was not acknowledged once more (at least once: `serial` identifies repeats).
+Virtual time can run at any speed or be paused, but a broker needs a keep-alive every few real seconds, and a slow
+broker must not slow down the cluster. So the two threads share only the outbox. After a disconnect, the client
+reconnects with exponential backoff from 1 to 30 seconds. It then republishes all retained messages and resends the
+unacknowledged part of the trace (at-least-once delivery; `serial` identifies duplicates).
 
-A command that the broker has kept was meant for another moment and is not carried out.
-MQTT 3.1.1, which every broker speaks; the client is aiomqtt (once called asyncio-mqtt).
+Retained commands may be stale and are not executed. The protocol is MQTT 3.1.1, and the client library is aiomqtt.
 """
 
 from __future__ import annotations
@@ -44,7 +43,7 @@ Failures = (aiomqtt.MqttError, OSError, TimeoutError)
 
 
 class NameTakenError(Exception):
-    """Another cluster is on the bus under this name."""
+    """Another cluster is connected to the broker under this name."""
 
 
 class Connection:
@@ -115,7 +114,7 @@ class Connection:
             try:
                 async with self._client() as client:
                     if await is_taken(client, self._topics, self._instance):
-                        raise NameTakenError(f'another cluster is on the bus as "{self._topics.cluster}"')
+                        raise NameTakenError(f'another cluster is connected to the broker as "{self._topics.cluster}"')
                     back_off = BACK_OFF_SECONDS
                     self._note_connected()
                     await self._serve(client)
@@ -229,11 +228,11 @@ class Connection:
                 if not self._topics.is_command(topic) or not isinstance(payload, bytes):
                     continue
                 if message.retain:
-                    self._log("bus_command_ignored", topic=topic, why="it is retained, so it may be old")
+                    self._log("bus_command_ignored", topic=topic, why="it is retained, so it may be stale")
                 else:
                     self._on_command(self._topics.command(topic), payload)
         except aiomqtt.MqttError as error:
-            raise ConnectionResetError("the broker has ended the connection") from error
+            raise ConnectionResetError("the broker closed the connection") from error
 
     async def _tick(self) -> None:
         while True:
@@ -287,7 +286,7 @@ ATTEMPTS_MAX = 3
 
 
 class PacketLimit:
-    """Finds the message that ends one connection after the other; nothing of that size is sent any more."""
+    """Detects a message size that makes the broker disconnect, so that no such message is sent again."""
 
     def __init__(self) -> None:
         self._refused_bytes: int | None = None

@@ -1,7 +1,6 @@
-"""The classroom as a page for a projector: the clusters with trouble, and a card for each cluster.
+"""The classroom web page for a projector: the clusters with problems, and a card for each cluster.
 
-Served on the loopback interface only, and under no other name: a site whose own name has come to mean this machine
-would read along in its visitor's browser.
+It is served on loopback only. Other host names are rejected to prevent DNS rebinding.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ async def serve_page(address: BrokerAddress, roster: Roster, port: int, say: Cal
     try:
         await site.start()
         chosen = runner.addresses[0][1]
-        say(f"The classroom of {address} is at http://{HOST}:{chosen}; Ctrl-C ends it.")
+        say(f"The classroom of {address} is at http://{HOST}:{chosen}; press Ctrl-C to stop.")
         await asyncio.get_running_loop().create_future()
     finally:
         listening.cancel()

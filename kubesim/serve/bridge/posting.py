@@ -1,8 +1,8 @@
 """A classroom without a broker: a cluster posts its state to `kubesim classroom http://HOST:PORT/ROOM`.
 
-Every post has all that a broker would have retained, so a teacher who comes late or starts again misses nothing. The
-trace is not sent, and nothing comes back: a teacher sees a cluster, and cannot command it. As with a broker, a thread
-in wall time shares only the outbox with the cluster.
+Every post contains all retained messages, so a teacher who starts late or restarts misses nothing. The trace is not
+sent, and the teacher cannot send commands. As with a broker, a real-time thread shares only the outbox with the
+cluster.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Turns what happens in a cluster into messages: runs in the cluster's thread, and never waits.
+"""Turns the changes in a cluster into MQTT messages. It runs in the cluster's thread and never blocks.
 
-It reads what the recorder and the narrator read: changes come from the cluster's observer, the other facts from its
-trace. What it publishes of the trace are the recording's own lines, so a run watched over the bus and its `--trace`
-file tell the same story.
+Like the recorder and the narrator, it reads object changes from the observer and other events from the trace. Trace
+messages are the lines of a recording, so they match the `--trace` file of the same run.
 """
 
 from __future__ import annotations

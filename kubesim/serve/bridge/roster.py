@@ -1,4 +1,4 @@
-"""What a teacher's screen shows of a classroom: one row a cluster, made from what is on the bus. Pure."""
+"""Builds the classroom table, one row per cluster, from the received messages. It does no I/O."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ Small = Annotated[int, msgspec.Meta(ge=0, le=1 << 31)]
 
 
 class Goal(msgspec.Struct, frozen=True):
-    """A goal of an exercise, as it stands."""
+    """The current status of a goal of an exercise."""
 
     say: str
     holds: bool
@@ -140,7 +140,7 @@ class Roster:
         if before is None and len(self._clusters) >= CLUSTERS_MAX:
             return "the room is full"
         if before is not None and before.online and before.instance != seen.instance:
-            return f'another cluster is here as "{name}"; choose another name with --student'
+            return f'another cluster has joined as "{name}"; choose another name with --student'
         self._clusters[name] = seen
         return ""
 

@@ -1,4 +1,4 @@
-"""A virtual run on the bus: `kubesim run NAME --mqtt URL`."""
+"""Publishes a scenario run over MQTT: `kubesim run NAME --mqtt URL`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ DRAIN_SECONDS = 30.0
 
 
 class RunBus:
-    """Takes the lines of a run's recording, as a file would. The cluster's states begin with the first of them."""
+    """A file-like sink for the lines of a recording. It starts publishing states at the first line."""
 
     def __init__(self, address: BrokerAddress, name: str) -> None:
         self._topics = Topics(address.prefix, name)

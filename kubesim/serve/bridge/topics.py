@@ -1,14 +1,10 @@
-"""Topics and payloads: pure functions from what happened to what is published; see docs/reference/mqtt.md.
+"""Topics and payloads: pure functions that map events to messages; see docs/reference/mqtt.md.
 
-kubesim/CLUSTER/bridge                     retained: whether the cluster is on the bus; the last will
-kubesim/CLUSTER/clock                      retained
-kubesim/CLUSTER/student                    retained: the exercise, and how long nothing was done
-kubesim/CLUSTER/nodes/NAME/status          retained; empty once it is gone
-kubesim/CLUSTER/pods/NAMESPACE/NAME/status retained; empty once it is gone
-kubesim/CLUSTER/components/NAME/status     retained
-kubesim/CLUSTER/trace/KIND                 every line of the trace
-kubesim/CLUSTER/cmd/WHAT                   what comes in
-kubesim/CLUSTER/answers/ID                 what came of it
+kubesim/CLUSTER/bridge retained: whether the cluster is connected; the last will kubesim/CLUSTER/clock retained
+kubesim/CLUSTER/student retained: the exercise, and the idle time kubesim/CLUSTER/nodes/NAME/status retained; empty once
+it is gone kubesim/CLUSTER/pods/NAMESPACE/NAME/status retained; empty once it is gone
+kubesim/CLUSTER/components/NAME/status retained kubesim/CLUSTER/trace/KIND every line of the trace
+kubesim/CLUSTER/cmd/WHAT incoming commands kubesim/CLUSTER/answers/ID their results
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""What an AI agent may do with a served cluster: the tools of `kubesim mcp`. Their docstrings are what it reads.
+"""The tools of `kubesim mcp`. Their docstrings are the descriptions that the agent reads.
 
-`kubectl` and `bash` take one command line, as the tools that agents for Kubernetes are used to. They run in the
-student's shell, so whatever an agent types stays in the simulation.
+`kubectl` and `bash` take one command line, like the tools of other Kubernetes agents. They run in the simulated shell,
+so an agent's commands never leave the simulation.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ def chosen(names: str) -> list[str]:
     """The tools of `kubectl,why`."""
     for name in names.split(","):
         if name not in TOOLS:
-            raise ServiceError(f'there is no tool "{name}"; there is {", ".join(TOOLS)}')
+            raise ServiceError(f'unknown tool "{name}"; available: {", ".join(TOOLS)}')
     return list(dict.fromkeys(names.split(",")))
 
 
@@ -48,7 +48,7 @@ def client_settings(profile: Profile, tools: Sequence[str]) -> str:
 
 
 class AgentTools:
-    """The tools for one cluster. One that cannot work raises ServiceError."""
+    """The tools for one cluster. A tool raises ServiceError if it fails."""
 
     def __init__(self, profile: Profile) -> None:
         from kubesim.serve.service.desk import Desk
@@ -80,7 +80,7 @@ class AgentTools:
                 code = await self._desk.shell.attach(theirs, command, tty=False)
         self._desk.hand_in()
         out, err = (
-            data[:OUTPUT_BYTES_MAX].decode(errors="replace") + "\n[the rest is cut]" * (len(data) > OUTPUT_BYTES_MAX)
+            data[:OUTPUT_BYTES_MAX].decode(errors="replace") + "\n[output truncated]" * (len(data) > OUTPUT_BYTES_MAX)
             for data in printed.values()
         )
         return {"stdout": out, "stderr": err, "exit_code": code}

@@ -1,11 +1,11 @@
-"""The MQTT bus of a served cluster: publishes its state and trace, and carries out commands.
+"""The MQTT bus of a served cluster: publishes its state and trace, and executes commands.
 
     cmd/fault     {"id": "1", "crash": "node-2"}        a fault, written as in a scenario's step
     cmd/clock     {"id": "2", "do": "step", "seconds": 60}    pause, resume, step, speed
-    cmd/scenario  {"id": "3", "name": "node-failure"}   takes the steps of a scenario on this cluster
+    cmd/scenario  {"id": "3", "name": "node-failure"}   runs the steps of a scenario on this cluster
 
 Every command is answered at answers/ID. Commands are off unless the cluster was started with --mqtt-commands; with
-KUBESIM_MQTT_TOKEN set, each must carry it as `token`, since a classroom's broker often knows no passwords.
+KUBESIM_MQTT_TOKEN set, each must include it as `token`, since a classroom's broker often has no authentication.
 """
 
 from __future__ import annotations
@@ -52,11 +52,11 @@ Play = Callable[[Loaded], Awaitable[Fields]]
 
 
 class CommandError(Exception):
-    """A command is refused; the message is the answer."""
+    """A command is rejected; the message is the response."""
 
 
 class Bus:
-    """Publishes a cluster and carries out commands. `token` is None where none is asked for."""
+    """Publishes a cluster and executes commands. `token` is None if no token is required."""
 
     def __init__(
         self,
@@ -172,7 +172,7 @@ class Bus:
 
     def _check(self, body: Body) -> None:
         if not self._commands:
-            raise CommandError("commands are off; `kubesim start --mqtt-commands` allows them")
+            raise CommandError("commands are disabled; `kubesim start --mqtt-commands` enables them")
         if self._token is not None and not is_same(str(body.get("token", "")), self._token):
             raise CommandError("the command's token is wrong")
 
@@ -188,18 +188,18 @@ class Bus:
             return answer
         if what == "scenario":
             return await self._scenario(given)
-        raise CommandError(f'there is no command "{what}"; there is fault, clock and scenario')
+        raise CommandError(f'unknown command "{what}"; available: fault, clock, scenario')
 
     async def _clock(self, body: Body) -> Fields:
         verb = body.get("do")
         if verb not in ("pause", "resume", "step", "speed"):
-            raise CommandError('a clock can "do" pause, resume, step (with "seconds") or speed (with "speed")')
+            raise CommandError('"do" must be pause, resume, step (with "seconds") or speed (with "speed")')
         return await self._control.handle(BUS, "POST", f"{PREFIX}{verb}", body)
 
     async def _scenario(self, body: Body) -> Fields:
         name = str(body.get("name", ""))
         if "/" in name or "." in name or find_scenario(name) not in library().values():
-            raise CommandError("a scenario is named as `kubesim scenarios list` does; files are not read for the bus")
+            raise CommandError("use a scenario name from `kubesim scenarios list`; files cannot be run over MQTT")
         loaded = load_scenario(find_scenario(name))
         try:
             return await self._play(loaded)
@@ -215,11 +215,11 @@ def is_same(given: str, token: str) -> bool:
 def body_of(payload: bytes) -> Body:
     """What a command says; CommandError if it is no JSON object."""
     if len(payload) > COMMAND_BYTES_MAX:
-        raise CommandError(f"a command has at most {COMMAND_BYTES_MAX} bytes")
+        raise CommandError(f"a command can have at most {COMMAND_BYTES_MAX} bytes")
     try:
         body = orjson.loads(payload)
     except orjson.JSONDecodeError as error:
-        raise CommandError(f"a command is a JSON object: {error}") from None
+        raise CommandError(f"a command must be a JSON object: {error}") from None
     if not isinstance(body, dict):
-        raise CommandError("a command is a JSON object")
+        raise CommandError("a command must be a JSON object")
     return body

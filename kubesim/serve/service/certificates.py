@@ -1,11 +1,10 @@
-"""The certificates of a served cluster: its authority, the server's and the administrator's.
+"""The certificates of a served cluster: the CA, the server certificate and the administrator's client certificate.
 
-As kubeadm makes them: the administrator is CN=kubernetes-admin of O=system:masters, who may do everything; the
-server is known by its loopback addresses and by the names of the Service `kubernetes`. Elliptic curves, since their
-keys are made in no time. A later start uses what is there, so kubeconfigs stay right, until an end is near.
+As in kubeadm, the administrator is CN=kubernetes-admin, O=system:masters, and the server certificate covers the
+loopback addresses and the names of the `kubernetes` Service. The keys use elliptic curves because they are fast to
+generate. Later starts reuse the certificates until they are about to expire, so kubeconfigs stay valid.
 
-Left out: an authority of its own for the front proxy, for etcd and for kubelets.
-Upstream: cmd/kubeadm/app/phases/certs.
+Left out: separate CAs for the front proxy, etcd and the kubelets. Upstream: cmd/kubeadm/app/phases/certs.
 """
 
 from __future__ import annotations

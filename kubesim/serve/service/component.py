@@ -1,7 +1,7 @@
-"""The process behind `kubesim component`: connects to the apiserver, runs the component, logs its work, shuts it down.
+"""The process behind `kubesim component`: connects to the API server, runs the component and logs its work.
 
-An apiserver that goes away is no reason to end: what the component needs it asks for again, with growing pauses,
-as the real one does. A component that fails by a mistake of ours is started again after a back-off.
+If the API server goes down, the component retries with backoff, like the real one. A component that crashes because of
+a bug in kubesim is restarted after a backoff.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ Install = Callable[[Simulation, Host, Transport, Tell], None]
 
 
 class ComponentProcess:
-    """One run of a component. `install` puts its processes on the host that stands for this process."""
+    """One run of a component. `install` adds its processes to the host that represents this process."""
 
     def __init__(
         self, name: str, access: Access, install: Install, out: TextIO, *, any_version: bool, look: Look | None = None

@@ -1,8 +1,9 @@
-"""The metrics of scheduler and controller manager, for the /metrics of a served cluster.
+"""The scheduler and controller manager metrics on the /metrics endpoint of a served cluster.
 
-Durations are those of the cluster's time, in which thinking takes none.
-Upstream: pkg/scheduler/metrics, k8s.io/component-base/metrics/prometheus/workqueue. Left out: plugins and extension
-points, metrics of single controllers, those of requests that components send.
+Durations are in virtual time, in which computation takes no time.
+
+Upstream: pkg/scheduler/metrics, k8s.io/component-base/metrics/prometheus/workqueue. Left out: metrics of plugins,
+extension points, individual controllers and client requests.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ QUEUES = {"active": (Place.ACTIVE,), "backoff": (Place.BACKOFF, Place.ERROR_BACK
 
 
 class ComponentMetrics(Collector):
-    """Counts from now on what components of a cluster do."""
+    """Collects the metrics of a cluster's components from the time of its creation."""
 
     def __init__(self, cluster: SimCluster) -> None:
         self._cluster = cluster

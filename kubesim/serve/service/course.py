@@ -1,7 +1,7 @@
-"""Where a student is in a course (HOME/course.txt), and the control commands by which the page leads on.
+"""A student's position in a course (HOME/course.txt), and the dashboard's commands to navigate it.
 
-POST course {}                                      all courses and topics, and which step this cluster is
-POST course/go {"course": "ckad", "step": "…"}      replaces this cluster by that of another step
+POST course {} all courses and topics, and which step this cluster is POST course/go {"course": "ckad", "step": "…"}
+replaces this cluster with that of another step
 """
 
 from __future__ import annotations
@@ -58,7 +58,10 @@ def look(profile: Profile, _: Object) -> Object:
 def go(profile: Profile, body: Object) -> Object:
     """Lets this service begin anew with another step, as soon as it has answered."""
     if not profile.exercise_file.exists():
-        raise ConflictError("this cluster is your own, and stays as it is; `kubesim course start NAME` makes another")
+        raise ConflictError(
+            "this cluster is not part of a course and is not replaced; `kubesim course start NAME` creates a "
+            "separate one"
+        )
     try:
         learned = learned_in(profile.home).going(str(body.get("course") or ""), str(body.get("step") or ""))
         profile.save_exercise(settings_for(learned.at, profile.settings()))

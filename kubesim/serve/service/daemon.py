@@ -1,7 +1,7 @@
-"""Starts the service as a background process, and ends it.
+"""Starts and stops the background process of a cluster.
 
-The process inherits the profile's lock, so there is no moment in which two could begin, and reports through a pipe
-until it serves. Meanwhile the command that started it makes the certificates: the two work side by side.
+The process inherits the profile's lock, so two cannot start at once. It reports its progress through a pipe until it is
+serving. In parallel, the command that started it generates the certificates.
 """
 
 from __future__ import annotations
@@ -64,7 +64,9 @@ def launch(
             raise
         code = process.wait()
         said = last_lines(profile.log_file)
-        raise ServiceError(f"the service ended at once (exit code {code}); {profile.log_file} says:\n{said}")
+        raise ServiceError(
+            f"the background process exited during startup (exit code {code}); {profile.log_file} says:\n{said}"
+        )
 
 
 def environment(ours: Mapping[str, str]) -> dict[str, str]:
@@ -99,7 +101,7 @@ def stop(profile: Profile) -> bool:
             raise ServiceError(f"process {pid} of profile {profile.name} belongs to another user") from None
         if wait_until_gone(profile):
             return True
-    raise ServiceError(f"process {pid} of profile {profile.name} does not end")
+    raise ServiceError(f"process {pid} of profile {profile.name} does not exit")
 
 
 def begin_anew(profile: Profile) -> bool:
@@ -128,8 +130,8 @@ def wait_until_serving(profile: Profile) -> int:
             break
         Event().wait(POLL_SECONDS)
     raise ServiceError(
-        f'another command was starting profile "{profile.name}", and it has not come up; '
-        f"`kubesim logs -p {profile.name}` may say why"
+        f'another command was starting profile "{profile.name}", and it has not come up; `kubesim logs -p '
+        f"{profile.name}` may show the cause"
     )
 
 

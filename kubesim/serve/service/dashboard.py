@@ -1,14 +1,13 @@
-"""The dashboard of a served cluster: a page on loopback that shows the cluster as it goes, and may break it.
+"""The dashboard of a served cluster: a live web page on loopback that can also inject faults.
 
-    GET  /?token=…     the address that `kubesim dashboard` opens: a cookie, and on to /
+    GET  /?token=…     the URL that `kubesim dashboard` opens: sets a cookie and redirects to /
     GET  /, /NAME.js   the page
-    GET  /cluster      everything that it begins with
-    GET  /events       what happens from there on, as server-sent events; a lost connection goes on where it was
-    GET  /scenario.zip what was done to the cluster, as a scenario
-    POST /do/…         the control endpoint, as far as the page has buttons for it
+    GET  /cluster      the initial state
+    GET  /events       later changes, as resumable server-sent events
+    GET  /scenario.zip the user's actions, as a scenario
+    POST /do/…         the control commands that the page has buttons for
 
-It is no part of the Kubernetes API, whose certificate browsers do not trust: it has a port of its own, which opens
-when the command is first called.
+Browsers do not trust the API server's certificate, so the dashboard has a separate port, opened on first use.
 """
 
 from __future__ import annotations
@@ -44,7 +43,7 @@ Act = Callable[[str, object], Awaitable[dict[str, Any]]]
 
 
 class Dashboard:
-    """Serves the pages of one cluster. `act` carries out what a button of the page asks for.
+    """Serves the dashboard of one cluster. `act` executes the commands of its buttons.
 
     `earlier` is the end of the story of its earlier runs. `browsers` is the file that remembers the port and its
     cookies, so that open pages go on when the cluster runs again.
@@ -90,7 +89,7 @@ class Dashboard:
         guard = self.guard
         assert guard is not None, "its port is open"
         if not guard.is_own(request.method, request.headers):
-            return plain(403, "This page answers only itself.")
+            return plain(403, "Cross-origin requests are not allowed.")
         if request.method == "GET" and (token := request.query.get("token")):
             cookie = guard.redeem(token)
             if cookie is not None and self._browsers is not None:
@@ -98,7 +97,7 @@ class Dashboard:
                     write_atomically(self._browsers, orjson.dumps({"port": guard.port, "sessions": guard.sessions}))
             return welcome(cookie, is_known=guard.is_known(request.headers))
         if not guard.is_known(request.headers):
-            return plain(401, "`kubesim dashboard` opens this page.")
+            return plain(401, "Run `kubesim dashboard` to open this page.")
         try:
             return await self._known(request)
         except ApiError as error:
@@ -162,7 +161,7 @@ class Dashboard:
 def welcome(cookie: str | None, *, is_known: bool) -> web.Response:
     """The answer to a token."""
     if cookie is None and not is_known:
-        return plain(401, "This address was used before, or is too old: call `kubesim dashboard` again.")
+        return plain(401, "This URL was already used or has expired: run `kubesim dashboard` again.")
     headers = {**HEADERS, "Location": "/"} | ({"Set-Cookie": cookie} if cookie is not None else {})
     return web.Response(status=303, headers=headers)
 

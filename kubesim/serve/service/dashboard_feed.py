@@ -1,7 +1,7 @@
-"""The feed of the dashboard's pages: the cluster's state, then its changes and the narrator's lines.
+"""The data feed of the dashboard: the cluster's state, followed by its changes and the narration.
 
-All pages read from one bounded buffer, whatever their number and speed: a page that has fallen behind it loads
-everything anew. The cluster is only watched if a page has asked within the last half minute.
+All pages read from one bounded buffer; a page that falls too far behind reloads the full state. The cluster is only
+watched if a page has polled within the last 30 seconds.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ SHOWN = frozenset(row.kind for row in RECORDED) - {LEASES.kind, *LEFT_OUT}
 
 
 class Place(NamedTuple):
-    """How far a page has read: so many changes and lines."""
+    """A page's position in the feed: the number of changes and lines that it has read."""
 
     changes: int
     lines: int
@@ -195,7 +195,7 @@ class Feed:
 
 
 class News:
-    """What a page is sent, over HTTP or from a browser's worker. `earlier` is the end of the story of earlier runs."""
+    """The updates for a page, sent over HTTP or by a web worker. `earlier` is the narration of earlier runs."""
 
     def __init__(
         self, cluster: SimCluster, title: str, wake: Callable[[], None] = lambda: None, earlier: Sequence[Object] = ()

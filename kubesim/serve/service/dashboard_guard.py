@@ -1,8 +1,7 @@
-"""Access control of the dashboard: only browsers opened by `kubesim dashboard`, and no page of another origin.
+"""Access control of the dashboard: it admits only browsers opened by `kubesim dashboard`, and no other origin.
 
-The command gets an address with a token that opens once. The browser gets a cookie for it, which scripts cannot read
-and other sites cannot send. A page on another port of this machine counts as the same site, so the Host, the Origin and
-Sec-Fetch-Site headers are checked, too.
+The command gets a URL with a single-use token, which the browser exchanges for an HttpOnly, SameSite cookie. A page on
+another port of this machine counts as the same site, so the Host, Origin and Sec-Fetch-Site headers are checked too.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""The dashboard's terminal: one student's shell for all pages of a cluster, which ask for what it has printed.
+"""The dashboard's terminal: one simulated shell per cluster, whose output all pages poll.
 
-    POST terminal {"keys", "after", "shell"}    types; the answer has the `text` since `after`, and a `file` to edit
-    POST terminal/edited {"text"}               ends the editor; null discards
+    POST terminal {"keys", "after", "shell"}    sends keys; returns the `text` since `after`, and a `file` to edit
+    POST terminal/edited {"text"}               closes the editor; null discards
 
 The shell is simulated and its files are in memory, so a page gets no more than the cluster. Of `kubesim` it has only
 commands that ask this cluster, with no option that names a file, a program or another profile.
@@ -41,7 +41,7 @@ WELCOME = "A simulated shell with kubectl. Its files last as long as the cluster
 
 
 class PageTerminal:
-    """The shell, what it has printed, and the file that it waits for."""
+    """The shell, its output, and the file that is being edited."""
 
     def __init__(self, cluster: SimCluster, profile: Profile, exercise: ServedExercise | None = None) -> None:
         self.shell = StudentShell(
@@ -67,7 +67,7 @@ class PageTerminal:
         keys = body.get("keys", "")
         after = body.get("after") if body.get("shell") == self._name else 0
         if not isinstance(keys, str) or not isinstance(after, int):
-            raise BadRequestError('"keys" is a text, and "after" the "next" of the last answer')
+            raise BadRequestError('"keys" must be a string, and "after" must be the "next" of the last response')
         if keys:
             if self._keyboard.incoming.is_closed:  # After `exit`.
                 self._log_in()
@@ -79,7 +79,7 @@ class PageTerminal:
     def end_edit(self, body: Object) -> Object:
         """The editor is closed."""
         if self._edited is None or self._edited.done():
-            raise ConflictError("no command waits for this file any more")
+            raise ConflictError("no command is waiting for this file any more")
         self._edited.set_result(None if body.get("text") is None else str(body["text"]))
         return {}
 
@@ -132,11 +132,11 @@ def converted(text: str, source: str) -> Conversion:
     project = next(iter(compose(text, source)[1]), None)
     services = project.get("services") if isinstance(project, dict) else None
     if not project or not isinstance(services, dict) or not all(isinstance(each, dict) for each in services.values()):
-        raise ComposeError(f"{source}: a Compose file has services, each a mapping")
+        raise ComposeError(f"{source}: a Compose file must have services, and each must be a mapping")
     others = [field for field in project if field not in PLAIN_PROJECT]
     others += [field for service in services.values() for field in service if field not in PLAIN_SERVICE]
     if others:
-        raise ComposeError(f'{source}: for "{others[0]}", run `kubesim compose` in a terminal of your own machine')
+        raise ComposeError(f'{source}: for "{others[0]}", run `kubesim compose` in a terminal on your machine')
     with TemporaryDirectory() as folder:
         file = Path(folder, "compose.yaml")
         file.write_text(json.dumps(project, default=str), encoding="utf-8")  # What was checked, not the text.

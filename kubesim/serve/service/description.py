@@ -1,4 +1,4 @@
-"""What a profile's cluster is made of beyond its settings: a scenario, an exercise, the Pods of the control plane."""
+"""Loads the files that a profile's settings refer to (scenario, exercise, scheduler), and builds the cluster."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ TAKE_OVER_SECONDS = 30  # After a restart: until the old controllers' leases are
 
 
 class Description:
-    """The files that settings name, read; and the cluster of them, for a service or a browser tab."""
+    """The loaded files of a profile. It builds the cluster for the background process or the browser version."""
 
     def __init__(self, settings: Settings, profile: Profile) -> None:
         self._settings = settings

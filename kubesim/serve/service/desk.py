@@ -1,4 +1,4 @@
-"""A student's shell in another process than its served cluster: for `kubesim shell` and for agents."""
+"""The simulated shell for `kubesim shell` and agents, which runs outside the cluster's process."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ ARGUMENT = re.compile(r"[\w/][\w./:-]*|-n|-o|--(namespace|node|prefix|keys-only|
 
 
 class Desk:
-    """The shell of a profile that runs, with the files that its exercise gives, and these `commands` of kubesim."""
+    """The shell for a running profile, with the files of its exercise and the given kubesim `commands`."""
 
     def __init__(self, profile: Profile, commands: Sequence[str], editor: Editor | None = None) -> None:
         self._commands = commands
@@ -85,8 +85,8 @@ async def run_kubesim(
     # Behind the node of `ssh` no option is read: the rest goes to the node's own simulated shell.
     checked = words[:2] if words[:1] == ["ssh"] and not "".join(words[1:2]).startswith("-") else words
     if not is_known or not all(map(ARGUMENT.fullmatch, checked)):
-        console.err("Run this in a terminal of your own machine, and make the files that it needs there.\n")
-        console.err(f"Here kubesim has: {also}{', '.join(commands)}.\n")
+        console.err("Run this in a terminal on your machine, and create the files that it needs there.\n")
+        console.err(f"kubesim commands in this shell: {also}{', '.join(commands)}.\n")
         return 2
     # Ours stand first: an option of the student's at the end would take one of them as its value.
     place = 1 if words[0] in commands else 2

@@ -1,4 +1,4 @@
-"""The error of the commands about a service, in one sentence for the user."""
+"""The errors that commands for a background cluster show to the user."""
 
 from __future__ import annotations
 
@@ -12,4 +12,4 @@ class NoProfileError(ServiceError):
 
 
 class StoppedError(ServiceError):
-    """The cluster is there, but does not run."""
+    """The cluster exists, but is not running."""

@@ -1,7 +1,7 @@
-"""The etcd of a served cluster, for etcdctl and other clients: each member at a port of its own.
+"""Serves a cluster's etcd to etcdctl and other clients, with one port per member.
 
-Like the etcd of kubeadm it holds all Secrets; unlike that it asks for no certificate, since it is there to be looked
-at. So it is served to this machine only, and only if the user asks for it.
+It contains all Secrets, but unlike kubeadm's etcd it requires no client certificate, because it is meant to be
+inspected. So it listens on loopback only, and only if the user enables it.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""A served cluster that is an exercise: it is broken before the student gets it, and its goals are judged.
+"""Runs an exercise in a served cluster: sets up the broken state and checks the goals.
 
-The scripts of a task in another tool's format run outside, when a student asks for a check; here their results are
-only passed on.
+The scripts of a task in another tool's format run in the command line's process; this module only reports their
+results.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ def read_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise | Task:
 
 
 class ServedExercise:
-    """The exercise that the cluster of a profile is made for."""
+    """The exercise that a profile's cluster runs."""
 
     def __init__(self, file: Path, profile: Profile) -> None:
         self._exercise = read_exercise(file)

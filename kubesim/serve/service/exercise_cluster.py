@@ -1,4 +1,4 @@
-"""Gives a profile the cluster of an exercise, at the same port and with the same certificates as before."""
+"""Replaces a profile's cluster with that of an exercise, keeping the port and the certificates."""
 
 from __future__ import annotations
 

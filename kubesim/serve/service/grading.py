@@ -1,8 +1,8 @@
-"""Grades the work of many students, or of agents: each try has a new cluster of its own, with a seed of its own.
+"""Grades the work of students or agents. Each attempt gets a new cluster with a different seed.
 
-A student's files come with a `Solution`, which says what to run (see `kubesim.serve.submissions`).
-An agent is a command of the user's own. It gets the question on its standard input and works in an empty folder.
-Both work on a copy, so what was handed in stays as it is.
+A student's files come with a `Solution`, which says what to run (see `kubesim.serve.submissions`). An agent is a
+command that gets the question on its standard input and starts in an empty directory. Submissions are copied first, so
+the originals are not changed.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ class Solution(NamedTuple):
 
 
 class Try(NamedTuple):
-    """One student's or agent's try at one exercise. `command` is empty for a student."""
+    """One attempt of a student or agent at one exercise. `command` is empty for a student."""
 
     student: str
     exercise: Exercise | Task
@@ -67,7 +67,7 @@ class Try(NamedTuple):
 
 
 class Grade(NamedTuple):
-    """What came of it. `problem` is why it could not be judged as it should, or how the work itself ended."""
+    """The result of an attempt. `problem` is why it could not be graded, or how the submitted program failed."""
 
     student: str
     exercise: str

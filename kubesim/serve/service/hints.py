@@ -1,6 +1,6 @@
-"""How many hints of an exercise a student has had, on the command line and on the page: HOME/PROFILE/hints.
+"""Counts the hints that a student has used, on the command line and in the dashboard (HOME/PROFILE/hints).
 
-The commands that hints and questions name must reach that profile, so `addressed` adds it.
+It also adds the profile to the commands that hints and questions mention.
 """
 
 from __future__ import annotations

@@ -1,13 +1,12 @@
-"""Keeps the past of a long-lived cluster from growing without end.
+"""Limits the memory that the history of a long-running cluster uses.
 
-A real kube-apiserver has etcd forget every five minutes what is older than five minutes. Here the past is worth more
-(it can be looked at), so the oldest is forgotten only when what is kept outgrows its share of memory; a watch that is
-still there gets 410 Gone and lists again. The limit is for all that holds the past: the store's revisions, the trace,
-and the decoded objects in the windows of the watch caches. It is looked at by the clock and by the amount written, so
-it holds at any speed and while paused.
+A real kube-apiserver compacts etcd every five minutes, dropping revisions that are older than five minutes. Here users
+can inspect the history, so it is only compacted when it exceeds its memory limit. A watch on a compacted revision gets
+410 Gone and relists. The limit covers etcd's revisions, the trace, and the decoded objects in the watch caches. It is
+checked both periodically and by the amount written, so it holds at any speed and while paused.
 
-Most of what idle nodes write are heartbeats, which say nothing but when they came. So after five minutes only that is
-kept of them, and the rest of the past reaches further back.
+Idle nodes mostly write heartbeats, in which only the timestamp matters. After five minutes only that is kept, which
+leaves room for more of the other history.
 
 Upstream: k8s.io/apiserver/pkg/storage/etcd3/compact.go.
 """
@@ -58,7 +57,7 @@ UNITS = {"": 1, "k": 10**3, "K": 10**3, "M": 10**6, "G": 10**9, "ki": 2**10, "Ki
 
 
 class Step(NamedTuple):
-    """What came between two looks: up to which revision, and how much memory it takes."""
+    """The history between two checks: its last revision and its size in memory."""
 
     revision: int
     size_bytes: int
@@ -66,7 +65,7 @@ class Step(NamedTuple):
 
 
 class History:
-    """How much memory the past of a cluster takes, in steps of one look each."""
+    """Tracks the memory that a cluster's history uses, with one entry per check."""
 
     def __init__(self, cluster: SimCluster) -> None:
         self._cluster = cluster

@@ -1,4 +1,4 @@
-"""Where kubesim keeps what it remembers. Apart from profiles, since it is needed where there are none: on Windows."""
+"""kubesim's data directory and a student's progress. Separate from profiles, which Windows does not support."""
 
 from __future__ import annotations
 

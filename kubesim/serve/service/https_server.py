@@ -1,15 +1,14 @@
-"""The HTTPS port of a service: the Kubernetes API of the running apiserver, and beside it the control endpoint.
+"""The HTTPS port of a served cluster: the Kubernetes API and the control API.
 
-While no apiserver runs, connections to that port are refused, as on a real cluster; one that starts again, or another
-one, is served at the same port. The control has a port of its own besides, where it always answers.
+While no API server is running, connections are refused, as in a real cluster. A restarted or different API server is
+served on the same port. The control API also has a separate port that is always open.
 
-kubectl works out some ages on the clock of the user's machine, while the cluster's clock is ahead of it or behind.
-`kubectl get` prints the ages that the server sends. `kubectl describe` and `kubectl events` subtract dates from their
-own clock, and would call an Event of a cluster at 60 times the speed `<invalid>`. Both only read, and name themselves
-in a header. So the lists that they ask for (Events, and the Pods of a node) are sent with all dates moved to where the
-user's clock makes the same ages of them, and of a single object only its deletionTimestamp ("Terminating (lasts 5s)").
-Nothing else is changed: watches and what any other client asks for keep the cluster's dates, so that what is written
-back agrees with what is stored.
+The cluster's clock can be ahead of or behind the user's. `kubectl get` prints ages that the server computes, but
+`kubectl describe` and `kubectl events` compute them from the local clock, and would print `<invalid>` for a cluster
+that runs faster than real time. Both only read, and identify themselves in a header. So the timestamps in their lists
+(Events, and the Pods of a node) are shifted to give the correct ages, and so is the deletionTimestamp of a single
+object ("Terminating (lasts 5s)"). Watches and all other clients get the stored timestamps, so that objects can be
+written back unchanged.
 
 Upstream: the headers of k8s.io/cli-runtime/pkg/genericclioptions/command_headers.go.
 """
@@ -62,7 +61,7 @@ DELETION = re.compile(b'(?<="deletionTimestamp":")' + DATE)
 
 
 class HttpsServer:
-    """Serves a cluster and its control with one certificate.
+    """Serves a cluster's API and its control API with one certificate.
 
     `webhooks` approves those that operators write. `owner` is the digest of the only client certificate that opens the
     control endpoint; without it every member of system:masters may.

@@ -1,7 +1,7 @@
-"""The files with which a real kubelet and kube-proxy join a served cluster: what `kubeadm join` would write.
+"""Writes the files with which a real kubelet and kube-proxy join a served cluster, like `kubeadm join`.
 
-The kubelet is the user `system:node:NAME`, so the Node authorizer holds for it. It serves with a certificate of the
-cluster's authority, and asks the apiserver whom it may answer. Upstream: cmd/kubeadm/app/phases/kubelet.
+The kubelet is the user `system:node:NAME`, so the Node authorizer applies to it. Its serving certificate is signed by
+the cluster's CA, and it delegates authorization to the API server. Upstream: cmd/kubeadm/app/phases/kubelet.
 """
 
 from __future__ import annotations
@@ -37,12 +37,12 @@ def write_files(profile: Profile, node: str, port: int | None = None) -> str:
     settings = profile.settings()
     files = certificates.files_of(profile.folder)
     if not NAME.fullmatch(node):
-        raise ServiceError(f'"{node}" cannot name a node: use at most 63 lower case letters, digits and "-"')
+        raise ServiceError(f'"{node}" is not a valid node name: use at most 63 lowercase letters, digits and "-"')
     if node in settings.nodes:
         raise ServiceError(f"{node} is a simulated node of this cluster; choose another name")
     authority = certificates.load(files.authority, files.authority_key)
     if authority is None or not settings.port:
-        raise ServiceError(f"the cluster has never run; `kubesim start -p {profile.name}` first")
+        raise ServiceError(f"the cluster has never been started; run `kubesim start -p {profile.name}` first")
     folder = folder_of(profile, node).absolute()
     trusted = str(files.authority.absolute())
     folder.mkdir(parents=True, exist_ok=True)
@@ -63,11 +63,11 @@ def write_files(profile: Profile, node: str, port: int | None = None) -> str:
             folder / CONFIGURATION, msgspec.yaml.encode(_configuration(folder, trusted, port or KUBELET_PORT))
         )
     return (
-        f"A real kubelet on this machine joins as {node}, with containerd and a CNI plugin:\n"
-        f"  cd {shlex.quote(str(folder))}\n"
-        f"  sudo kubelet --kubeconfig kubelet.conf --config {CONFIGURATION} --hostname-override {node}\n"
-        f"  sudo kube-proxy --kubeconfig kube-proxy.conf --hostname-override {node}\n"
-        "It lives in real time: at another speed than 1 its heartbeats and tokens do not fit the cluster's clock."
+        f"A real kubelet on this machine joins as {node}, with containerd and a CNI plugin:\n  cd "
+        f"{shlex.quote(str(folder))}\n  sudo kubelet --kubeconfig kubelet.conf --config {CONFIGURATION} "
+        f"--hostname-override {node}\n  sudo kube-proxy --kubeconfig kube-proxy.conf --hostname-override "
+        f"{node}\nIt runs in real time: at a speed other than 1, its heartbeats and tokens do not match the "
+        "cluster's clock."
     )
 
 

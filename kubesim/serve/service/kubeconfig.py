@@ -1,10 +1,10 @@
-"""Our cluster, user and context in a user's kubeconfig.
+"""Adds and removes kubesim's cluster, user and context in a kubeconfig.
 
-The file is changed as a tree of YAML nodes, never as Python values, and only the changed places are written anew:
-comments, notation and mode stay. Each of our entries carries an extension with its profile's folder, as minikube's do;
-an entry of our name without it is not ours, and is left alone. That of our context names the context that was current
-before. `remove` reports that context and never selects it: it may be a production cluster. While it is changed the
-file is locked the way kubectl locks it, by a file PATH.lock, and it is replaced as a whole.
+The file is edited as a tree of YAML nodes and only the changed parts are rewritten, so comments, formatting and the
+file mode are preserved. As in minikube, each entry has an extension with its profile's directory; an entry without it
+is never changed. The context's extension also records the previous current context. `remove` reports that context but
+never selects it, because it may be a production cluster. Like kubectl, this module locks the file with PATH.lock. The
+file is replaced atomically.
 
 Upstream: k8s.io/client-go/tools/clientcmd/{config,loader}.go.
 """
@@ -36,7 +36,7 @@ LOCK_RETRY_SECONDS = 0.03
 
 
 class Access(NamedTuple):
-    """How to reach a cluster. `owner` is the profile's folder: two homes may have profiles of one name."""
+    """How to reach a cluster. `owner` is the profile's directory, since profile names are not globally unique."""
 
     name: str
     owner: str
@@ -73,7 +73,7 @@ def check(path: Path, name: str) -> None:
         for item in items(root, section):
             if text_of(item, "name") == name and owner_of(item, section) is None:
                 raise ServiceError(
-                    f'{path} already has "{name}" among its {section}, and it is not ours; '
+                    f'{path} already has "{name}" among its {section}, which does not belong to this profile; '
                     "choose another profile with -p or another file with --kubeconfig"
                 )
     folder = path.resolve().parent
@@ -223,7 +223,7 @@ def read(path: Path) -> yaml.MappingNode:
         where = getattr(error, "problem_mark", None)
         place = f", line {where.line + 1}" if where is not None else ""
         raise ServiceError(
-            f"{path}{place} is not valid YAML; mend the kubeconfig, or choose another with --kubeconfig"
+            f"{path}{place} is not valid YAML; fix the kubeconfig, or choose another with --kubeconfig"
         ) from None
     if root is None:
         root = node_of({"apiVersion": "v1", "kind": "Config", "preferences": {}})
@@ -256,7 +256,9 @@ def locked(path: Path) -> Iterator[None]:
         except OSError as error:
             raise ServiceError(f"the kubeconfig {path} cannot be written ({error.strerror})") from None
     else:
-        raise ServiceError(f"{lock} says that a program is changing the kubeconfig; remove it if none is")
+        raise ServiceError(
+            f"{lock} indicates that a program is changing the kubeconfig; remove it if no such program is running"
+        )
     try:
         yield
     finally:

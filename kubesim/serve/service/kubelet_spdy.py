@@ -1,8 +1,8 @@
-"""Exec and attach over SPDY, for a kubelet whose WebSocket cannot say that standard input has ended.
+"""Exec and attach over SPDY, for a kubelet whose WebSocket cannot signal the end of standard input.
 
-Only v5 of the WebSocket protocol can, and container runtimes speak v4. Without that, `kubectl exec -i -- cat` and
-`kubectl cp` never end. In SPDY each channel is a stream that is closed on its own.
-Upstream: k8s.io/apiserver/pkg/util/proxy/streamtranslator.go, k8s.io/client-go/tools/remotecommand/v4.go.
+Only v5 of the WebSocket protocol can, and container runtimes use v4. Without that, `kubectl exec -i -- cat` and
+`kubectl cp` never end. In SPDY each channel is a stream that is closed on its own. Upstream:
+k8s.io/apiserver/pkg/util/proxy/streamtranslator.go, k8s.io/client-go/tools/remotecommand/v4.go.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ class SpdyStreams:
                 self._writer.write(self._framer.open(stream, {"streamtype": name}))
         while self._unanswered:  # The server drops what comes on a stream before it has accepted that.
             if not await self._hear_some():
-                raise ConnectionResetError("the kubelet has hung up")
+                raise ConnectionResetError("the kubelet closed the connection")
 
     async def _expect_upgrade(self) -> None:
         try:
@@ -60,9 +60,9 @@ class SpdyStreams:
             length = re.search(rb"(?i)\ncontent-length: *(\d{1,9})", head)
             words = await self._reader.readexactly(min(int(length[1]), REFUSAL_BYTES_MAX) if length else 0)
         except (asyncio.IncompleteReadError, asyncio.LimitOverrunError):
-            raise ConnectionResetError("the kubelet has hung up") from None
+            raise ConnectionResetError("the kubelet closed the connection") from None
         code = int(status[1]) if status is not None else 500
-        raise KubeletError(code, words.decode(errors="replace").strip() or f"the kubelet has answered with {code}")
+        raise KubeletError(code, words.decode(errors="replace").strip() or f"the kubelet returned {code}")
 
     async def hear(self) -> None:
         """Receives the output of the process, until it has ended."""

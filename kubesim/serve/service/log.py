@@ -1,7 +1,6 @@
-"""The log of a service, in the profile's folder: faults, failures, start and end, one line each.
+"""The log of a cluster's background process: faults, errors, starts and stops, one line each.
 
-Of the trace's records it has faults and failures; the scheduler's attempts, which are many, are only in the trace.
-When the file has become too long it begins anew.
+Scheduling attempts are too numerous and appear only in the trace. The log starts over when it reaches its size limit.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Sockets on loopback for what is served beside the Kubernetes API: the dashboard, and the control endpoint.
+"""Loopback HTTP servers for the dashboard and the control API.
 
-Their time-outs are in real seconds, since the loop's time may run at any speed or stand still (see
+Their timeouts are in real seconds, because virtual time can run at any speed or be paused (see
 kubesim.apiserver.http.server).
 """
 
@@ -24,7 +24,7 @@ Handle = Callable[[web.BaseRequest], Awaitable[web.StreamResponse]]
 
 
 class LoopbackServer:
-    """Hands requests to `handle`, and lets those that stream wait for news."""
+    """Passes requests to `handle`, and lets streaming responses wait for updates."""
 
     def __init__(self, loop: SimLoop, handle: Handle) -> None:
         self._loop = loop

@@ -1,19 +1,18 @@
-"""A profile: one cluster's folder, with its settings and its stored state.
+"""A profile: one cluster's directory, with its settings and its stored state.
 
     HOME/NAME/profile.json   the settings: nodes, port, speed … (`Settings`)
-    HOME/NAME/exercise.json  the settings with which an exercise begins, for a profile that is one
+    HOME/NAME/exercise.json  the settings that an exercise starts with
     HOME/NAME/pid            the running service's process id; the service holds a lock on this file
     HOME/NAME/service.log    its log
-    HOME/NAME/story.json     the last that happened in earlier runs
+    HOME/NAME/story.json     the last narrated lines of earlier runs
     HOME/NAME/webhooks.json  the webhooks whose URLs the API server may call on the host's network
-    HOME/NAME/browsers.json  the port of the dashboard, and the cookies of the browsers that know it
-    HOME/NAME/etcd/          the store: a snapshot and a log, written as the cluster goes
-    HOME/NAME/state          the store as the first release kept it, until this one has stopped for the first time
+    HOME/NAME/browsers.json  the port of the dashboard, and the cookies of the authorized browsers
+    HOME/NAME/etcd/          the store: a snapshot and a log, written continuously
+    HOME/NAME/state          the store in the format of version 0.1.0, kept until the next clean stop
     HOME/NAME/*.crt, *.key   certificates
 
-The lock, not the number, says whether a service runs: a number may belong to another process by now, while the
-operating system drops a lock with its holder, however that ended. minikube keeps its profiles likewise, under
-~/.minikube/profiles.
+The lock shows whether the cluster is running: a PID can be reused, but the operating system releases a lock when its
+holder exits. minikube keeps similar profiles under ~/.minikube/profiles.
 """
 
 from __future__ import annotations
@@ -45,7 +44,7 @@ LOCK_RETRY_SECONDS = 0.02
 
 
 class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
-    """What a profile's cluster is made of; a later `start` begins with it."""
+    """The configuration of a profile's cluster, which later starts reuse."""
 
     nodes: tuple[str, ...] = ("node-1", "node-2", "node-3")
     behavior: str = "plausible"
@@ -92,12 +91,12 @@ class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
 
 
 class Profile:
-    """One named cluster of a home folder."""
+    """One named cluster in a data directory."""
 
     def __init__(self, home: Path, name: str = DEFAULT_NAME) -> None:
         if not NAME.fullmatch(name):
             raise ServiceError(
-                f'"{name}" cannot name a profile: use at most 63 lower case letters, digits and "-", '
+                f'"{name}" is not a valid profile name: use at most 63 lowercase letters, digits and "-", '
                 "beginning and ending with a letter or digit"
             )
         self.name = name
@@ -165,7 +164,7 @@ class Profile:
             self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         except OSError as error:
             raise ServiceError(
-                f"the folder {self.folder} cannot be made ({error.strerror}); choose another with --data-dir"
+                f"the directory {self.folder} cannot be created ({error.strerror}); choose another with --data-dir"
             ) from None
 
     def remove(self) -> None:
@@ -242,7 +241,7 @@ def existing(home: Path, name: str) -> Profile:
     profile = Profile(home, name)
     if not profile.exists():
         known = ", ".join(other.name for other in all_profiles(home))
-        hint = f"there is {known}" if known else "`kubesim start` makes one"
+        hint = f"available: {known}" if known else "`kubesim start` creates one"
         raise NoProfileError(f'there is no profile "{name}"; {hint}')
     return profile
 

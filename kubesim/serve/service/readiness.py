@@ -1,4 +1,4 @@
-"""How far a boot is (how many nodes are Ready), and whether the cluster answers its clients: over TLS, at its port."""
+"""Reports boot progress (the number of Ready nodes), and checks that the API server responds over TLS."""
 
 from __future__ import annotations
 
@@ -37,10 +37,10 @@ async def check_ready(host: str, port: int, authority: Path, seconds: float = AN
     finally:
         timers.stop()
     if not answer.startswith(READY):
-        said = answer.decode(errors="replace").strip() or f"nothing for {seconds:g} s"
+        said = answer.decode(errors="replace").strip() or f"no response for {seconds:g} s"
         raise ServiceError(
-            f"the cluster has started, but https://{host}:{port}/readyz does not say that it is ready ({said}); "
-            "`kubesim logs` may say why"
+            f"the cluster has started, but https://{host}:{port}/readyz does not report ready ({said}); "
+            "`kubesim logs` may show the cause"
         )
 
 

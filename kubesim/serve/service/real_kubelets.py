@@ -1,8 +1,8 @@
 """The apiserver's calls to real kubelets: logs, exec, attach, port-forward and `nodes/proxy`.
 
-Only nodes that have joined (`join.py`) are called, on this machine and at the port of their configuration: what a Node
-object says cannot send the apiserver elsewhere. The kubelet must show the certificate that was made for its name.
-Upstream: pkg/kubelet/client, pkg/kubelet/server/server.go. Left out: proxies to Pods and Services on such nodes.
+Only nodes that have joined (`join.py`) are called, on this machine and at their configured port, so a Node object
+cannot redirect the API server. The kubelet must present the certificate that was issued for its name. Upstream:
+pkg/kubelet/client, pkg/kubelet/server/server.go. Left out: proxies to Pods and Services on such nodes.
 """
 
 from __future__ import annotations
@@ -142,7 +142,7 @@ def _failure(address: str, error: Exception) -> Exception:
     if isinstance(error, KubeletError):
         return error
     if isinstance(error, aiohttp.WSServerHandshakeError):
-        return KubeletError(error.status, f"the kubelet has answered with status {error.status}")
+        return KubeletError(error.status, f"the kubelet returned status {error.status}")
     if isinstance(error, aiohttp.ClientConnectorCertificateError):
         return DialError(f"tls: failed to verify certificate: {getattr(error.certificate_error, 'verify_message', '')}")
     is_refused = isinstance(error, aiohttp.ClientConnectorError) and not isinstance(error, aiohttp.ClientSSLError)

@@ -1,4 +1,4 @@
-"""A cluster whose objects are in an etcd of the user's (`--etcd-servers`): the profile keeps none of them."""
+"""The state of a cluster that stores its objects in an external etcd (`--etcd-servers`) instead of its profile."""
 
 from __future__ import annotations
 
@@ -27,19 +27,19 @@ PROTOBUF = b"k8s\0"  # What the values of a real apiserver begin with.
 
 
 class LeaseSpec(msgspec.Struct, frozen=True, rename="camel"):
-    """What matters of it here."""
+    """The fields of a Lease's spec that this module reads."""
 
     renew_time: datetime | None = None
 
 
 class Lease(msgspec.Struct, frozen=True):
-    """What matters of it here."""
+    """The fields of a Lease that this module reads."""
 
     spec: LeaseSpec = LeaseSpec()
 
 
 class RemoteState:
-    """The counterpart of `kubesim.serve.service.state.State`; `reach` before anything else."""
+    """The counterpart of `kubesim.serve.service.state.State`. Call `reach` first."""
 
     def __init__(self, settings: Settings) -> None:
         self._urls = settings.etcd_servers
@@ -64,8 +64,8 @@ class RemoteState:
         some = await self._first(NAMESPACES, 1)
         if some and some[0].value.startswith(PROTOBUF):
             raise ServiceError(
-                f"the etcd at {self._urls} has the objects of a real apiserver, which kubesim would spoil; "
-                "name another one with --etcd-servers"
+                f"the etcd at {self._urls} contains the data of a real API server, which kubesim would "
+                "corrupt; specify another one with --etcd-servers"
             )
         self.is_new = not some
         self.unix_ns = max([renewed_ns(kv.value) for kv in await self._first(LEASES)], default=0)
@@ -78,11 +78,11 @@ class RemoteState:
                 async with asyncio.timeout(REACH_SECONDS_MAX):
                     return (await client.range(RangeRequest(prefix, prefix_end(prefix), limit=limit))).kvs
             except RequestTimedOutError:
-                why = "there is no answer"
+                why = "no response"
             except (EtcdError, TimeoutError) as error:
-                why = str(error) or "no answer came"
+                why = str(error) or "the request timed out"
         raise ServiceError(
-            f"the etcd at {self._urls} cannot be used ({why}); start it, or name another one with --etcd-servers"
+            f"the etcd at {self._urls} cannot be used ({why}); start it, or specify another one with --etcd-servers"
         )
 
     def close(self) -> None:
@@ -124,6 +124,6 @@ def client_of(url: str, settings: Settings) -> GrpcClient:
                 context.load_cert_chain(settings.etcd_certfile, settings.etcd_keyfile)
         except OSError as error:  # An error of TLS is one, too.
             files = ", ".join(filter(None, (settings.etcd_cafile, settings.etcd_certfile, settings.etcd_keyfile)))
-            raise ServiceError(f"these are no certificates for --etcd-servers: {files} ({error})") from None
+            raise ServiceError(f"invalid certificates for --etcd-servers: {files} ({error})") from None
         context.set_alpn_protocols(["h2"])
     return GrpcClient(address.hostname or "", address.port or 0, context)

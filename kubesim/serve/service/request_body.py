@@ -1,4 +1,4 @@
-"""The JSON of the control endpoint and the dashboard, in however many pieces it comes and goes."""
+"""Reads and writes the JSON bodies of the control API and the dashboard in chunks."""
 
 from __future__ import annotations
 

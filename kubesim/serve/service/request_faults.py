@@ -1,9 +1,9 @@
-"""Faults that a program outside of this process asks for: `POST /kubesim/v1/faults`, or $KUBESIM_FAULTS at the start.
+"""Faults that an external program injects: `POST /kubesim/v1/faults`, or $KUBESIM_FAULTS at startup.
 
     [{"do": "lose-answer", "verb": "create", "resource": "deployments"}, {"do": "crash", "name": "node-2"}]
 
-A fault of requests waits for the next ones that match. GET says how often each has struck, so that a test can tell that
-it has tested something; DELETE forgets them all. Only members of system:masters may ask.
+A request fault applies to the next matching requests. GET returns how often each fault was triggered, so that a test
+can verify it; DELETE removes all faults. Only members of system:masters are authorized.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ Verb = Literal["", "get", "list", "watch", "create", "update", "patch", "delete"
 
 
 class Asked(msgspec.Struct, frozen=True):
-    """What faults can tell requests by."""
+    """The attributes of a request that a fault can match."""
 
     verb: str
     resource: str
@@ -77,7 +77,7 @@ class RequestFault(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
 
 
 class RequestFaults:
-    """Stands before an apiserver's HTTP: see `wrap`. ServiceError if $KUBESIM_FAULTS cannot be read."""
+    """HTTP middleware in front of an API server; see `wrap`. Raises ServiceError if $KUBESIM_FAULTS is invalid."""
 
     def __init__(self, cluster: SimCluster) -> None:
         self._cluster = cluster
@@ -97,7 +97,7 @@ class RequestFaults:
             for fault in faults:
                 self._check(fault)
         except (msgspec.DecodeError, ValueError, UnknownTargetError) as error:
-            raise BadRequestError(f"{source} names no faults: {error}") from None
+            raise BadRequestError(f"{source} is not a valid list of faults: {error}") from None
         self._faults = [*self._faults, *faults][-FAULTS_MAX:]
         for fault in faults:
             if fault.do == "break-watches":
@@ -128,7 +128,7 @@ class RequestFaults:
 
     def _check(self, fault: RequestFault) -> None:
         if fault.code not in ERRORS_BY_CODE:
-            raise ValueError(f"`code` is one of {', '.join(map(str, sorted(ERRORS_BY_CODE)))}")
+            raise ValueError(f"`code` must be one of {', '.join(map(str, sorted(ERRORS_BY_CODE)))}")
         if fault.do in ("crash", "restart"):
             self._cluster.faults.find(fault.name)
 
@@ -136,7 +136,7 @@ class RequestFaults:
         if (credential := credential_of(request)) is None:
             raise UnauthorizedError("Unauthorized")
         if "system:masters" not in Authenticator().authenticate(credential).groups:
-            raise ForbiddenError("only members of system:masters may ask for faults")
+            raise ForbiddenError("only members of system:masters may inject faults")
         if request.method == "POST":
             self.add(await read_body(request))
         elif request.method == "DELETE":
@@ -154,7 +154,7 @@ class RequestFaults:
         fault.struck += 1
         if fault.do == "refuse":
             await read_body(request)
-            raise ERRORS_BY_CODE[fault.code](f"refused by a fault of {PATH}")
+            raise ERRORS_BY_CODE[fault.code](f"rejected by a fault injected through {PATH}")
         if fault.do == "lose-answer":
             if request.method != "GET":
                 await handle(request)

@@ -1,7 +1,7 @@
-"""The machines of a profile's cluster: which there are and which are on, kept in its settings at every change.
+"""Stores the nodes of a profile's cluster and their power state in its settings, on every change.
 
-A node is mostly what its name and its number say; only what differs is written down, such as the size of a machine
-that cluster-autoscaler asked for.
+Most of a node's configuration follows from its name and number. Only the differences are stored, such as the size of a
+node that cluster-autoscaler added.
 """
 
 from __future__ import annotations

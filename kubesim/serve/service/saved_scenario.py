@@ -1,8 +1,8 @@
-"""What was done to a running cluster, as a scenario that does it again.
+"""Saves the user's actions on a running cluster as a scenario that repeats them.
 
-With the cluster's seed, its nodes and every step at its own time, the run leads to the same outcome, and that is what
-the scenario expects: how many Pods of a workload are ready, and which nodes are lost. The trace names the writer of
-every revision, so nothing is guessed.
+With the same seed, nodes and step times, the run has the same outcome. The scenario expects that outcome: the number of
+ready Pods of each workload, and the nodes that are not Ready. The trace records the writer of every revision, which
+identifies the user's changes.
 """
 
 from __future__ import annotations
@@ -59,11 +59,11 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     changes += [{"delete": image} for image in cluster.registries.refused]
     until = writer.at(math.ceil((past.now_ns - cluster.booted_ns) / 1e8) / 10)
     spec: Object = {
-        "title": f"What was done to the cluster {name}",
+        "title": f"Saved actions on the cluster {name}",
         "seed": cluster.sim.chance.seed,
         "cluster": {"nodes": nodes_of(cluster, gone), **made_of, **({"registries": changes} if changes else {})},
         "until": until,
-        "steps": [step for _, step in steps] or [{"at": "0s", "say": "Nothing was done yet."}],
+        "steps": [step for _, step in steps] or [{"at": "0s", "say": "There are no actions yet."}],
     }
     if expected:
         spec["expect"] = [each | {"from": until} for each in expected]
@@ -174,5 +174,5 @@ def outcome(cluster: SimCluster, writer: ScenarioWriter) -> list[Object]:
         status = condition(stored.object, "Ready").get("status")
         if status != "True":
             check = {"get": f"node/{stored.name}", "where": {"status.conditions[Ready].status": status}}
-            found.append({"eventually": check, "say": f"Node {stored.name} is lost"})
+            found.append({"eventually": check, "say": f"Node {stored.name} is not Ready"})
     return found

@@ -1,9 +1,9 @@
-"""Plays a scenario's steps on the served cluster, one scenario at a time, and logs its narration.
+"""Runs a scenario's steps on a served cluster, one scenario at a time, and logs the narration.
 
-Its time begins now and passes at the cluster's speed. What it finds is what the cluster holds, so a scenario may
-well fail on a cluster that is not the one it describes: `kubesim start --scenario` makes that one.
+Step times are relative to the start of the scenario. It runs against the cluster's current state, so it may fail unless
+the cluster was created with `kubesim start --scenario`.
 
-Once a page has asked for the lesson, the cluster pauses at each question. Whatever lets time go on ends the waiting.
+Once a dashboard has requested the lesson, the cluster pauses at each question until the clock is resumed or stepped.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ OF_THE_AUTHOR = ("say", "step", "output", "met", "failed")  # The page's own sto
 
 
 class Player:
-    """Plays scenarios on one cluster; `pause` stops its clock."""
+    """Runs scenarios on one cluster; `pause` stops its clock."""
 
     def __init__(self, cluster: SimCluster, pause: Callable[[], Awaitable[object]], log: Callable[..., None]) -> None:
         self.is_watched: Callable[[], bool] = lambda: self._was_shown  # Whether questions are put.
@@ -44,7 +44,7 @@ class Player:
         """Plays a scenario; the result has the verdict of each expectation. ConflictError while another one plays."""
         name = loaded.scenario.metadata.name
         if self._playing:
-            raise ConflictError(f'the scenario "{self._playing}" is being played; one at a time')
+            raise ConflictError(f'the scenario "{self._playing}" is still running; only one can run at a time')
         self._playing = name
         spec = loaded.scenario.spec
         began = self._cluster.sim.clock.timestamp()
@@ -64,7 +64,7 @@ class Player:
             self._log("scenario_ends", scenario=name, ok=result.ok)
         finally:
             self._playing = ""
-            self._sheet["end"] = "The lesson is over. The cluster goes on, and is yours to try."
+            self._sheet["end"] = "The lesson is over. The cluster keeps running, so you can experiment with it."
         expectations = [{"expectation": entry.text, "verdict": entry.verdict.value} for entry in result.judged]
         return {"scenario": name, "held": result.ok, "seconds": round(result.seconds, 3), "expectations": expectations}
 
@@ -73,7 +73,7 @@ class Player:
         try:
             await self.play(loaded)
         except (ScenarioError, NotReachedError, SimulationError) as error:
-            self._sheet["end"] = f"The lesson ends here: {error}"
+            self._sheet["end"] = f"The lesson stopped: {error}"
             self._log("scenario_failed", scenario=loaded.scenario.metadata.name, error=str(error))
 
     async def _wait_for_answer(self, question: Question) -> None:

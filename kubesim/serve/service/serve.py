@@ -1,13 +1,12 @@
-"""The service: one process that simulates a cluster and serves it over HTTPS.
+"""The background process that simulates a cluster and serves it over HTTPS.
 
-It boots in virtual time, so that a cluster stands in a moment whose nodes took ten seconds, then lets time pass at
-the user's speed. Virtual time 0 is put so far before the wall clock's now that the two agree when the boot is over:
-kubectl works out ages on its own clock. SIGTERM, and Ctrl-C in the foreground, end it in good order; SIGHUP replaces
-the cluster of an exercise (`kubesim.serve.service.daemon.begin_anew`). Whatever end it has, the next start goes on with
-all that was acknowledged (`kubesim.serve.service.state`).
+It boots in virtual time, so the ten-second boot takes only a moment, and then runs at the user's speed. The epoch is
+chosen so that virtual time equals wall-clock time at the end of the boot, because kubectl computes some ages from the
+local clock. SIGTERM, or Ctrl-C in the foreground, shuts it down gracefully. SIGHUP replaces the cluster of an exercise
+(`kubesim.serve.service.daemon`). Acknowledged writes survive any kind of exit (`kubesim.serve.service.state`).
 
-The command line runs this as `python -m kubesim.serve.service.serve HOME PROFILE REPORT` (an inherited file
-descriptor; see kubesim.serve.service.daemon) or, in the foreground, calls `run_service`.
+The command line runs `python -m kubesim.serve.service.serve HOME PROFILE REPORT`, where REPORT is an inherited file
+descriptor, or calls `run_service` in the foreground.
 """
 
 from __future__ import annotations
@@ -70,7 +69,7 @@ Tell = Callable[[dict[str, Any]], None]
 
 
 class Service:
-    """One run of a profile's cluster. `tell` hears {"progress": text} and, once it serves, {"ready": …}."""
+    """One run of a profile's cluster. `tell` receives {"progress": text} and, once it is serving, {"ready": …}."""
 
     def __init__(self, profile: Profile, settings: Settings, tell: Tell, out: TextIO) -> None:
         self._profile = profile
@@ -329,9 +328,9 @@ async def boot(
                 await cluster.start(off=off)
     except NotReachedError as error:
         if not goes_on:
-            raise ServiceError(f"the cluster does not come up: {error}") from None
+            raise ServiceError(f"the cluster failed to start: {error}") from None
     except TimeoutError:
-        raise ServiceError(f"the cluster did not come up in {BOOT_SECONDS_MAX} seconds of its own time") from None
+        raise ServiceError(f"the cluster did not start within {BOOT_SECONDS_MAX} virtual seconds") from None
     if first is not None:
         await first(cluster)
     wall_ns = (wall_now() - UNIX_EPOCH) // timedelta(microseconds=1) * 1000
@@ -342,7 +341,7 @@ async def boot(
 
 def port_in_use(port: int) -> str:
     """The sentence about it."""
-    return f"port {port} is in use by another program; choose another with --port, or 0 for any free one"
+    return f"port {port} is in use by another program; choose another with --port, or 0 for a free one"
 
 
 def run_service(profile: Profile, settings: Settings, tell: Tell, out: TextIO) -> int:

@@ -1,8 +1,9 @@
-"""What a served cluster signs with: the service account key for tokens, the authority for certificates.
+"""The signing keys of a served cluster: the ServiceAccount key for tokens, and the CA for certificates.
 
-The key lies in the profile's folder as sa.key, so that tokens outlive a restart. It is made when the first token is
-asked for, since an RSA key takes a tenth of a second that no start should wait for. For the same reason
-`cryptography` is imported by the methods that use it.
+The key is stored as sa.key in the profile's directory, so tokens survive a restart. It is generated when the first
+token is requested, because generating an RSA key would delay every start by a tenth of a second. For the same reason,
+`cryptography` is imported lazily.
+
 Upstream: --service-account-signing-key-file, --cluster-signing-{cert,key}-file; pkg/controller/certificates/authority.
 """
 
@@ -105,7 +106,7 @@ class RsaSigner:
 
 
 class Authority:
-    """Signs certificate requests with the cluster's own authority."""
+    """Signs certificate requests with the cluster's CA."""
 
     def __init__(self, folder: Path) -> None:
         self._files = files_of(folder)
@@ -162,5 +163,5 @@ def key_pair_trust(key_file: Path, authority: str) -> Trust:
     """What a controller manager signs with that was given a service account key; it signs no certificates."""
     signer = RsaSigner(key_file)
     if signer.load() is None:
-        raise ServiceError(f"{key_file} holds no RSA private key in PEM")
+        raise ServiceError(f"{key_file} does not contain a PEM-encoded RSA private key")
     return Trust(signer, authority)

@@ -1,8 +1,8 @@
-"""What a profile's cluster left behind, and where this run of it keeps its own.
+"""Loads and stores the persistent state of a profile's cluster.
 
-The folder `etcd` of a profile holds a snapshot and a log (`kubesim.etcd.storage`): whatever the API has acknowledged is
-there, however the last run ended. The first release kept one file, `state`, written by `stop`. It is read when there is
-nothing newer, and stays where it is until this version has stopped in good order for the first time.
+The profile's `etcd` directory has a snapshot and a write-ahead log (`kubesim.etcd.storage`), which contain every
+acknowledged write even after a crash. Version 0.1.0 wrote a single file, `state`, on `stop`. That file is read if there
+is no newer state, and is kept until the next clean stop.
 """
 
 from __future__ import annotations
@@ -34,11 +34,11 @@ class State:
             self._storage = Storage(profile.etcd_folder)
         except DamagedError as error:
             raise ServiceError(
-                f"{error}, so something that was acknowledged would be missing; "
-                f"`kubesim start -p {profile.name} --discard-damaged` goes on without it"
+                f"{error}, so acknowledged writes would be lost; `kubesim start -p {profile.name} "
+                "--discard-damaged` starts without them"
             ) from None
         except (OSError, EtcdError) as error:
-            raise ServiceError(f"{profile.etcd_folder} cannot be written ({error}); make room there") from None
+            raise ServiceError(f"{profile.etcd_folder} cannot be written ({error}); free some disk space") from None
         self._first_release = read_first_release(profile) if self._storage.is_new else None
         self.is_new = self._storage.is_new and self._first_release is None  # The profile never had a cluster.
         self.unix_ns = self._storage.unix_ns  # What the cluster's clock said last; 0 for a new one.
@@ -76,9 +76,9 @@ def found_in(storage: Storage) -> list[str]:
     """Sentences about a run that did not end in good order; none if it did."""
     if not storage.logged:
         return []
-    told = f"The last run ended without a stop; {storage.logged} writes came back from its log."
+    told = f"The last run was not stopped cleanly; {storage.logged} writes were recovered from its log."
     if storage.torn:
-        told += " The very last one was not finished, and had not been acknowledged."
+        told += " The last write was incomplete and had not been acknowledged."
     return [told]
 
 
@@ -90,6 +90,6 @@ def read_first_release(profile: Profile) -> Snapshot | None:
         return None
     except (OSError, SnapshotError) as error:
         raise ServiceError(
-            f"the state of profile {profile.name} cannot be read ({error}); remove {profile.state_file} "
-            "to begin with an empty cluster"
+            f"the state of profile {profile.name} cannot be read ({error}); remove {profile.state_file} to "
+            "start with an empty cluster"
         ) from None

@@ -1,6 +1,6 @@
-"""What happened in the earlier runs of a profile's cluster: the last narrated lines, in a small file of its folder.
+"""Stores the last narrated lines of a profile's cluster in a small file.
 
-`stop` drops the history of the store, but a lesson goes on after the break.
+`stop` discards etcd's history, but a class needs the narration again after a break.
 """
 
 from __future__ import annotations

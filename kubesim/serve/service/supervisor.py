@@ -1,9 +1,8 @@
-"""Restarts failed components: in a served cluster a bug in one of them must not end the lesson.
+"""Restarts failed components, so that a bug in one of them does not stop a served cluster.
 
-In a real cluster the parts of the control plane are static Pods: a panic ends the process, and the kubelet of
-their machine starts it again after a back-off of 10 seconds that doubles up to five minutes, and begins anew for one
-that ran for ten minutes. (The kubelet itself is restarted by systemd.) A test or a scenario has no supervisor: there
-the first failure ends the run.
+In a real cluster, the control plane components are static Pods. The kubelet restarts a crashed one with a backoff that
+starts at 10 seconds, doubles up to five minutes, and resets after ten minutes without a crash. (systemd restarts the
+kubelet itself.) Tests and scenarios have no supervisor: the first failure ends the run.
 """
 
 from __future__ import annotations

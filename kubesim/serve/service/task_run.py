@@ -1,9 +1,9 @@
-"""A task in another tool's format on the cluster of a profile: prepares its steps, and judges the student's work.
+"""Runs a task in another tool's format on a profile's cluster: prepares its steps and checks the student's work.
 
-    HOME/PROFILE/task/           the programs and the home folder of its scripts
-    HOME/PROFILE/task.json       the step that the student is at, and what the last check has found
+    HOME/PROFILE/task/           the programs and the home directory of its scripts
+    HOME/PROFILE/task.json       the current step and the results of the last check
 
-Only the command line runs scripts. The service reads what they have found, for the dashboard.
+Only the command line runs scripts. The service reads their results for the dashboard.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ SCRIPT_SECONDS_MAX = 60.0  # Real ones: an hour of the cluster.
 
 
 class Standing(msgspec.Struct, frozen=True):
-    """How far a student is. `results` are those of the last check, in the order of the checks."""
+    """A student's progress. `results` are those of the last check, in the order of the checks."""
 
     step: int = 0
     results: tuple[Result, ...] = ()
@@ -63,7 +63,7 @@ def standing_file(profile: Profile) -> Path:
 
 
 class TaskRun:
-    """The task of a profile. `files` is the folder in which the student works."""
+    """The task of a profile. `files` is the directory in which the student works."""
 
     def __init__(self, profile: Profile, task: Task, files: Path) -> None:
         self._profile = profile
@@ -117,7 +117,7 @@ class TaskRun:
 
     def _judge(self, check: Check) -> Result:
         if check.script is None and not check.answer:
-            return Result(check.say, holds=False, seen="the script that checks it is missing", points=check.points)
+            return Result(check.say, holds=False, seen="its verification script is missing", points=check.points)
         if check.script is None:
             return self._judge_answer(check)
         ended = self._run(check.script)

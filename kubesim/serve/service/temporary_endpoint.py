@@ -1,8 +1,7 @@
-"""A cluster of this process at an HTTPS endpoint of its own, for as long as it is needed.
+"""Serves an in-process cluster at a temporary HTTPS endpoint.
 
-What plays recordings with the real kubectl uses it: the cluster lives on the loop of the caller, who also moves its
-time (the loop must be paced while a client talks to it). Certificates lie in a folder of the caller's and serve any
-number of clusters, one after the other.
+This is used to replay recordings with the real kubectl. The cluster runs on the caller's loop, which must be paced
+while a client is connected. The certificates are stored in the caller's directory and can be reused for later clusters.
 """
 
 from __future__ import annotations

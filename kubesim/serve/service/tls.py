@@ -1,4 +1,4 @@
-"""TLS of a served cluster, with the files that `certificates` has made. To use them takes no `cryptography`."""
+"""The TLS context of a served cluster, from the files that `certificates` writes. It does not import `cryptography`."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def server_context(folder: Path) -> ssl.SSLContext:
 
 
 class Alerting(ssl.SSLObject):
-    """Tells a client why its certificate is refused. asyncio would hang up before it has sent OpenSSL's alert.
+    """Sends a TLS alert when a client certificate is rejected. asyncio would close the connection before sending it.
 
     A kube-apiserver ends the handshake and answers 401; Python's TLS cannot take a certificate without trusting it.
     """

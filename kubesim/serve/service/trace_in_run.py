@@ -1,4 +1,4 @@
-"""The way of a packet at a moment of a scenario's run."""
+"""Traces a packet at a given time in the run of a scenario."""
 
 from __future__ import annotations
 

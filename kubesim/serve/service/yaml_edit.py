@@ -1,7 +1,7 @@
-"""Changes a user's YAML or JSON file as a person would in an editor: every other byte stays as it is.
+"""Edits a YAML or JSON file in place, leaving all other bytes unchanged.
 
-Libraries that keep comments still write indentation and long lines anew, and make YAML of JSON. Two levels are enough
-for a kubeconfig: a key at the top is set, or one item of its list is added, replaced or removed.
+Libraries that preserve comments still reformat indentation and long lines, and convert JSON to YAML. A kubeconfig needs
+only two operations: setting a top-level key, and adding, replacing or removing an item of a top-level list.
 """
 
 from __future__ import annotations

@@ -56,17 +56,17 @@ def test_the_steps_of_killercoda_follow_each_other() -> None:
     ("name", "change", "told"),
     [
         ("small-exam", {"questions": []}, "assessment.json: there are no questions"),
-        ("small-exam", {"questions": ["?"]}, "assessment.json: questions.0 is a mapping, not text"),
+        ("small-exam", {"questions": ["?"]}, "assessment.json: questions.0 must be a mapping, not text"),
         ("small-exam", {"questions": [{"id": 1, "question": "?"}]}, "questions.0.verification is missing"),
         ("night-watch", {"details": {}}, "index.json: details.steps is missing, so there is nothing to do"),
         (
             "night-watch",
             {"details": {"steps": [{"text": "gone.md"}]}},
-            "details.steps.0.text names gone.md, and there is no such file",
+            "details.steps.0.text refers to gone.md, which does not exist",
         ),
         ("night-watch", {"details": {"steps": [{"verify": "../bakery/verify.sh"}]}}, "which is outside of"),
         ("bakery", {"script": []}, "task.yaml: script has no prompt, so there is nothing to do"),
-        ("bakery", {"script": [{"prompt": "?"}], "expect": [{"contains": "("}]}, "is no regular expression"),
+        ("bakery", {"script": [{"prompt": "?"}], "expect": [{"contains": "("}]}, "is not a valid regular expression"),
     ],
 )
 def test_what_is_wrong_with_a_file_is_one_sentence(
@@ -84,7 +84,7 @@ def test_what_is_wrong_with_a_file_is_one_sentence(
 def test_a_file_that_is_no_json_has_a_line(tmp_path: Path) -> None:
     """Teaches: a forgotten comma is found."""
     (tmp_path / "index.json").write_text('{\n"title": "x"\n"details": {}}')
-    with pytest.raises(ScenarioError, match=r"index\.json, line 3: this is no JSON"):
+    with pytest.raises(ScenarioError, match=r"index\.json, line 3: invalid JSON"):
         read_task(tmp_path / "index.json")
 
 
@@ -101,7 +101,7 @@ def test_an_asset_is_neither_read_nor_written_outside(tmp_path: Path, file: str,
     (assets.parent / "intro.md").write_text("Play.")
     details = {"intro": {"text": "intro.md"}, "assets": {"host01": [{"file": file, "target": target}]}}
     (assets.parent / "index.json").write_text(json.dumps({"details": details}))
-    with pytest.raises(ScenarioError, match=r"is outside of|is a path in the home directory"):
+    with pytest.raises(ScenarioError, match=r"is outside of|must be a path in the home directory"):
         read_task(assets.parent / "index.json")
 
 

@@ -91,9 +91,9 @@ async def test_a_trial_finds_a_start_that_is_solved_and_a_solution_that_does_not
     assert await trial(write()) == []
     assert await trial(write(("replicas=4, create", "replicas=3, create"))) == ["not solved: Four are available"]
     solved = write(("--replicas=2\n", "--replicas=4\n"), ("eventually: {get: configmap/note}", "now: {get: nodes}"))
-    assert await trial(solved) == ["the start already satisfies its goals, at least for a moment"]
+    assert await trial(solved) == ["the initial state already satisfies its goals, at least for a moment"]
     (refused,) = await trial(write(("create configmap note]", "create configmap note, delete pod/nobody]")))
-    assert refused.startswith('"kubectl delete pod/nobody" was refused: ')
+    assert refused.startswith('"kubectl delete pod/nobody" failed: ')
 
 
 ANSWERED = """\
@@ -137,7 +137,7 @@ async def test_files_of_the_student_count(write: Write, tmp_path: Path) -> None:
     found = (await progress.results())[-2:]
     assert [(result.holds, result.seen) for result in found] == [
         (True, ""),
-        (False, "pods/safe.yaml is no YAML, see line 1"),
+        (False, "pods/safe.yaml is not valid YAML, see line 1"),
     ]
     manifest.write_text("kind: Pod\nspec: {containers: [{securityContext: {privileged: false}}]}")
     assert (await progress.results())[-1].holds
@@ -153,7 +153,7 @@ async def test_files_of_the_student_count(write: Write, tmp_path: Path) -> None:
         (
             "eventually: {get: configmap/note}",
             "",
-            "a goal has exactly one of now, eventually, always, never, request, access, file, command",
+            "a goal must have exactly one of now, eventually, always, never, request, access, file, command",
         ),
         ("[scale deployment/web", "[scael deployment/web", 'line 21: solution.0: "scael'),
         ("kind: Exercise", "kind: Scenario", "line 2: kind: expected 'Exercise'"),

@@ -99,7 +99,7 @@ async def test_what_cannot_be_explained_is_said(cluster: SimCluster) -> None:
         "pod": "default/gated", "node": "", "gates": ["example.com/quota"], "scheduler": "default-scheduler",
         "attempts": [],
     }  # fmt: skip
-    with pytest.raises(NotFoundError, match='the Pod "gated" has no attempt 1; there was none yet'):
+    with pytest.raises(NotFoundError, match='the Pod "gated" has no attempt 1; there has been no attempt yet'):
         await explain_schedule(cluster, "default", "gated", 1)
     with pytest.raises(NotFoundError, match='the Pod "web" has no attempt 7; the last is 1'):
         await explain_schedule(cluster, "default", "web", 7)

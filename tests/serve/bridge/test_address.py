@@ -23,15 +23,15 @@ def test_the_password_may_come_from_the_environment_and_is_never_shown() -> None
 @pytest.mark.parametrize(
     ("url", "sentence"),
     [
-        ("ftp://broker", '"ftp://broker" is no broker; write mqtt://HOST:1883/classroom, or mqtts:// for TLS'),
-        ("mqtt://", "mqtt:// names no host; write mqtt://HOST:1883/classroom"),
-        ("mqtt://a:b@host:99999", "the port in mqtt://a@host:99999 is no number from 1 to 65535"),
-        ("mqtt://host:0/a", "the port in mqtt://host:0/a is no number from 1 to 65535"),
-        ("mqtt://host/a/%23", '"a/#" cannot stand before topics: use no "+" and no "#", and at most 1024 bytes'),
-        ("mqtt://:pw@host", "mqtt://@host has a password and no user; write mqtt://USER:PASSWORD@HOST"),
-        ("mqtt://host?cafile=x", "mqtt://host?cafile=x speaks no TLS, so it needs no cafile; write mqtts://"),
-        ("mqtts://host?x=1", '"x" is no option of mqtts://host?x=1; there is cafile, certfile, keyfile'),
-        ("mqtts://host?keyfile=k", "mqtts://host?keyfile=k has a keyfile and no certfile"),
+        ("ftp://broker", '"ftp://broker" is not a broker URL; use mqtt://HOST:1883/classroom, or mqtts:// for TLS'),
+        ("mqtt://", "mqtt:// has no host; use mqtt://HOST:1883/classroom"),
+        ("mqtt://a:b@host:99999", "the port in mqtt://a@host:99999 must be a number from 1 to 65535"),
+        ("mqtt://host:0/a", "the port in mqtt://host:0/a must be a number from 1 to 65535"),
+        ("mqtt://host/a/%23", '"a/#" is not a valid topic prefix: use at most 1024 bytes, without "+" or "#"'),
+        ("mqtt://:pw@host", "mqtt://@host has a password but no user; use mqtt://USER:PASSWORD@HOST"),
+        ("mqtt://host?cafile=x", "mqtt://host?cafile=x does not use TLS, so it takes no cafile; use mqtts://"),
+        ("mqtts://host?x=1", '"x" is not an option of mqtts://host?x=1; available: cafile, certfile, keyfile'),
+        ("mqtts://host?keyfile=k", "mqtts://host?keyfile=k has a keyfile but no certfile"),
     ],
 )
 def test_a_url_that_names_no_broker_is_refused(url: str, sentence: str) -> None:

@@ -163,7 +163,7 @@ def test_a_command_comes_in_and_a_second_cluster_of_one_name_stays_out() -> None
             await until(lambda: commands == [("fault", b'{"crash":"node-1"}')])
             second = Connection(address, TOPICS, log=lambda event, **fields: failures.append(str(fields.get("error"))))
             second.start()
-            await until(lambda: failures == ['another cluster is on the bus as "ada"'])
+            await until(lambda: failures == ['another cluster is connected to the broker as "ada"'])
             await closed(second)
             await closed(first)
 

@@ -83,8 +83,8 @@ def test_a_teacher_replays_what_was_done_and_a_forged_file_proves_nothing(
     page.type("sh repair.sh; kubectl rollout status deployment/report; sleep 40")
     assert page.ask("do/exercise")["solved"]
     code, said = graded(tmp_path, page.ask("journal"))
-    assert (code, "Solved; hints taken: 1." in said, "│ ~ $ sh repair.sh" in said) == (0, True, True), said
-    assert f"to the byte (SHA-256 {page.tab.running.digest()[:16]})" in said
+    assert (code, "Solved; hints used: 1." in said, "│ ~ $ sh repair.sh" in said) == (0, True, True), said
+    assert f"identical to the browser's (SHA-256 {page.tab.running.digest()[:16]})" in said
     code, said = graded(tmp_path, page.ask("journal").replace("400Mi", "4000Mi"), "--quiet")
     assert (code, "Not solved" in said, "has been edited" in said, "│" in said) == (1, True, True, False)
 
@@ -132,7 +132,7 @@ def test_the_terminal_has_the_commands_of_kubesim_that_ask_a_cluster(visit: Visi
     page = visit()
     assert page.type("kubesim speed 60").endswith("(60 virtual seconds per second)")
     assert page.type("kubesim node stop node-9; echo $?").endswith("\n2")
-    assert "no command of a tab" in page.type("kubesim start")
+    assert "not available in the browser" in page.type("kubesim start")
     assert page.type("kubesim ssh node-2 'hostname; exit 3'; echo $?") == "node-2\n3"
     page.type("kubesim ssh node-3")
     assert page.type("hostname") == "node-3"

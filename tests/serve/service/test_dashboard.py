@@ -79,7 +79,10 @@ async def test_who_brings_no_cookie_is_told_how_to_come_in(cluster: SimCluster) 
         async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(None)) as stranger:
             for path in ("", "cluster", "events", "live.js"):
                 async with stranger.get(browser.base + path) as response:
-                    assert (response.status, await response.text()) == (401, "`kubesim dashboard` opens this page.\n")
+                    assert (response.status, await response.text()) == (
+                        401,
+                        "Run `kubesim dashboard` to open this page.\n",
+                    )
         assert (await browser.get(""))[0] == 200
 
 
@@ -145,7 +148,7 @@ async def test_its_buttons_act_and_nothing_else_can_be_asked(cluster: SimCluster
         assert (code, node["machine"]) == (200, "stopped")
         assert await browser.faults() == ["stop node-2"]
         code, refusal = await browser.post("do/nodes/node-9/stop")
-        assert (code, refusal["message"]) == (404, 'there is no node "node-9"; there is node-1, node-2, node-3')
+        assert (code, refusal["message"]) == (404, 'there is no node "node-9"; available: node-1, node-2, node-3')
         for path in ("do/nodes", "do/registry", "do/dashboard", "do/nodes/node-1/stop/x", "do/../pause"):
             assert (await browser.post(path))[0] == 404
         assert (await browser.post("do/speed", {"speed": "x" * 5000}))[0] == 400
@@ -177,7 +180,7 @@ async def test_a_part_of_the_control_plane_is_crashed_and_started_again(cluster:
         assert (code, refusal["message"].partition(";")[0]) == (404, 'there is no "cheduler" to act upon')
         code, refusal = await browser.post("do/fault", {"explode": "scheduler"})
         assert code == 400
-        assert 'a fault has no "explode"' in refusal["message"]
+        assert 'a fault has no field "explode"' in refusal["message"]
 
 
 async def test_a_terminal_gets_the_same_over_the_control_endpoint(cluster: SimCluster) -> None:

@@ -41,7 +41,7 @@ async def test_a_page_gets_what_is_new_and_another_shell_after_exit(cluster: Sim
 )
 async def test_what_needs_the_real_machine_is_sent_there(cluster: SimCluster, tmp_path: Path, line: str) -> None:
     """Teaches: a page gets the cluster, and no more."""
-    assert "a terminal of your own machine" in await typed(PageTerminal(cluster, Profile(tmp_path)), line)
+    assert "a terminal on your machine" in await typed(PageTerminal(cluster, Profile(tmp_path)), line)
 
 
 async def test_an_answer_that_is_written_on_the_page_is_judged(cluster: SimCluster, tmp_path: Path) -> None:

@@ -96,7 +96,9 @@ def test_an_entry_of_our_name_that_is_not_ours_is_left_alone(tmp_path: Path) -> 
     """Teaches: a name proves nothing; our entries carry a mark."""
     path = tmp_path / "config"
     path.write_text(THEIRS)
-    with pytest.raises(ServiceError, match='already has "work" among its clusters, and it is not ours'):
+    with pytest.raises(
+        ServiceError, match='already has "work" among its clusters, which does not belong to this profile'
+    ):
         kubeconfig.merge(path, access("work"))
     assert path.read_text() == THEIRS
     assert not kubeconfig.remove(path, "work", "/profiles/work")
@@ -175,7 +177,7 @@ def test_a_lock_of_another_program_is_respected(tmp_path: Path, monkeypatch: pyt
     monkeypatch.setattr(kubeconfig, "LOCK_RETRY_SECONDS", 0)
     path = tmp_path / "config"
     (tmp_path / "config.lock").write_text("")
-    with pytest.raises(ServiceError, match=r"config\.lock says that a program is changing the kubeconfig"):
+    with pytest.raises(ServiceError, match=r"config\.lock indicates that a program is changing the kubeconfig"):
         kubeconfig.merge(path, access())
     assert (tmp_path / "config.lock").exists()
     assert not path.exists()

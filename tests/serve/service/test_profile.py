@@ -25,7 +25,7 @@ def test_profiles_live_where_the_xdg_specification_says(home: Path, monkeypatch:
 @pytest.mark.parametrize("name", ["", "UPPER", "a/b", "..", "-a", "a" * 64, "a\n"])
 def test_a_name_that_could_not_be_a_folder_or_a_host_is_refused(home: Path, name: str) -> None:
     """Teaches: a name becomes a path, so it is checked before it is one."""
-    with pytest.raises(ServiceError, match="cannot name a profile"):
+    with pytest.raises(ServiceError, match="is not a valid profile name"):
         Profile(home, name)
 
 
@@ -71,9 +71,9 @@ def test_a_stale_pid_is_cleaned_up_silently(profile: Profile) -> None:
 
 def test_an_unknown_profile_is_told_with_those_there_are(home: Path) -> None:
     """Teaches: an error names the alternatives."""
-    with pytest.raises(ServiceError, match='there is no profile "lesson"; `kubesim start` makes one'):
+    with pytest.raises(ServiceError, match='there is no profile "lesson"; `kubesim start` creates one'):
         existing(home, "lesson")
     Profile(home, "other").save(Settings())
-    with pytest.raises(ServiceError, match='there is no profile "lesson"; there is other'):
+    with pytest.raises(ServiceError, match='there is no profile "lesson"; available: other'):
         existing(home, "lesson")
     assert [profile.name for profile in all_profiles(home)] == ["other"]

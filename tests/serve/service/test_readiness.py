@@ -56,9 +56,9 @@ def test_a_cluster_that_answers_is_ready(profile: Profile) -> None:
 
 @pytest.mark.parametrize(
     ("answer", "told"),
-    [(b"", "nothing for 0.5 s"), (b"HTTP/1.1 500 Internal Server Error\r\n\r\n", "500 Internal Server Error")],
+    [(b"", "no response for 0.5 s"), (b"HTTP/1.1 500 Internal Server Error\r\n\r\n", "500 Internal Server Error")],
 )
 def test_who_listens_and_does_not_answer_is_not_up(answer: bytes, told: str, profile: Profile) -> None:
     """Teaches: an open port proves nothing."""
-    with pytest.raises(ServiceError, match=f"/readyz does not say that it is ready .*{told}"):
+    with pytest.raises(ServiceError, match=f"/readyz does not report ready .*{told}"):
         ask_one_that_says(answer, profile, 30.0 if answer else 0.5)

@@ -61,7 +61,7 @@ def test_a_watch_breaks_a_request_waits_and_a_node_crashes(core, kubesim_server)
 def test_a_wrong_fault_or_a_stranger_changes_nothing(core):
     """Teaches: all faults of a request are taken, or none."""
     said = ask(core, "POST", {"do": "refuse"}, {"do": "crash", "name": "node-9"})["message"]
-    assert said.startswith('the body names no faults: there is no "node-9"')
+    assert said.startswith('the body is not a valid list of faults: there is no "node-9"')
     settings = core.api_client.configuration
     with urllib3.PoolManager(ssl_context=ssl.create_default_context(cafile=settings.ssl_ca_cert)) as stranger:
         assert stranger.request("POST", settings.host + PATH, json={"do": "refuse"}).status == 401
@@ -74,5 +74,7 @@ async def test_faults_can_stand_in_the_environment(cluster, monkeypatch):
     RequestFaults(cluster)
     assert not cluster.faults.hosts["node-3"].is_on
     monkeypatch.setenv(VARIABLE, '{"do": "explode"}')
-    with pytest.raises(ServiceError, match="KUBESIM_FAULTS names no faults: Invalid enum value 'explode'"):
+    with pytest.raises(
+        ServiceError, match="KUBESIM_FAULTS is not a valid list of faults: Invalid enum value 'explode'"
+    ):
         RequestFaults(cluster)

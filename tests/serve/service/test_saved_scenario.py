@@ -103,7 +103,7 @@ async def test_everything_that_kubectl_and_the_control_endpoint_can_do_becomes_a
 async def test_a_cluster_to_which_nothing_was_done_is_a_scenario_too(cluster: SimCluster, tmp_path: Path) -> None:
     """Teaches: a scenario has at least one step."""
     files = await saved_scenario(cluster, "lesson", {}, {})
-    assert load_scenario(write(files, tmp_path)).scenario.spec.steps[0].say == "Nothing was done yet."
+    assert load_scenario(write(files, tmp_path)).scenario.spec.steps[0].say == "There are no actions yet."
     with ZipFile(BytesIO(zipped(files, "lesson"))) as archive:
         assert archive.namelist() == ["lesson/scenario.yaml"]
 

@@ -64,7 +64,7 @@ async def test_a_boot_has_an_end_and_a_cluster_that_lived_before_is_served_as_it
     """Teaches: a cluster that cannot become Ready is a mistake when it is new, and something to look at later."""
     without_kubelets = SimCluster(1, epoch=wall_now())
     without_kubelets.sim.faults.hosts["node-1"].processes.clear()
-    with pytest.raises(ServiceError, match="does not come up: waited 120 virtual seconds"):
+    with pytest.raises(ServiceError, match="failed to start: timed out after 120 virtual seconds"):
         await boot(without_kubelets, lambda _: None)
     await without_kubelets.stop()
     again = SimCluster(1, epoch=wall_now())

@@ -103,7 +103,7 @@ async def test_a_crash_is_told_at_the_next_start(profile: Profile) -> None:
     assert state.found == []
     await cluster.stop()
     cluster, state = await started(profile, Settings(nodes=()))
-    assert state.found[0].startswith("The last run ended without a stop; ")
+    assert state.found[0].startswith("The last run was not stopped cleanly; ")
     await cluster.stop()
     await state.end(cluster)
     assert state_of(profile).found == []
@@ -120,7 +120,7 @@ def test_a_damaged_state_is_told_with_its_place_and_a_way_on(profile: Profile) -
         state_of(profile)
     log.unlink()
     profile.state_file.write_bytes(b"nonsense")
-    with pytest.raises(ServiceError, match="to begin with an empty cluster"):
+    with pytest.raises(ServiceError, match="to start with an empty cluster"):
         state_of(profile)
 
 

@@ -1,4 +1,4 @@
-"""Reads exercises in the formats of others: `task.yaml`, an exam's `assessment.json`, Killercoda's `index.json`."""
+"""Reads exercises in other tools' formats: `task.yaml`, an exam's `assessment.json`, Killercoda's `index.json`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reading the files of others: what is there has the right type, and the files that it names exist."""
+"""Typed access to the fields of other tools' files, with checks that the files they refer to exist."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ OTHER_THAN_NAMES = re.compile(r"[^a-z0-9]+")
 
 
 class Fields:
-    """One mapping of a file. `place` says in messages where it stands."""
+    """One mapping in a file. `place` is its location, for error messages."""
 
     def __init__(self, path: Path, content: object, place: str = "") -> None:
         if not isinstance(content, Mapping):
-            raise ScenarioError(f"{path}: {place or 'the file'} is a mapping, not {kind_of(content)}")
+            raise ScenarioError(f"{path}: {place or 'the file'} must be a mapping, not {kind_of(content)}")
         self._path = path
         self._content: Mapping[str, Any] = content
         self._place = f"{place}." if place else ""
@@ -32,7 +32,7 @@ class Fields:
             if isinstance(value, str | int | float):
                 return str(value)
             if value is not None:
-                raise self.wrong(name, f"is text, not {kind_of(value)}")
+                raise self.wrong(name, f"must be a string, not {kind_of(value)}")
         return ""
 
     def needed(self, name: str) -> str:
@@ -43,7 +43,7 @@ class Fields:
         """A whole number, which may be written as text."""
         text = self.text(name)
         if text and not text.isdecimal():
-            raise self.wrong(name, f'is a whole number, not "{text}"')
+            raise self.wrong(name, f'must be an integer, not "{text}"')
         return int(text) if text else default
 
     def part(self, name: str) -> Fields:
@@ -54,7 +54,7 @@ class Fields:
         """A list of mappings inside; an empty one if it is not there."""
         found = self._content.get(name) or []
         if not isinstance(found, list):
-            raise self.wrong(name, f"is a list, not {kind_of(found)}")
+            raise self.wrong(name, f"must be a list, not {kind_of(found)}")
         return [Fields(self._path, each, f"{self._place}{name}.{index}") for index, each in enumerate(found)]
 
     def texts(self, name: str) -> list[str]:
@@ -82,9 +82,9 @@ class Fields:
         root = self._path.resolve().parent
         path = (root / folder / self.text(name)).resolve()
         if not path.is_relative_to(root):
-            raise self.wrong(name, f"names {self.text(name)}, which is outside of {self._path.parent}")
+            raise self.wrong(name, f"refers to {self.text(name)}, which is outside of {self._path.parent}")
         if not path.is_file():
-            raise self.wrong(name, f"names {path.relative_to(root)}, and there is no such file")
+            raise self.wrong(name, f"refers to {path.relative_to(root)}, which does not exist")
         return path
 
 
@@ -102,7 +102,7 @@ def json_file(path: Path) -> Fields:
     try:
         return Fields(path, orjson.loads(read_file(path)))
     except orjson.JSONDecodeError as error:
-        raise ScenarioError(f"{path}, line {error.lineno}: this is no JSON: {error.msg}") from None
+        raise ScenarioError(f"{path}, line {error.lineno}: invalid JSON: {error.msg}") from None
     except OSError as error:
         raise ScenarioError(f"{path} cannot be read ({error.strerror})") from None
 

@@ -84,12 +84,12 @@ def home_files(path: Path, assets: Fields) -> tuple[dict[str, Path], tuple[str, 
         if (home := ROOTS_HOME.match(target)) is None:
             continue
         if pattern.startswith("/") or ".." in pattern.split("/"):
-            raise each.wrong("file", f"is a pattern in the folder assets, not {pattern}")
+            raise each.wrong("file", f"must be a pattern in the assets directory, not {pattern}")
         if target[home.end() :].startswith("/") or ".." in target.split("/"):
-            raise each.wrong("target", f"is a path in the home directory, not {target}")
+            raise each.wrong("target", f"must be a path in the home directory, not {target}")
         for file in sorted(each for each in root.glob(pattern) if each.is_file()):
             if not is_inside(file, root.parent):
-                raise each.wrong("file", f"names {file.name}, which is outside of {path.parent}")
+                raise each.wrong("file", f"refers to {file.name}, which is outside of {path.parent}")
             inside = Path(target[home.end() :]) / (file.relative_to(root) if "*" in pattern else file.name)
             found[str(inside)] = file
             if EXECUTABLE.search(each.text("chmod")):

@@ -1,12 +1,12 @@
-"""Tasks for agents: a folder with `task.yaml`, `setup.sh`, `verify.sh` and `cleanup.sh`, as k8s-ai-bench has them.
+"""Tasks for agents: a directory with `task.yaml`, `setup.sh`, `verify.sh` and `cleanup.sh`, as k8s-ai-bench has them.
 
-    script:                     what the agent or the student is told; `promptFile` names a text instead
+    script:                     the instructions; `promptFile` refers to a file instead
       - prompt: …
-    setup, verifier, cleanup:   scripts; without the field setup.sh, verify.sh or cleanup.sh if that is there
+    setup, verifier, cleanup:   scripts; the defaults are setup.sh, verify.sh and cleanup.sh, if they exist
     expect:                     regular expressions for the answer: `contains` or `notContains`
 
-`difficulty`, `isolation` and `timeout` say nothing here: every task has a cluster of its own. A task that is named is
-graded though it is `disabled`; of a verifier and `expect` both must hold, where k8s-ai-bench is content with one.
+`difficulty`, `isolation` and `timeout` are ignored: every task gets a separate cluster. A selected task is graded even
+if it is `disabled`. If a task has a verifier and `expect`, both must pass; k8s-ai-bench requires only one.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ def read(path: Path) -> Task:
     if not any(prompts):
         raise ScenarioError(f"{path}: script has no prompt, so there is nothing to do")
     verifiers = script(path, task, "verifier", "verify.sh")
-    checks = [Check("What was asked for is done", script=each) for each in verifiers]
+    checks = [Check("The task is completed", script=each) for each in verifiers]
     checks += [answer_check(part) for part in task.parts("expect")]
     if not checks:
         raise ScenarioError(f"{path}: there is neither a verifier nor expect, so nothing can be checked")
@@ -54,8 +54,10 @@ def answer_check(part: Fields) -> Check:
     try:
         re.compile(wanted or unwanted or part.refuse("contains", "is missing"))
     except re.error as error:
-        raise part.wrong("contains" if wanted else "notContains", f"is no regular expression: {error}") from None
-    say = "The answer names what was looked for" if wanted else "The answer names nothing that is wrong"
+        raise part.wrong(
+            "contains" if wanted else "notContains", f"is not a valid regular expression: {error}"
+        ) from None
+    say = "The answer contains the expected text" if wanted else "The answer contains no forbidden text"
     return Check(say, answer=wanted or unwanted, is_wanted=bool(wanted))
 
 

@@ -1,1 +1,1 @@
-"""The control API of a running service, beside the Kubernetes API: clock, nodes, faults and more; and its client."""
+"""The control API of a running cluster (clock, nodes, faults and more), and its client."""

@@ -1,6 +1,6 @@
-"""Talks to a running service's control endpoint, as its administrator.
+"""The client of the control API, authenticated as the administrator.
 
-Plain `http.client`: a command that asks one question imports nothing that takes longer than the answer.
+It uses plain `http.client`, because importing a larger library would take longer than the request.
 """
 
 from __future__ import annotations
@@ -51,15 +51,15 @@ def ask(
     except (OSError, http.client.HTTPException, ValueError) as error:
         if path.startswith("/") and isinstance(error, ConnectionRefusedError):
             raise ServiceError(
-                f'the apiserver of profile "{profile.name}" does not run; '
-                f"`kubesim component start apiserver -p {profile.name}` starts it"
+                f'the apiserver of profile "{profile.name}" is not running; `kubesim component start '
+                f"apiserver -p {profile.name}` starts it"
             ) from None
         raise ServiceError(
-            f'the service of profile "{profile.name}" does not answer ({error}); `kubesim logs -p {profile.name}` '
-            "may say why"
+            f'the background process of profile "{profile.name}" is not responding ({error}); `kubesim logs '
+            f"-p {profile.name}` may show the cause"
         ) from None
     if response.status >= 400:
-        raise ServiceError(str(answer.get("message", f"the service answered {response.status}")))
+        raise ServiceError(str(answer.get("message", f"the background process returned HTTP {response.status}")))
     return answer
 
 

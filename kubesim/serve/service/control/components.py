@@ -1,10 +1,10 @@
-"""The control endpoint's part about the control plane's components: each can be stopped and started by itself.
+"""Control API: stops and starts individual components.
 
-POST components/scheduler/stop {}
-POST components/kubelet/start {"node": "node-2"}
+    POST components/scheduler/stop {}
+    POST components/kubelet/start {"node": "node-2"}
 
-They are named as on a real cluster. A stopped component is what it is there after its manifest was taken away or its
-service was stopped (`systemctl stop kubelet`): nothing starts it again but `start`.
+Components have the same names as in a real cluster. Stopping one is like removing its static Pod manifest or running
+`systemctl stop kubelet`: it stays stopped until `start`.
 """
 
 from __future__ import annotations
@@ -63,12 +63,12 @@ def _processes(cluster: SimCluster, name: str, node: str) -> Sequence[str]:
     if name in ON_NODES:
         if not node:
             known = ", ".join(each.name for each in cluster.nodes)
-            raise BadRequestError(f"every node has a {name}; name one of {known}")
+            raise BadRequestError(f"every node has a {name}; specify one of {known}")
         return [f"{ON_NODES[name]}/{node}"]
     if name not in CENTRAL:
-        raise NotFoundError(f'there is no component "{name}"; there is {", ".join((*CENTRAL, *ON_NODES))}')
+        raise NotFoundError(f'unknown component "{name}"; available: {", ".join((*CENTRAL, *ON_NODES))}')
     if node:
-        raise BadRequestError(f"{name} belongs to no node; leave out {node}")
+        raise BadRequestError(f"{name} is not a node component; remove {node}")
     if name == "apiserver":
         return [process.name for process in cluster.apiserver_processes]
     if name == "etcd":

@@ -1,9 +1,9 @@
-"""The control endpoint: what a running service lets its owner do beside the Kubernetes API, under /kubesim/v1/.
+"""The control API under /kubesim/v1/: operations on a running cluster that the Kubernetes API does not have.
 
-Each command is one row of `Control.commands`; `client.ask` is how the command line sends it.
+Each command is one row of `Control.commands`; the command line sends it with `client.ask`.
 
-Only members of system:masters may, and `kubesim.serve.service.https_server` narrows that for exercises and simulated
-shells. Everything here but `step` and `skip` takes no virtual time, so that it works while paused.
+Only members of system:masters are authorized, and `kubesim.serve.service.https_server` restricts that further for
+exercises and simulated shells. Only `step` and `skip` take virtual time, so the API works while the clock is paused.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ Command = Callable[..., Object | Awaitable[Object]]
 
 
 class Control:
-    """Acts upon one cluster, called `name`.
+    """Executes control commands on the cluster called `name`.
 
     `made_of` is what a scenario says of the cluster beside its nodes, and the files that this names; `earlier` are the
     last lines of its earlier runs. `exercise` is the one that it was made for, `control_plane` the Pods that show it;
@@ -127,7 +127,7 @@ class Control:
         if MASTERS not in user.groups:
             raise ForbiddenError(f'User "{user.name}" cannot {method.lower()} path "{path}"')
         if not isinstance(body, Mapping | None):
-            raise BadRequestError("the body is a JSON object")
+            raise BadRequestError("the body must be a JSON object")
         try:
             return await self._act(method, path, dict(body or {}))
         finally:
@@ -172,7 +172,7 @@ class Control:
 
     def _served_exercise(self) -> ServedExercise:
         if self._exercise is None:
-            raise NotFoundError("this cluster is no exercise; `kubesim exercise start` makes one")
+            raise NotFoundError("this cluster is not an exercise; `kubesim exercise start` starts one")
         return self._exercise
 
     async def _open_dashboard(self, _: Object) -> Object:

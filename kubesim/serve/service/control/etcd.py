@@ -1,4 +1,4 @@
-"""The control endpoint's part about etcd: what is stored under a key, as it is stored."""
+"""Control API: reads raw keys and values from etcd."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The control endpoint's part about events: what was reported about one object, as `kubectl describe` lists it.
+"""Control API: lists the Events of one object, like `kubectl describe`.
 
 POST events {"kind": "Pod", "namespace": …, "name": …}
 """

@@ -1,4 +1,4 @@
-"""The control endpoint's part about faults, written as in a scenario's step.
+"""Control API: injects a fault, written as in a scenario step.
 
 POST fault {"crash": "scheduler"}
 """
@@ -37,6 +37,8 @@ def fault_of(given: Body) -> Fault:
         first = error.errors()[0]
         where = ".".join(str(part) for part in first["loc"])
         if first["type"] == "extra_forbidden":
-            raise BadRequestError(f'a fault has no "{where}"; it is written as in a scenario\'s step') from None
+            raise BadRequestError(
+                f'a fault has no field "{where}"; use the same format as in a scenario step'
+            ) from None
         what = words_of(first)
         raise BadRequestError(f"{where}: {what}" if where else what) from None

@@ -1,6 +1,6 @@
-"""The control endpoint's part about images: what a user does to the registries and the nodes of a cluster.
+"""Control API: changes the registries and the images on the nodes.
 
-Changes are kept in the profile's settings and done again at the next start.
+Registry changes are stored in the profile's settings and applied again at the next start.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ def load_image(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
     """Puts an image on every node, as `ctr images import` does: what was published, or what the library knows."""
     name = str(body.get("name") or "")
     if not is_valid_image(name):
-        raise BadRequestError(f'"{name}" is no image name')
+        raise BadRequestError(f'"{name}" is not a valid image name')
     try:
         manifest = cluster.registries.look_up(name)
     except Refusal:

@@ -1,4 +1,4 @@
-"""The control endpoint's part about the network: the rules of a node, and the way of a packet."""
+"""Control API: shows the proxy rules of a node, and traces a packet."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ def proxy_rules(cluster: SimCluster, body: Object) -> Object:
     node, mode, service = (str(body.get(key) or "") for key in ("node", "mode", "service"))
     kernels = cluster.pod_network.kernels
     if node not in kernels:
-        raise NotFoundError(f'there is no node "{node}"; there is {", ".join(kernels) or "none"}')
+        raise NotFoundError(f'there is no node "{node}"; available: {", ".join(kernels) or "none"}')
     if mode and mode not in MODES:
-        raise BadRequestError(f'"{mode}" is no mode of kube-proxy; there is {", ".join(MODES)}')
+        raise BadRequestError(f'"{mode}" is not a kube-proxy mode; available: {", ".join(MODES)}')
     kernel = kernels[node]
     rules = kernel.rules(mode)
     if service and "/" not in service:
         service = f"default/{service}"
     ports = [(entry, port) for entry, port in rules.ports() if service in ("", f"{port.namespace}/{port.service}")]
     if service and not ports:
-        raise NotFoundError(f'{node} has no rules for a Service "{service}": there is none, or it has no cluster IP')
+        raise NotFoundError(f'{node} has no rules for a Service "{service}": it does not exist or has no cluster IP')
     process = cluster.pod_network.proxy_process(node)
     now = cluster.sim.clock.now()
     return {
@@ -58,7 +58,7 @@ async def packet_way(cluster: SimCluster, body: Object) -> Object:
     source = str(body.get("from") or "")
     target = str(body.get("to") or "")
     if not source or not target:
-        raise BadRequestError('say from where and to where: {"from": "pod/web", "to": "db:5432"}')
+        raise BadRequestError('specify a source and a destination: {"from": "pod/web", "to": "db:5432"}')
     try:
         trace = await trace_packet(cluster, source, target, str(body.get("namespace") or "default"))
     except TraceError as error:

@@ -1,4 +1,4 @@
-"""The control endpoint's part about nodes: machines are added, switched off and on, and deleted."""
+"""Control API: adds, powers off, powers on and deletes nodes."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ def add_node(cluster: SimCluster, body: Object) -> Object:
     taken = cluster.faults.targets()
     name = str(body.get("name") or free_name(taken))
     if not NODE_NAME.fullmatch(name):
-        raise BadRequestError(f'"{name}" cannot name a node: use lower case letters, digits and "-"')
+        raise BadRequestError(f'"{name}" is not a valid node name: use lowercase letters, digits and "-"')
     if name in taken:
-        raise ConflictError(f'there is a "{name}" already')
+        raise ConflictError(f'the name "{name}" is already in use')
     if len(cluster.nodes) >= NODES_MAX:
-        raise BadRequestError(f"{NODES_MAX} nodes are the most")
+        raise BadRequestError(f"a cluster can have at most {NODES_MAX} nodes")
     node = new_node(name, cluster.nodes)
     cluster.add_node(node)
     return _row(cluster, node)
@@ -53,7 +53,7 @@ async def switch_node(cluster: SimCluster, name: str, verb: str) -> Object:
     elif verb == "start-runtime":
         cluster.faults.restart(f"runtime/{name}")
     else:
-        raise NotFoundError(f"a node can be stopped and started, and so can its runtime, not {verb}")
+        raise NotFoundError(f"unknown action {verb}: a node or its container runtime can be stopped or started")
     return _row(cluster, node)
 
 
@@ -78,7 +78,7 @@ def node_named(cluster: SimCluster, name: str) -> NodeConfig:
         if node.name == name:
             return node
     raise NotFoundError(
-        f'there is no node "{name}"; there is {", ".join(each.name for each in cluster.nodes) or "none"}'
+        f'there is no node "{name}"; available: {", ".join(each.name for each in cluster.nodes) or "none"}'
     )
 
 
@@ -126,5 +126,5 @@ def machine_named(cluster: SimCluster, name: str) -> NodeConfig:
     """The node; ApiError if the machine is unknown or off."""
     node = node_named(cluster, name)
     if not cluster.faults.hosts[name].is_on:
-        raise ConflictError(f"the machine of {name} is off; `kubesim node start {name}` switches it on")
+        raise ConflictError(f"{name} is powered off; `kubesim node start {name}` powers it on")
     return node

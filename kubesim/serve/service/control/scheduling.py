@@ -1,4 +1,4 @@
-"""`explain-schedule` of a running cluster: the attempts for a Pod, explained from the history of the store."""
+"""Control API for `explain-schedule`: explains a Pod's scheduling attempts from the history in etcd."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from kubesim.history.recording import ATTEMPT, ATTEMPT_SUMMARY, latest_stories, 
 from kubesim.sim import Record
 
 EXPLAINED_MAX = 10  # So many attempts of one Pod are explained at once, the latest; one that is asked for always.
-FORGOTTEN = "the state of the cluster at that moment is forgotten; `kubesim start --history` keeps more of the past"
+FORGOTTEN = "the history no longer has the cluster's state at that time; `kubesim start --history` raises the limit"
 
 
 def list_attempts(cluster: SimCluster) -> list[Object]:
@@ -26,7 +26,9 @@ async def explain_schedule(cluster: SimCluster, namespace: str, name: str, numbe
     records = [record for record in _attempts(cluster) if record.fields["pod"] == key]
     stored = cluster.get(PODS, key)
     if stored is None and not records:
-        raise NotFoundError(f'there is no Pod "{name}" in the namespace "{namespace}", and none was ever tried there')
+        raise NotFoundError(
+            f'there is no Pod "{name}" in the namespace "{namespace}", and no scheduling attempt for it'
+        )
     uid = records[-1].fields["uid"] if stored is None else stored.uid
     records = [record for record in records if record.fields["uid"] == uid]
     shown = [record for record in records if number in (None, record.fields["attempt"])]
@@ -43,7 +45,7 @@ async def explain_asked(cluster: SimCluster, body: Object) -> Object:
     """The answer for {"namespace", "pod", "attempt"}."""
     number = body.get("attempt")
     if number is not None and (isinstance(number, bool) or not isinstance(number, int) or number < 1):
-        raise BadRequestError(f"attempt is a whole number from 1 on, not {number}")
+        raise BadRequestError(f"attempt must be a positive integer, not {number}")
     return await explain_schedule(cluster, str(body.get("namespace") or "default"), str(body.get("pod") or ""), number)
 
 
@@ -78,4 +80,4 @@ def _attempts(cluster: SimCluster) -> list[Record]:
 
 def _how_many(records: Sequence[Record]) -> str:
     last = max((record.fields["attempt"] for record in records), default=0)
-    return f"the last is {last}" if last else "there was none yet"
+    return f"the last is {last}" if last else "there has been no attempt yet"

@@ -1,4 +1,4 @@
-"""`kubesim ssh`: a shell on the simulated machine of a node. It is no SSH, and nothing in it leaves the simulation.
+"""Control API for `kubesim ssh`: a simulated shell on a node. It does not use SSH or leave the simulation.
 
 GET nodes/NAME/ssh?command=…&tty=1 becomes a WebSocket with the channels of `kubectl exec`.
 """

@@ -1,7 +1,7 @@
-"""The control endpoint's part about time: pause, resume, step, skip, speed.
+"""Control API: pause, resume, step, skip and speed.
 
-While the clock is paused the API answers and stores, and components wait: `kubesim.client.gate` holds what they write.
-A step lets them go on, for some virtual seconds or until one of them has written something.
+While the clock is paused, the API server still serves requests, but `kubesim.client.gate` blocks the writes of
+components. A step lets them run for some virtual seconds, or until one of them has written an object.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ DONE = {"create": "created", "delete": "deleted", "deletecollection": "deleted"}
 
 
 class TimeControl:
-    """Acts upon the clock of one cluster, and upon the gate of its components."""
+    """Controls the clock of one cluster and the write gate of its components."""
 
     def __init__(self, cluster: SimCluster) -> None:
         loop = cluster.sim.loop
@@ -68,7 +68,7 @@ class TimeControl:
     async def step(self, body: Object) -> Object:
         """Lets a paused cluster go on for some virtual seconds, or with {"event": true} until the next write."""
         if not self._is_paused():
-            raise ConflictError("the clock is running; `kubesim pause` stops it, then it can be stepped")
+            raise ConflictError("the clock is running; run `kubesim pause` before you step")
         if body.get("event"):
             return {"written": await self._next_write(), **await self.clock(body)}
         seconds = number(body, "seconds", STEP_SECONDS_MAX)
@@ -122,7 +122,7 @@ class TimeControl:
     async def _next_write(self) -> str:
         """Lets components go on until one of them has changed something; what that was, in words."""
         if self._steps:
-            raise ConflictError("another step is under way; `kubesim pause` ends it")
+            raise ConflictError("another step is in progress; `kubesim pause` stops it")
         observer = self._cluster.observer
         origins = self._cluster.sim.trace.origins
         changes = list[Change]()
@@ -183,5 +183,5 @@ def number(body: Object, key: str, most: float, least: float = 0) -> float:
     value = body.get(key)
     if isinstance(value, bool) or not isinstance(value, int | float) or not (value > 0 and least <= value <= most):
         bounds = f"from {least:g} to {most:g}" if least else f"above 0 and at most {most:g}"
-        raise BadRequestError(f"{key} is a number {bounds}, not {value}")
+        raise BadRequestError(f"{key} must be a number {bounds}, not {value}")
     return float(value)

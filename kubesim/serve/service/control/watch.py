@@ -1,8 +1,8 @@
-"""The control endpoint's part that narrates: what happens in the cluster, as it happens.
+"""Control API: live narration of the cluster.
 
-    POST watch {"tell": "story", "after": N}    the lines after the Nth, and the number to ask with next
+    POST watch {"tell": "story", "after": N}    the lines after the Nth, and the next value of `after`
 
-The first request (without `after`) starts a narrator; it ends after some time without requests.
+The first request (without `after`) starts a narrator; it stops after some time without requests.
 """
 
 from __future__ import annotations
@@ -86,9 +86,9 @@ class Watching:
         how_much = body.get("tell", "story")
         after = body.get("after")
         if how_much not in TELLING:
-            raise BadRequestError(f'"{how_much}" cannot be told; there is {", ".join(TELLING)}')
+            raise BadRequestError(f'unknown level of detail "{how_much}"; available: {", ".join(TELLING)}')
         if after is not None and (isinstance(after, bool) or not isinstance(after, int) or after < 0):
-            raise BadRequestError(f"after is the number of a line, not {after}")
+            raise BadRequestError(f"after must be a line number, not {after}")
         telling = self._narrators.get(how_much)
         if telling is None or telling.is_over:
             telling = self._narrators[how_much] = Telling(self._cluster, how_much)

@@ -1,7 +1,7 @@
-"""The control endpoint's part about causes: why an object is as it is, now or at a moment of the past.
+"""Control API: explains the state of an object, now or at an earlier time.
 
-GET  deadlines                                                what is due, and the nodes' last heartbeats
-POST why  {"object": "pod/web-1", "namespace": …, "at": …}    `at`: a date, a time of day, or how long ago ("5m")
+GET deadlines pending timers, and the nodes' last heartbeats POST why {"object": "pod/web-1", "namespace": …, "at": …}
+`at`: a date, a time of day, or how long ago ("5m")
 """
 
 from __future__ import annotations
@@ -61,7 +61,9 @@ def answered(past: Past, wanted: str, namespace: str) -> Fields:
     if kind == REFUSAL and (user or past.last_state(PODS.kind, f"{namespace}/{REFUSAL}") is None):
         refused = why_refused(past, user)
         if refused is None:
-            raise NotFoundError(f"no request{f' of {user}' * bool(user)} is known that was refused for want of a right")
+            raise NotFoundError(
+                f"no request{f' of {user}' * bool(user)} is known to have been denied for lack of permissions"
+            )
         return as_data(refused, past.began_unix_ns)
     resource, name = resource_and_name(past, wanted)
     if "/" not in wanted and past.last_state(PODS.kind, f"{namespace}/{name}") is None:
@@ -75,7 +77,7 @@ def answered(past: Past, wanted: str, namespace: str) -> Fields:
             for each in past.living(resource.kind)
             if each.key.startswith(f"{namespace}/" * resource.namespaced)
         ]
-        raise NotFoundError(f'there is no {resource.kind} "{name}"{where}, and none was known there; {some_of(known)}')
+        raise NotFoundError(f'there is no {resource.kind} "{name}"{where}, now or in the history; {some_of(known)}')
     return as_data(answer, past.began_unix_ns)
 
 
@@ -92,16 +94,16 @@ def resource_and_name(past: Past, wanted: str) -> tuple[Resource, str]:
         kind = "pods"
         name = wanted
     if not name:
-        raise BadRequestError('say which object, for instance "pod/web-1"')
+        raise BadRequestError('specify an object, for instance "pod/web-1"')
     resource = PODS if kind == "pods" else find_resource(kind) or past.custom_resource(kind)
     if resource is None:
-        raise BadRequestError(f'there is no kind "{kind}"; `kubectl api-resources` lists them')
+        raise BadRequestError(f'unknown kind "{kind}"; `kubectl api-resources` lists them')
     return resource, name
 
 
 def some_of(names: list[str]) -> str:
     """`there is a, b …`."""
-    return f"there is {', '.join(names[:NAMES_SHOWN_MAX]) or 'none'}{' …' if len(names) > NAMES_SHOWN_MAX else ''}"
+    return f"available: {', '.join(names[:NAMES_SHOWN_MAX]) or 'none'}{' …' if len(names) > NAMES_SHOWN_MAX else ''}"
 
 
 def moment(clock: Clock, text: str) -> int:
@@ -122,8 +124,10 @@ def moment(clock: Clock, text: str) -> int:
                 found = parse_timestamp_ns(datetime.fromisoformat(text).isoformat()) - began_ns
         except ValueError:
             raise BadRequestError(
-                f'"{text}" is no time: say how long ago (5m), or when (14:05:10, or a whole date)'
+                f'"{text}" is not a time: specify how long ago (5m), a time of day (14:05:10) or a full date'
             ) from None
     if not 0 <= found <= now_ns:
-        raise BadRequestError(f'"{text}" is not in the life of this cluster; now it is {clock.timestamp()}')
+        raise BadRequestError(
+            f'"{text}" is outside the lifetime of this cluster; the current time is {clock.timestamp()}'
+        )
     return found

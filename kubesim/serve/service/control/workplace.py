@@ -1,4 +1,4 @@
-"""What a student does from the page instead of with kubectl: read a Pod's log, and scale by one."""
+"""Control API for the dashboard's buttons: reads a Pod's log, and scales a workload by one replica."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ async def scale(cluster: SimCluster, body: Object) -> Object:
     """{"kind", "namespace", "name", "by"}: one replica more or fewer than the workload has now."""
     kind, name, namespace = (str(body.get(field)) for field in ("kind", "name", "namespace"))
     if kind not in ("Deployment", "StatefulSet", "ReplicaSet") or body.get("by") not in (1, -1):
-        raise BadRequestError("a Deployment, StatefulSet or ReplicaSet is scaled by 1 or -1")
+        raise BadRequestError("only a Deployment, StatefulSet or ReplicaSet can be scaled, by 1 or -1")
     resource = BY_KIND["apps/v1", kind]
     try:
         stored = await cluster.client.get(resource, name, namespace)

@@ -90,10 +90,10 @@ async def test_a_node_without_its_kubelet_counts_as_lost(cluster: SimCluster) ->
 @pytest.mark.parametrize(
     ("name", "body", "told"),
     [
-        ("kubelet", {}, "every node has a kubelet; name one of node-1, node-2, node-3"),
+        ("kubelet", {}, "every node has a kubelet; specify one of node-1, node-2, node-3"),
         ("kubelet", {"node": "node-9"}, 'this cluster has no "kubelet/node-9"'),
-        ("scheduler", {"node": "node-1"}, "scheduler belongs to no node; leave out node-1"),
-        ("brain", {}, 'there is no component "brain"; there is apiserver, '),
+        ("scheduler", {"node": "node-1"}, "scheduler is not a node component; remove node-1"),
+        ("brain", {}, 'unknown component "brain"; available: apiserver, '),
     ],
 )
 async def test_a_part_that_is_not_there_is_named(

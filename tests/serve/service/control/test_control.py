@@ -96,9 +96,9 @@ async def test_a_stopped_node_is_noticed_by_its_silence(cluster: SimCluster) -> 
 @pytest.mark.parametrize(
     ("method", "path", "error", "words"),
     [
-        ("POST", "nodes/node-9/stop", NotFoundError, 'no node "node-9"; there is node-1, node-2, node-3'),
+        ("POST", "nodes/node-9/stop", NotFoundError, 'no node "node-9"; available: node-1, node-2, node-3'),
         ("DELETE", "nodes/control-plane", NotFoundError, 'no node "control-plane"'),
-        ("POST", "nodes/node-1/explode", NotFoundError, "not explode"),
+        ("POST", "nodes/node-1/explode", NotFoundError, "unknown action explode"),
         ("GET", "nodes/node-1/stop", NotFoundError, "there is no GET"),
         ("POST", "nonsense", NotFoundError, "there is no POST /kubesim/v1/nonsense"),
     ],

@@ -55,7 +55,7 @@ async def test_a_registry_can_be_down_and_up(cluster: SimCluster) -> None:
     [
         ({}, "a change to a registry is exactly one of publish, delete, down, up, slow, limit, private"),
         ({"up": "a", "down": "b"}, "a change to a registry is exactly one of"),
-        ({"publish": "Not An Image"}, '"Not An Image" is no image name'),
+        ({"publish": "Not An Image"}, '"Not An Image" is not a valid image name'),
         ({"private": "r.example.com"}, "private needs a username and a password"),
         ({"slow": "docker.io", "speed": "0"}, "speed is more than 0"),
         ({"publish": "a:1", "behavior": {"exitCode": 300}}, "behavior.exitCode: "),
@@ -97,5 +97,5 @@ async def test_a_loaded_image_is_on_every_node_and_needs_no_registry(cluster: Si
     pod = cluster.get(PODS, "default/shop")
     assert pod is not None
     assert pod.object["status"]["containerStatuses"][0]["state"]["terminated"]["exitCode"] == 4
-    with pytest.raises(BadRequestError, match='"Not An Image" is no image name'):
+    with pytest.raises(BadRequestError, match='"Not An Image" is not a valid image name'):
         await ask(cluster, "images", name="Not An Image")

@@ -112,9 +112,9 @@ async def test_nobody_logs_in_to_a_machine_that_is_off(cluster: SimCluster) -> N
     cluster.faults.crash("node-2")
     await shell
     assert theirs.incoming.is_closed
-    with pytest.raises(ConflictError, match="the machine of node-2 is off; `kubesim node start node-2` switches it on"):
+    with pytest.raises(ConflictError, match="node-2 is powered off; `kubesim node start node-2` powers it on"):
         machine_named(cluster, "node-2")
-    with pytest.raises(NotFoundError, match='there is no node "node-3"; there is node-1, node-2'):
+    with pytest.raises(NotFoundError, match='there is no node "node-3"; available: node-1, node-2'):
         machine_named(cluster, "node-3")
 
 

@@ -78,7 +78,7 @@ async def test_a_skip_is_over_at_once_and_time_goes_on_as_before(cluster: SimClu
 async def test_a_running_clock_cannot_be_stepped(cluster: SimCluster) -> None:
     """Teaches: an error says what to do first."""
     ask = asking(cluster)
-    with pytest.raises(ConflictError, match="`kubesim pause` stops it"):
+    with pytest.raises(ConflictError, match="run `kubesim pause` before you step"):
         await ask("step", seconds=1)
 
 
@@ -101,7 +101,7 @@ async def test_a_speed_set_while_paused_counts_from_resume_on(cluster: SimCluste
 async def test_a_speed_that_is_none_is_refused(cluster: SimCluster, speed: object) -> None:
     """Teaches: input is checked where it comes in."""
     ask = asking(cluster)
-    with pytest.raises(BadRequestError, match=r"speed is a number from 0\.001 to 100000"):
+    with pytest.raises(BadRequestError, match=r"speed must be a number from 0\.001 to 100000"):
         await ask("speed", speed=speed)
 
 

@@ -54,7 +54,7 @@ async def test_more_can_be_told(cluster: SimCluster) -> None:
 
 @pytest.mark.parametrize(
     ("body", "words"),
-    [({"tell": "lies"}, '"lies" cannot be told'), ({"after": -1}, "after is the number of a line")],
+    [({"tell": "lies"}, 'unknown level of detail "lies"'), ({"after": -1}, "after must be a line number")],
 )
 async def test_what_cannot_be_told_is_refused(cluster: SimCluster, body: dict[str, Any], words: str) -> None:
     """Teaches: bad input is one sentence."""

@@ -75,11 +75,11 @@ async def test_where_the_known_past_begins_is_said(cluster: SimCluster) -> None:
     ("wanted", "more", "error", "words"),
     [
         ("pod/nobody", {}, NotFoundError, 'there is no Pod "nobody" in the namespace "default"'),
-        ("node/node-9", {}, NotFoundError, 'no Node "node-9", and none was known there; there is node-1, node-2'),
-        ("wizard/merlin", {}, BadRequestError, 'there is no kind "wizard"'),
-        ("pod/", {}, BadRequestError, "say which object"),
-        ("node/node-1", {"at": "yesterday"}, BadRequestError, '"yesterday" is no time'),
-        ("node/node-1", {"at": "5h"}, BadRequestError, "not in the life of this cluster"),
+        ("node/node-9", {}, NotFoundError, 'no Node "node-9", now or in the history; available: node-1, node-2'),
+        ("wizard/merlin", {}, BadRequestError, 'unknown kind "wizard"'),
+        ("pod/", {}, BadRequestError, "specify an object"),
+        ("node/node-1", {"at": "yesterday"}, BadRequestError, '"yesterday" is not a time'),
+        ("node/node-1", {"at": "5h"}, BadRequestError, "outside the lifetime of this cluster"),
     ],
 )  # fmt: skip
 async def test_what_cannot_be_answered_is_one_sentence(
