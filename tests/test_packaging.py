@@ -47,7 +47,7 @@ def test_the_wheel_runs_a_scenario_from_an_empty_folder(wheel: Path, tmp_path: P
     where = done(environment / "bin" / "python", "-c", "import kubesim; print(kubesim.__file__)", cwd=empty)
     assert Path(where.strip()).is_relative_to(environment), "not the checkout"
     told = done(environment / "bin" / "kubesim", "run", "node-failure", cwd=empty)
-    assert "7 of 7 expectations hold" in told
+    assert "7 of 7 expectations met" in told
     assert list(empty.iterdir()) == []
 
 

@@ -45,7 +45,9 @@ class ToleranceType(click.ParamType["Tolerance"]):
         for word in str(value).split(","):
             found = AMOUNT.fullmatch(word.strip())
             if found is None:
-                self.fail(f"a tolerance is seconds, a share of the delay, or both (2s,5%), not {value}", param, ctx)
+                self.fail(
+                    f"a tolerance is seconds, a percentage of the delay, or both (2s,5%), not {value}", param, ctx
+                )
             if found[2] == "%":
                 amounts["share"] = float(found[1]) / 100
             else:
@@ -60,9 +62,9 @@ def recording_options(command: Command) -> Command:
     def wrapper(*args: Any, scenario: str | None, selftest: bool, **options: Any) -> Any:
         given = {name: options.pop(name) for name in RealRuns._fields if name != "scenario"}
         if scenario is None and not selftest and any(given[name] for name in NEEDS_SCENARIO):
-            raise click.UsageError("--context, --kubeconfig and --keep go with --scenario FILE_OR_NAME")
+            raise click.UsageError("--context, --kubeconfig and --keep require --scenario FILE_OR_NAME")
         if selftest and (scenario or given["keep"]):
-            raise click.UsageError("--selftest has scenarios and a file of its own: leave out --scenario and --keep")
+            raise click.UsageError("--selftest uses its own scenarios and output file; omit --scenario and --keep")
         wish = RealRuns(scenario=scenario or "", **given) if scenario or selftest else None
         return command(*args, wish=wish, **options)
 
@@ -147,9 +149,9 @@ def compare(
 
     sides = tuple(place for place in (a, *more_a) if place), tuple(place for place in (b, *more_b) if place)
     if wish is not None and any(sides):
-        raise click.UsageError("name either recordings or --scenario, not both")
+        raise click.UsageError("specify either recordings or --scenario, not both")
     if wish is None and not all(sides):
-        raise click.UsageError("name two recordings: kubesim compare A B")
+        raise click.UsageError("specify two recordings: kubesim compare A B")
     if report is not None:
         write_page(report, "")  # A path that cannot be written is reported before the work begins.
     is_default = click.get_current_context().get_parameter_source("tolerance") is ParameterSource.DEFAULT
@@ -178,5 +180,5 @@ def show(result: Report, *, everything: bool, report: Path | None, output: str) 
     else:
         print_report(result, everything=everything)
         if report is not None:
-            click.echo(f"The two runs as a page, for any browser: {report}")
+            click.echo(f"HTML report of the comparison: {report}")
     return FAILED if result.differences else 0

@@ -1,4 +1,4 @@
-"""`kubesim compare --scenario`: the runs themselves, on a real cluster and simulated, as recordings in a folder."""
+"""`kubesim compare --scenario`: runs a scenario on a real and a simulated cluster, and records both."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def recorded(wish: RealRuns) -> Iterator[tuple[Path, Path]]:
         except OSError as error:
             raise click.UsageError(f"{folder}: cannot be written ({error.strerror})") from None
         if old := sorted((*real.glob("*.jsonl*"), *simulated.glob("*.jsonl*"))):
-            raise click.UsageError(f"{old[0]}: there is a recording already; name an empty folder")
+            raise click.UsageError(f"{old[0]}: a recording already exists; choose an empty directory")
         loaded = loaded_for(wish)
         of_ours = hollow(loaded) if has_hollow_nodes(wish) else loaded
         for number in range(1, wish.runs + 1):
@@ -146,7 +146,7 @@ def play(wish: RealRuns, loaded: Loaded, file: Path) -> None:
     if code == INTERRUPTED:
         raise click.Abort
     if code == FAILED:
-        click.echo("(an expectation did not hold on the real cluster)", err=True)
+        click.echo("(an expectation was not met on the real cluster)", err=True)
 
 
 def compared(left: tuple[str, ...], right: tuple[str, ...], rules: Rules) -> Report:

@@ -43,13 +43,13 @@ def summary(report: Report) -> list[Text]:
         lines.append(Text(f"  {letter}  {runs[0].label}{more}" + (f"  ({server})" if server else ""), style="dim"))
     if report.widened:
         slow = f"The apiserver took {max(run.delay for run in (*report.a, *report.b)):.2f} s for a write"
-        lines.append(Text(f"  {slow}, so times may be {report.widened:g} s apart (--tolerance).", style="dim"))
+        lines.append(Text(f"  {slow}, so times may differ by {report.widened:g} s (--tolerance).", style="dim"))
     counts = [f"{number} {verdict}" for verdict in ORDER if (number := report.count(verdict))]
     known = sum(item.known is not None for item in report.differences)
     told = ", ".join(counts) or "nothing to compare"
-    told += f" ({known} of the differences known)" if known else ""
+    told += f" ({known} of the differences have a known reason)" if known else ""
     told += f"; {len(report.varying)} vary from run to run" if report.varying else ""
-    verdict = "✘ they differ" if report.differences else "✔ nothing differs"
+    verdict = "✘ the runs differ" if report.differences else "✔ no differences"
     lines.append(Text.assemble((verdict, "bold red" if report.differences else "bold green"), f": {told}"))
     return lines
 

@@ -55,9 +55,9 @@ def explain_schedule(
       kubesim explain-schedule web-0 --trace run.jsonl.gz --attempt 2 --output json
     """
     if trace_file is not None and scenario is not None:
-        raise click.UsageError("ask a recording (--trace) or a scenario (--scenario), not both")
+        raise click.UsageError("use either --trace or --scenario, not both")
     if scenario is None and (seed is not None or overrides):
-        raise click.UsageError("--seed and --set go with --scenario")
+        raise click.UsageError("--seed and --set require --scenario")
     if trace_file is None and scenario is None:
         answer = _of_cluster(home, profile_name, namespace or "default", pod, attempt)
     else:
@@ -99,10 +99,10 @@ def _of_lines(lines: list[Fields], where: str, namespace: str, pod: str | None, 
     key = f"{namespace}/{pod}"
     if not attempts.knows(key):
         known = [name for name in attempts.all_pods() if name.startswith(f"{namespace}/")]
-        hint = f"; there is {_few([name.partition('/')[2] for name in known])}" if known else ""
-        raise ServiceError(f'{where} shows no Pod "{pod}" in the namespace "{namespace}"{hint}')
+        hint = f"; available: {_few([name.partition('/')[2] for name in known])}" if known else ""
+        raise ServiceError(f'{where} has no Pod "{pod}" in the namespace "{namespace}"{hint}')
     if not len(attempts):
-        raise ServiceError(f"{where} holds no attempts of the scheduler's; `kubesim run NAME --trace FILE` writes them")
+        raise ServiceError(f"{where} contains no scheduling attempts; `kubesim run NAME --trace FILE` writes them")
     story = attempts.story(key)
     tried = [one["attempt"] for one in story["attempts"]]
     if attempt is not None and tried and attempt not in tried:
@@ -114,16 +114,21 @@ def _untried(story: Fields, pod: str) -> str:
     """Why no attempt of the scheduler can be shown: that is an answer, too."""
     if story.get("gates"):
         return (
-            f'The Pod "{pod}" is not tried yet: it waits at its scheduling gates ({", ".join(story["gates"])}) until '
+            f'The Pod "{pod}" has no scheduling attempt yet: it is blocked by its scheduling gates '
+            f"({', '.join(story['gates'])}) until "
             "they are removed from spec.schedulingGates."
         )
     if story["node"]:
-        return f'The Pod "{pod}" is on {story["node"]}, but it was not this scheduler that put it there.'
-    return f'The Pod "{pod}" was not tried yet by any scheduler here; it asks for "{story["scheduler"]}".'
+        return f'The Pod "{pod}" is on {story["node"]}, but this scheduler did not place it there.'
+    return f'The Pod "{pod}" has no scheduling attempt yet; its schedulerName is "{story["scheduler"]}".'
 
 
 def _nothing_tried(namespace: str | None) -> str:
-    return "No Pod was tried." if namespace is None else f'No Pod was tried in the namespace "{namespace}".'
+    return (
+        "There are no scheduling attempts."
+        if namespace is None
+        else f'There are no scheduling attempts in the namespace "{namespace}".'
+    )
 
 
 def _few(names: list[str]) -> str:

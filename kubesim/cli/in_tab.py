@@ -31,9 +31,9 @@ OF_OTHER_RUNS = ("--scenario", "--trace")
 ON_THE_PAGE = {
     "dashboard": "the dashboard is on this page",
     "exercise": (
-        'the Text panel shows the goals, which are checked automatically, and the hints; "Start again" is at the top'
+        'the Instructions panel shows the goals, which are checked automatically, and the hints; "Reset" is at the top'
     ),
-    "course": 'the Text panel links to the next step, and "Library" lists all steps',
+    "course": 'the Instructions panel links to the next step, and "Library" lists all steps',
     "run": '"Library" at the top has every lesson',
 }
 

@@ -1,4 +1,4 @@
-"""One attempt of the scheduler's as a student reads it: the table, why nodes are out, and why the winner won."""
+"""Formats a scheduling attempt: the score table, the nodes that were filtered out, and why the chosen node won."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def story_in_lines(story: Fields) -> list[str]:
     for attempt in story["attempts"]:
         title = f"{story['pod']}, attempt {attempt['attempt']}, at {attempt['t']:.3f} s"
         if before is not None and all(attempt.get(key) == before.get(key) for key in COMPARED):
-            lines.append(f"{title}: as attempt {before['attempt']}")
+            lines.append(f"{title}: same as attempt {before['attempt']}")
             continue
         lines += ["", title, *attempt_in_lines(attempt)] if lines else [title, *attempt_in_lines(attempt)]
         before = attempt
@@ -32,7 +32,7 @@ def story_in_lines(story: Fields) -> list[str]:
 def attempt_in_lines(attempt: Fields) -> list[str]:
     """The table and its sentences."""
     if "error" in attempt:
-        return [f"It failed: {attempt['error']}"]
+        return [f"The attempt failed: {attempt['error']}"]
     table: Fields | None = attempt.get("table")
     if table is None:
         return _without_table(attempt)
@@ -48,14 +48,14 @@ def attempt_in_lines(attempt: Fields) -> list[str]:
 
 def _without_table(attempt: Fields) -> list[str]:
     """The attempt as its record has it, when the history for the table is compacted."""
-    lines = [f"The table cannot be made: {attempt['forgotten']}."] if "forgotten" in attempt else []
+    lines = [f"The score table is not available: {attempt['forgotten']}."] if "forgotten" in attempt else []
     if attempt.get("scores"):
         best = ", ".join(f"{node} {total}" for node, total in attempt["scores"].items())
-        lines.append(f"The best nodes and their points: {best}.")
+        lines.append(f"The best nodes and their scores: {best}.")
     for reason, count in (attempt.get("rejected") or {}).items():
         lines.append(f"{pluralize(count, 'node')}: {reason}")
     chosen = attempt.get("chosen")
-    return [*lines, f"{chosen} was chosen." if chosen else f"No node would do: {attempt.get('message', '')}"]
+    return [*lines, f"{chosen} was chosen." if chosen else f"No node fits: {attempt.get('message', '')}"]
 
 
 def _looked_at(attempt: Fields) -> list[str]:
@@ -63,12 +63,10 @@ def _looked_at(attempt: Fields) -> list[str]:
     if evaluated >= nodes or not attempt.get("feasible"):
         return []
     if evaluated == 1 and attempt["feasible"] == 1:
-        return [
-            f"The Pod is promised {attempt['chosen']} and fits there by now: no other of {nodes} nodes is looked at."
-        ]
+        return [f"The Pod now fits on its nominated node {attempt['chosen']}, so only 1 of {nodes} nodes is evaluated."]
     return [
-        f"Only {evaluated} of {nodes} nodes were looked at: with {attempt['feasible']} that will do the search ends "
-        "(percentageOfNodesToScore); the next Pod's begins where this one stopped."
+        f"Only {evaluated} of {nodes} nodes were evaluated: the search stops at {attempt['feasible']} feasible nodes "
+        "(percentageOfNodesToScore); the search for the next Pod starts where this one stopped."
     ]
 
 
@@ -90,16 +88,16 @@ def scores_in_lines(table: Fields, chosen: str) -> list[str]:
             if len(rows) >= ROWS_MAX and node != chosen:
                 hidden += 1
                 continue
-            mark = "← chosen" if node == chosen else "as good" if node in table["best"] else ""
+            mark = "← chosen" if node == chosen else "tied" if node in table["best"] else ""
             rows.append([node, *cells, str(entry["total"]), mark])
         hidden += entry.get("count", len(entry["nodes"])) - len(entry["nodes"])
     lines = in_columns([heads, *rows])
     if hidden:
-        lines.append(f"and {pluralize(hidden, 'node')} more (`--output json` names them)")
+        lines.append(f"and {pluralize(hidden, 'node')} more (`--output json` lists them)")
     alike = [place for place in range(len(weights)) if place not in columns]
     if alike:
         same = ", ".join(f"{[*weights][place]} {entries[0]['weighted'][place]}" for place in alike)
-        lines.append(f"The same for all: {same}")
+        lines.append(f"Equal for all nodes: {same}")
     return lines
 
 
@@ -114,7 +112,7 @@ def _rejection(entry: Fields) -> str:
     names = join_names(entry["nodes"][:count])
     if count > len(entry["nodes"]):
         names = f"{', '.join(entry['nodes'][:3])} and {count - 3} more"
-    out = f"{names} is out" if count == 1 else f"{names} are out, each"
+    out = f"{names} is filtered out" if count == 1 else f"{names} are filtered out"
     return f"{out} ({entry['plugin']}): {entry['words']}."
 
 
@@ -122,17 +120,17 @@ def verdict(attempt: Fields, table: Fields) -> str:
     """Which node was chosen, by how much, and how a tie was broken; or that none was."""
     chosen = attempt.get("chosen", "")
     if not chosen:
-        return f"No node will do. kube-scheduler says: {attempt.get('message', '')}"
+        return f"No node fits. kube-scheduler reports: {attempt.get('message', '')}"
     entries, best = table.get("feasible", ()), table["best"]
     if not entries or "weighted" not in entries[0]:
-        return f"{chosen} is chosen: it is the only node that is left, so nothing is scored."
+        return f"{chosen} is chosen: it is the only feasible node, so scoring is skipped."
     total, ties = entries[0]["total"], table.get("bestCount", len(best))
     if chosen not in best and ties <= len(best):
         names = join_names(best)
-        return f"{chosen} is chosen, though by the plugins' points it would be {names}: an extender has its say."
+        return f"{chosen} is chosen because of an extender's scores; the plugins alone would choose {names}."
     if ties > 1:
         others = join_names(best) if ties == len(best) else f"{ties} nodes"
-        return f"{others} are equally good ({total} points); chance, which the seed decides, chose {chosen}."
+        return f"{others} are tied ({total} points); {chosen} was picked at random, based on the seed."
     if len(entries) == 1:
         return f"{chosen} is chosen with {total} points."
     return (

@@ -1,4 +1,4 @@
-"""The timeline on a terminal: a line as it happens, colours only on a terminal, progress if it takes long."""
+"""Prints the narration as it happens, with colours on a terminal and a progress line for long runs."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ STYLES = {
     "say": "italic cyan", "step": "bold", "fault": "bold red", "warning": "yellow", "met": "green",
     "failed": "bold red", "output": "dim", "chapter": "bold cyan", "ask": "bold magenta",
 }  # fmt: skip
-REPLIES = {True: ("✔", "Right. ", "green"), False: ("✘", "Not quite. ", "yellow"), None: ("→", "", "")}
+REPLIES = {True: ("✔", "Correct. ", "green"), False: ("✘", "Not quite. ", "yellow"), None: ("→", "", "")}
 ACTOR_COLUMN = 10 + 2
 ACTOR_WIDTH = 25
 COLUMNS_MIN = 90  # On a narrower terminal the text begins right after who acted.
@@ -90,10 +90,10 @@ class Timeline:
         met = sum(entry.verdict is Verdict.MET for entry in result.judged)
         total = len(result.judged)
         style = "bold green" if result.ok else "bold red"
-        told = f"{met} of {total} expectations hold" if total else "no expectations were given"
+        told = f"{met} of {total} expectations met" if total else "no expectations were given"
         time = f"{clock(result.seconds).strip()[:-4]} minutes of virtual time in {wall:.1f} s, seed {result.seed}"
         if result.seed < 0:  # A real cluster: there is no seed.
-            time = f"{clock(result.seconds).strip()[:-4]} minutes of the cluster's time"
+            time = f"{clock(result.seconds).strip()[:-4]} minutes of cluster time"
         self._console.print()
         self._console.print(Text(told, style=style), Text(f"({time})", style="dim"))
 
@@ -105,7 +105,7 @@ class Timeline:
             self._console.print(Text(visible(f"✘ {entry.text}"), style="bold red"))
             for text in (f"expected: {entry.wanted}, {entry.limits}", f"seen{at}: {entry.seen}"):
                 self._console.print("\n".join(wrapped(text, self._width, "  ", "    ")))
-        self._console.print("\nThe last that happened before:")
+        self._console.print("\nThe last events before that:")
         for line in last_lines:
             self._console.print(self._rendered(line, with_time=True))
 
@@ -163,7 +163,7 @@ class Quiz:
             if text or right is not None:
                 mark, word, style = REPLIES[right]
                 self._print(word + text, style, mark)
-                self._key("Any key goes on.")
+                self._key("Press any key to continue.")
         except EOFError:
             self._is_wanted = False
         self._print()
@@ -172,7 +172,7 @@ class Quiz:
         letters = list(question.lettered)
         keys = {"\r": "", "\n": "", " ": ""}
         keys |= {key: letter for number, letter in enumerate(letters, 1) for key in (letter, str(number))}
-        while (key := self._key(f"{', '.join(letters)}? Enter: tell me. q: no questions.")) not in keys:
+        while (key := self._key(f"{', '.join(letters)}? Enter: show the answer. q: skip all questions.")) not in keys:
             pass
         if keys[key]:
             self._print(keys[key], mark=">")

@@ -35,7 +35,7 @@ def watch(tell: str, profile_name: str, home: Path, output: str) -> None:
 
     profile, show = existing(home, profile_name), line_printer(output, of_day=True)
     number = ask(profile, "POST", "watch", {"tell": tell})["next"]
-    click.echo(f'Watching "{profile.name}"; Ctrl-C ends it.', err=True)
+    click.echo(f'Watching "{profile.name}"; press Ctrl-C to stop.', err=True)
     while True:
         Event().wait(ASK_SECONDS)
         try:
@@ -47,6 +47,6 @@ def watch(tell: str, profile_name: str, home: Path, output: str) -> None:
             return
         number = answer["next"]
         if answer["missed"]:
-            click.echo(f"({answer['missed']} lines came too fast to be shown)", err=True)
+            click.echo(f"({answer['missed']} lines were skipped because they arrived too fast)", err=True)
         for line in answer["lines"]:
             show(line)

@@ -55,7 +55,7 @@ def why(
       kubesim why svc/shop --scenario service-without-endpoints --at 25s
     """
     if trace_file is not None and scenario is not None:
-        raise click.UsageError("ask a recording (--trace) or a scenario (--scenario), not both")
+        raise click.UsageError("use either --trace or --scenario, not both")
     if trace_file is None and scenario is None:
         answer = of_cluster(home, profile_name, {"object": wanted, "namespace": namespace, "at": at or ""})
     else:
@@ -105,7 +105,7 @@ def show(answer: dict[str, Any]) -> None:
     for each in answer["awaited"]:
         click.echo("\n".join(wrapped(f"In {each['seconds'] - answer['seconds']:.0f} s {each['text']}.", width)))
     if "knownSince" in answer:
-        since = f"What happened before {answer['knownSince']} is forgotten."
+        since = f"The history before {answer['knownSince']} is no longer available."
         click.echo("\n".join(wrapped(since, width)))
     click.echo()
     times = {line["seconds"]: line["date"][11:19] for line in answer["lines"]}

@@ -1,4 +1,4 @@
-"""What happened in a cluster: recorded, narrated, explained and compared.
+"""The history of a cluster: records, narrates, explains and compares what happened.
 
 Every cluster needs `recording`, but few need the other parts, so nothing is imported here.
 """

@@ -1,8 +1,8 @@
-"""What becomes of one connection, hop by hop: the name, the rules, the endpoint, the node, the container, the answer.
+"""Traces one connection hop by hop: DNS, kube-proxy's rules, the endpoint, the node, the container and the response.
 
-A connection is really made, in no virtual time: it draws from a stream of its own, and leaves no line in a log and no
-entry in a kernel's memory, so a traced run goes on like one that was not. Where it dies, the cluster's own objects say
-why: which Pod had the address, and since when it is gone.
+The connection is real but takes no virtual time. It uses a separate random stream and leaves no log line and no
+conntrack entry, so tracing does not change the run. If it fails, the cluster's objects supply the explanation: which
+Pod had the address, and when it was deleted.
 """
 
 from __future__ import annotations
@@ -95,7 +95,7 @@ async def trace_packet(cluster: ObservedCluster, source: str, target: str, names
         found = await _resolve(cluster, sender, wanted.host)
         hops = (*hops, *found.hops)
         if not found.addresses:
-            verdict = f'the name "{wanted.host}" is not known ({found.reason})'
+            verdict = f'the name "{wanted.host}" does not resolve ({found.reason})'
             return PacketTrace(source, target, "unresolved", verdict, hops)
         address = found.addresses[0]
     headers = {"host": wanted.host, "user-agent": "kubesim", "accept": "*/*"}
@@ -112,7 +112,7 @@ async def trace_packet(cluster: ObservedCluster, source: str, target: str, names
 
 async def _resolve(cluster: ObservedCluster, sender: Sender, name: str) -> Addresses:
     if sender.node == OUTSIDE:
-        hop = Hop("dns", OUTSIDE, f"{name}: names of the cluster are not known outside")
+        hop = Hop("dns", OUTSIDE, f"{name}: cluster DNS names do not resolve outside the cluster")
         return Addresses(reason="NXDOMAIN", hops=(hop,))
     question = Name(name, sender.address, sender.namespace, trace=True)
     found: Addresses = await _kernel(cluster, sender.node).handle(question)  # type: ignore[assignment]
@@ -121,7 +121,7 @@ async def _resolve(cluster: ObservedCluster, sender: Sender, name: str) -> Addre
 
 async def _send(cluster: ObservedCluster, sender: Sender, connection: Connection) -> Reply:
     if cluster.sim.network.is_down(sender.node):
-        return Reply("lost", reason=f"the machine of {sender.node} is down", node=sender.node)
+        return Reply("lost", reason=f"the node {sender.node} is down", node=sender.node)
     handler = cluster.sim.network.handler(kernel_of(sender.node))
     assert handler is not None, "every machine has a kernel"
     reply: Reply = await handler(connection)
@@ -131,7 +131,7 @@ async def _send(cluster: ObservedCluster, sender: Sender, connection: Connection
 def _kernel(cluster: ObservedCluster, node: str) -> Kernel:
     kernel = cluster.pod_network.kernels.get(node)
     if kernel is None:
-        raise TraceError(f'there is no machine called "{node}"')
+        raise TraceError(f'there is no node named "{node}"')
     return kernel
 
 
@@ -141,7 +141,7 @@ def _with_age(cluster: ObservedCluster, hop: Hop) -> Hop:
     if hop.kind != "rules" or kernel is None or kernel.frozen_seconds is None:
         return hop
     age = cluster.sim.clock.now() - kernel.frozen_seconds
-    text = f"{hop.text}  (stale: {hop.at}'s kube-proxy has heard of no change for {age:.0f} s)"
+    text = f"{hop.text}  (stale: {hop.at}'s kube-proxy has received no update for {age:.0f} s)"
     return msgspec.structs.replace(hop, text=text, facts=hop.facts | {"stale_seconds": round(age, 3)})
 
 
@@ -157,7 +157,7 @@ def _certificate(cluster: ObservedCluster, reply: Reply, host: str) -> tuple[Hop
     problems = [openssl_problem(reply.certificates, "", now), curl_name_problem(reply.certificates, host)]
     said = "; ".join(problem for problem in problems if problem)
     facts = {"names": known, "problems": said}
-    return (Hop("tls", reply.node, f"the certificate is for {known}; curl without -k says: {said}", facts=facts),)
+    return (Hop("tls", reply.node, f"the certificate is for {known}; curl without -k reports: {said}", facts=facts),)
 
 
 def _verdict(reply: Reply, why: str) -> str:
@@ -168,7 +168,7 @@ def _verdict(reply: Reply, why: str) -> str:
         return f"connected to {who}"
     if reply.outcome == REFUSED:
         return f"connection refused: {why or reply.reason}"
-    return f"no answer: {why or reply.reason}"
+    return f"no response: {why or reply.reason}"
 
 
 # -- what the words mean ----------------------------------------------------------------------------------
@@ -177,7 +177,7 @@ def _verdict(reply: Reply, why: str) -> str:
 def sender_of(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
     """The Pod, the node or "outside"."""
     if source == OUTSIDE:
-        return Sender(OUTSIDE, OUTSIDE_ADDRESS, namespace, f"a client outside of the cluster ({OUTSIDE_ADDRESS})")
+        return Sender(OUTSIDE, OUTSIDE_ADDRESS, namespace, f"a client outside the cluster ({OUTSIDE_ADDRESS})")
     kind, slash, name = source.rpartition("/")
     key = f"{kind}/{name}" if slash and kind not in ("pod", "pods", "po", "node", "nodes") else f"{namespace}/{name}"
     pod = cluster.get(PODS, key) if kind not in ("node", "nodes") else None
@@ -185,13 +185,13 @@ def sender_of(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
         address = (pod.object.get("status") or {}).get("podIP", "")
         node = pod.object["spec"].get("nodeName", "")
         if not address or not node:
-            raise TraceError(f'the Pod "{pod.key}" has no address yet: it can send nothing')
+            raise TraceError(f'the Pod "{pod.key}" has no IP address yet, so it cannot send requests')
         return Sender(node, address, pod.namespace, f"Pod {pod.key} ({address}) on {node}")
     kernel = cluster.pod_network.kernels.get(name)
     if kernel is not None:
         return Sender(name, kernel.address, namespace, f"the node {name} ({kernel.address})")
     nodes = ", ".join(cluster.pod_network.kernels) or "none"
-    known = f'there is {nodes}, and "outside" for a client elsewhere'
+    known = f'nodes: {nodes}; use "outside" for an external client'
     raise TraceError(f'there is no Pod "{key}" and no node "{name}" ({known})')
 
 
@@ -199,7 +199,9 @@ def target_of(cluster: ObservedCluster, target: str, namespace: str) -> Target:
     """An address or a name, from SERVICE, svc/NAME, pod/NAME, a node, an IP or a URL."""
     match = TARGET.fullmatch(target)
     if match is None or int(match["port"] or 0) > 65535:
-        raise TraceError(f'"{target}" is no Service, Pod, name or address; say web, pod/web-0:8080 or 10.96.0.1:443')
+        raise TraceError(
+            f'"{target}" is not a Service, Pod, name or address; use for example web, pod/web-0:8080 or 10.96.0.1:443'
+        )
     found = _target(cluster, match, namespace)
     tls = match["scheme"] == "https" or (not match["scheme"] and found.port % 1000 == HTTPS_PORT)
     return found._replace(tls=tls)
@@ -226,7 +228,7 @@ def _pod_target(cluster: ObservedCluster, key: str, port: int, path: str) -> Tar
         raise TraceError(f'there is no Pod "{key}"')
     address = (pod.object.get("status") or {}).get("podIP", "")
     if not address:
-        raise TraceError(f'the Pod "{key}" has no address yet')
+        raise TraceError(f'the Pod "{key}" has no IP address yet')
     declared = [each["containerPort"] for container in pod.object["spec"]["containers"]
                 for each in container.get("ports") or ()]  # fmt: skip
     return Target(address, port or next(iter(declared), HTTP_PORT), path)
@@ -270,7 +272,7 @@ def _of_pod(pod: Stored, reply: Reply) -> str:
     idle = [f"{name} is {state} (restarts: {restarts})" for name, state, restarts in states if state != "running"]
     if idle:
         return f"the Pod {pod.key} has the address, but {', '.join(idle)}"
-    return f"the Pod {pod.key} runs, but no container in it listens at port {reply.port}"
+    return f"the Pod {pod.key} is running, but none of its containers listens on port {reply.port}"
 
 
 def _of_node(cluster: ObservedCluster, pod: Stored) -> str:
@@ -280,7 +282,7 @@ def _of_node(cluster: ObservedCluster, pod: Stored) -> str:
     if name and network.is_down(name):
         node = cluster.get(NODES, name)
         ready = condition(node.object, "Ready").get("status", "Unknown") if node is not None else "gone"
-        return f"the Pod {pod.key} is on {name}, whose machine is down (the cluster says Ready={ready})"
+        return f"the Pod {pod.key} is on {name}, which is down (the Node shows Ready={ready})"
     return ""
 
 
@@ -299,13 +301,13 @@ async def _of_the_dead(
     cluster: ObservedCluster, kernel: Kernel, namespace: str, endpoint: Endpoint, revision: int
 ) -> str:
     """A Pod that is gone and still in a node's rules."""
-    knows = f"{kernel.name}'s kube-proxy still knows {endpoint.ip}"
+    knows = f"{kernel.name}'s kube-proxy still has a rule for {endpoint.ip}"
     name = endpoint.pod
     if not name:
         return f"{knows}; no Pod has this address"
     if (pod := cluster.get(PODS, f"{namespace}/{name}")) is not None:
         phase = (pod.object.get("status") or {}).get("phase", "")
-        return f"{knows}; the Pod {namespace}/{name} has ended ({phase})"
+        return f"{knows}; the Pod {namespace}/{name} has terminated ({phase})"
     seconds = await _deleted_for(cluster, namespace, name, revision)
     since = f"was deleted {seconds:.0f} s ago" if seconds is not None else "is deleted"
     return f"{knows}; the Pod {namespace}/{name} {since}"

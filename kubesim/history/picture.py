@@ -1,9 +1,9 @@
-"""The one model of a cluster that `top`, the page and the pictures for books show. Pure.
+"""The view model of a cluster that `kubesim top`, the web page and the SVG figures share.
 
-`Painter` folds over changes and lines, and decides all that needs knowledge of Kubernetes: the state of each Pod and
-node, which clocks run, how many Pods count as ready, and the sentence for a quiet moment. A picture is a table of
-entries by the names of objects. Each change and line carries in `shows` the entries that it has replaced (null: gone),
-and in `turn` its number. So whoever shows a moment only collects entries; of two for one name the later turn holds.
+`PictureBuilder` processes changes and narration lines and makes every decision that needs knowledge of Kubernetes: the
+state of each Pod and node, the running countdowns, the number of ready Pods, and the headline of an idle cluster. A
+picture is a table of entries keyed by object name. Each change and line lists the entries that it replaces in `shows`
+(null: removed) and has a sequence number in `turn`. A viewer only collects entries; the highest `turn` wins.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ NODE_STATES = {"True": ("running", "Ready"), "False": ("failed", "NotReady")}
 ASIDE = ("say", "ask", "met", "failed", "before")  # Styles of lines that are no news.
 HEARTBEATS = (What.HEARTBEAT_MISSED, What.HEARTBEAT_RESUMED)
 AMOUNT_MAX = 2**53  # A Pod may ask for more than JSON has a number for.
-DETAILS = {"ending": "Terminating", "ended": "Completed", "unknown": "not heard of"}
+DETAILS = {"ending": "Terminating", "ended": "Completed", "unknown": "Unknown"}
 ALIKE_SECONDS = 5.0
 BROKEN_MAX = 3  # So many broken things are named.
 
@@ -47,7 +47,7 @@ class Part(msgspec.Struct, frozen=True, rename="camel", tag=True):
 
 
 class Wait(msgspec.Struct, frozen=True):
-    """A clock that runs while nothing seems to happen: until a silent node is given up, or its Pods are."""
+    """A countdown: until a node without heartbeats is marked Ready=Unknown, or until its Pods are evicted."""
 
     why: str  # silence or toleration
     begin: float
@@ -278,25 +278,25 @@ class Painter:
             if waits := {key: wait for key, wait in self._waits.items() if wait.why == why}:
                 return words(list(waits), min(waits.values(), key=lambda wait: wait.due))
         if dead := [key for key, node in self._troubled.items() if node.sign == "believed"]:
-            what = f"{some(dead, 'has', 'have')} no power, and the control plane does not know it yet."
-            return Headline(what, "The next heartbeat is not due. Until it is missing, all looks well.")
+            what = f"{some(dead, 'is', 'are')} powered off, and the control plane has not noticed yet."
+            return Headline(what, "The next heartbeat is not due yet, so the Node still shows as Ready.")
         return None
 
     def _silence(self, nodes: list[str], wait: Wait) -> Headline:
         whom = "it" if len(nodes) == 1 else "the first"
-        counting = f"been silent for {{since}}; in {{left}} the control plane gives up on {whom}."
-        why = "A machine does not report its own failure. Only its heartbeats are missing."
+        counting = f"sent no heartbeat for {{since}}; in {{left}} {whom} is marked Ready=Unknown."
+        why = "A failed node cannot report its failure. The control plane only sees missing heartbeats."
         if dead := self._signs["believed"]:
-            count, are = ("counts", "is") if len(dead) == 1 else ("count", "are")
-            sent = f", and {are} still sent requests" * all(self._served[key] for key in dead)
-            why = f"Until then {number(len(dead), 'dead Pod')} {count} as ready{sent}."
-        what = f"{some(nodes, 'is', 'are')} silent, and the control plane waits."
+            shows, receives = ("shows", "receives") if len(dead) == 1 else ("show", "receive")
+            sent = f" and {receives} requests" * all(self._served[key] for key in dead)
+            why = f"Until then {number(len(dead), 'failed Pod')} still {shows} as Ready{sent}."
+        what = f"{some(nodes, 'has', 'have')} stopped sending heartbeats, and the control plane is waiting."
         return Headline(what, why, f"{some(nodes, 'has', 'have')} {counting}", wait)
 
     def _toleration(self, nodes: list[str], wait: Wait) -> Headline:
         pods, limit = len(self._users_pods(nodes[0])), span(wait.due - wait.begin)
         whose = f"its {number(pods, 'Pod')} {'is' if pods == 1 else 'are'}" if len(nodes) == 1 else "the first Pods are"
-        state, why = "unreachable", f"Pods tolerate an unreachable node for {limit}: it may come back."
+        state, why = "unreachable", f"Pods tolerate an unreachable node for {limit}, in case it recovers."
         if self._troubled[nodes[0]].ready != "Unknown":
             state, why = "tainted", f"Pods tolerate the taint for {limit}."
         lost = f"{some(nodes, 'is', 'are')} {state}"
@@ -306,26 +306,26 @@ class Painter:
         """The sentences for a cluster in which nothing is due. What a person has to look at comes first."""
         failed = islice(self._signs["failed"].items(), BROKEN_MAX + 1)
         found = sorted(f"Pod {short(key)}: {pod.detail}" for key, pod in failed)
-        found += [f"{short(key)} has no power" if key in self._objects else f"{key} does not run" for key in off]
+        found += [f"{short(key)} is powered off" if key in self._objects else f"{key} is not running" for key in off]
         found += sorted(f"{short(key)} is not Ready" for key, node in self._troubled.items() if node.has_power)
         broken = f"{'; '.join(found[:BROKEN_MAX])}{' …' * (len(found) > BROKEN_MAX)}." if found else ""
         ready, wanted, stuck = self._ready, self._wanted, len(self._signs["ending"])
         if not wanted and (broken or any(self._signs.values())):
-            return Headline(broken, "" if broken else "Since then nothing has changed.")
+            return Headline(broken, "" if broken else "Nothing has changed since then.")
         if not wanted:
-            what = "The cluster is empty, and nothing has to be done."
-            return Headline(what, "`kubectl create deployment web --image=nginx --replicas=3` gives it work.")
+            what = "The cluster has no workloads."
+            return Headline(what, "Create one with `kubectl create deployment web --image=nginx --replicas=3`.")
         if ready < wanted:
-            queued = f"{number(count, 'Pod')} without a node." if (count := len(self._on.get("", ()))) else ""
+            queued = f"{number(count, 'Pod')} not scheduled." if (count := len(self._on.get("", ()))) else ""
             return Headline(f"{ready} of {number(wanted, 'Pod')} ready.", broken or queued)
         all_ = "The Pod is" if wanted == 1 else f"All {wanted} Pods are"
         if broken:
-            return Headline(f"{all_} ready, but not all is well.", broken)
-        why = "What is wanted and what is are the same, so every controller rests."
+            return Headline(f"{all_} ready, but the cluster has a problem.", broken)
+        why = "The actual state matches the desired state, so there is nothing to reconcile."
         if stuck:
-            stay, their = ("stays", "its") if stuck == 1 else ("stay", "their")
-            why = f"{number(stuck, 'old Pod')} {stay} marked for deletion, since no kubelet confirms {their} end."
-        return Headline(f"{all_} ready, and nothing has to be done.", why)
+            are, their = ("is", "its") if stuck == 1 else ("are", "their")
+            why = f"{number(stuck, 'old Pod')} {are} still Terminating: no kubelet has confirmed {their} termination."
+        return Headline(f"{all_} ready.", why)
 
 
 class Picture:
@@ -366,7 +366,7 @@ def node_of(obj: Object, *, has_power: bool, is_cut: bool) -> Node:
     ready, room = condition(obj, "Ready").get("status") or "Unknown", (obj.get("status") or {}).get("allocatable") or {}
     sign, word = NODE_STATES.get(ready, ("unknown", "Unknown"))
     if ready == "True" and not has_power:
-        sign, word = "believed", "believed Ready"
+        sign, word = "believed", "still shows Ready"
     zone = (obj["metadata"].get("labels") or {}).get("topology.kubernetes.io/zone", "")
     taints = [f"{taint['key']}:{taint['effect']}" for taint in (obj.get("spec") or {}).get("taints") or ()]
     cpu, memory = milli(room.get("cpu", 0)), milli(room.get("memory", 0)) // 1000
@@ -439,11 +439,11 @@ def slice_of(obj: Object) -> Slice:
 
 def clock_of(node: Node, seconds: float) -> str:
     """What is wrong with a node, and for how long or until when."""
-    trouble = ("cut off" if node.is_cut else "") if node.has_power else "no power"
+    trouble = ("partitioned" if node.is_cut else "") if node.has_power else "powered off"
     if node.wait is None or seconds >= node.wait.due:
         return trouble
     if node.wait.why == "silence":
-        return ", ".join(filter(None, (trouble, f"silent for {span(seconds - node.wait.begin)}")))
+        return ", ".join(filter(None, (trouble, f"no heartbeat for {span(seconds - node.wait.begin)}")))
     return f"Pods evicted in {span(node.wait.due - seconds)}"
 
 

@@ -1,8 +1,8 @@
-"""Writes a scenario from what happened: changes become kubectl commands, faults become steps.
+"""Writes a scenario from a cluster's history: changes become kubectl commands, and faults become steps.
 
-A change of nothing but replicas or an image becomes the command for it; any other is applied as a manifest. Which
-changes are a user's is up to the caller: the trace of a simulated cluster names the writer (`service.saved_scenario`),
-of a real one it is guessed (`realcluster.scenario_draft`), and `import` has only a present.
+A change to only the replicas or an image becomes the matching command; any other is applied as a manifest. The caller
+decides which changes came from a user: the trace of a simulated cluster names the writer (`service.saved_scenario`),
+for a real cluster it is inferred (`realcluster.scenario_draft`), and `import` only has the current state.
 """
 
 from __future__ import annotations

@@ -1,10 +1,11 @@
-"""The past of a simulated cluster, read from its store and its trace.
+"""Reads the history of a simulated cluster from etcd and the trace.
 
-etcd keeps every revision of every key, and the trace who wrote it, so nothing has to be kept for explanations while the
-cluster runs. A served cluster forgets its oldest revisions (`service.history_limit`) and does not keep the trace of an
-earlier start: what is older is `initial`, and `begins_ns` says where the known past begins.
+etcd keeps every revision of every key and the trace records each writer, so explanations cost nothing while the cluster
+runs. A served cluster compacts its oldest revisions (`service.history_limit`) and loses its trace on restart. Older
+objects are marked `initial`, and `begins_ns` is the start of the recorded history.
 
-It is made on the loop, in a few milliseconds, and may then be read in a thread while the cluster goes on.
+A `StoredPast` is created on the event loop in a few milliseconds, and can then be read in a thread while the cluster
+runs.
 """
 
 from __future__ import annotations

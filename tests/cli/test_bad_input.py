@@ -29,7 +29,12 @@ def refused(call: Any, *arguments: str) -> str:
         ),
         ("scenario.yaml", "until: 10s", "until: soon", "scenario.yaml, line 7: spec.until: expected a duration"),
         ("scenario.yaml", "nodes: 1", "nodes: [1", "not valid YAML"),
-        ("scenario.yaml", "nodes: 1", "nodes: -1", "scenario.yaml, line 8: spec.cluster: nodes is a number from 0"),
+        (
+            "scenario.yaml",
+            "nodes: 1",
+            "nodes: -1",
+            "scenario.yaml, line 8: spec.cluster: nodes must be a number from 0",
+        ),
         (
             "scenario.yaml",
             "nodes: 1",
@@ -78,7 +83,7 @@ def test_the_manifest_of_a_refused_object_is_named_with_line_and_field(call: Any
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        (["node-failur"], 'no scenario is called "node-failur"; did you mean "node-failure"?'),
+        (["node-failur"], 'there is no scenario named "node-failur"; did you mean "node-failure"?'),
         (["nothing-like-it"], "there is node-failure, "),
         (["none.yaml"], "none.yaml: there is no such file"),
         (["node-failure", "--speed", "0"], "the speed must be max or a positive number"),
@@ -88,7 +93,7 @@ def test_the_manifest_of_a_refused_object_is_named_with_line_and_field(call: Any
         (["node-failure", "--set", "nonsense"], "--set takes FIELD=VALUE"),
         (["node-failure", "--set", "nonsense=1"], "spec.nonsense: there is no such field"),
         (["node-failure", "--set", "cluster.nodes=many"], "spec.cluster.nodes"),
-        (["node-failure", "--set", "steps.0.at=2m"], "steps stand in order of time"),
+        (["node-failure", "--set", "steps.0.at=2m"], "steps must be in time order"),
         (["node-failure", "--trace", "/nowhere/run.jsonl"], "/nowhere/run.jsonl: cannot write the trace (No such file"),
         ([], "FILE_OR_NAME"),
         (["node-failure", "--sed", "1"], "--sed"),

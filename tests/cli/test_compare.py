@@ -36,7 +36,7 @@ def test_a_run_beside_itself_ends_with_zero(call: Call) -> None:
     done = call("compare", FIRST_POD, FIRST_POD)
     assert done.code == 0
     assert done.out.splitlines()[0] == "first-pod"
-    assert "✔ nothing differs: 23 same" in done.out
+    assert "✔ no differences: 23 same" in done.out
 
 
 def test_everything_can_be_shown(call: Call) -> None:
@@ -72,8 +72,11 @@ def test_known_differences_come_with_their_explanation(call: Call, tmp_path: Pat
     other = written(tmp_path / "other.jsonl", without_event(found, number))
     done = call("compare", str(GOLDEN / "cronjob-history.jsonl.gz"), other)
     assert done.code == 1
-    assert "(1 of the differences known)" in done.out
-    assert "[1] the real controller told SawCompletedJob of one Job twice (docs/fidelity.md#the-recordings)" in done.out
+    assert "(1 of the differences have a known reason)" in done.out
+    assert (
+        "[1] the real controller emitted SawCompletedJob twice for one Job (docs/fidelity.md#the-recordings)"
+        in done.out
+    )
 
 
 def test_of_several_runs_only_what_all_pairs_show_differs(call: Call, tmp_path: Path, planted: str) -> None:
@@ -160,18 +163,18 @@ POD = (
 @pytest.mark.parametrize(
     ("content", "words"),
     [
-        (b"", "is no recording: it is empty"),
+        (b"", "is not a recording: it is empty"),
         (b"hello\n", "line 1 is not JSON"),
         (META + b'{"t": 1, "verb"\n', "line 2 is not JSON"),
-        (META + b"[]\n", "line 2 is no JSON object"),
-        (b'{"kind": "Pod"}\n', "is no recording: its first line holds no `meta`"),
+        (META + b"[]\n", "line 2 is not a JSON object"),
+        (b'{"kind": "Pod"}\n', "is not a recording: its first line has no `meta`"),
         (META + POD + b"{}\n", "line 3 has no time `t` in seconds"),
         (META + POD.replace(b"ADDED", b"CAME"), "line 2: `verb` must be one of ADDED, MODIFIED, DELETED, not 'CAME'"),
-        (META + POD.replace(b'"kind": "Pod", ', b""), "line 2: `kind` is missing or no text"),
-        (META + POD.replace(b'{"name": "p"}', b"{}"), "line 2: `object` is no object of Kubernetes"),
+        (META + POD.replace(b'"kind": "Pod", ', b""), "line 2: `kind` is missing or not a string"),
+        (META + POD.replace(b'{"name": "p"}', b"{}"), "line 2: `object` is not a Kubernetes object"),
         (META + b'{"t": 2, "step": "go", "n": 0}\n', "line 2: a step needs a number `n`"),
         (META + b'{"t": 2, "lease_last": {}}\n', "line 2: `lease_last` needs `node` and `renewed_t`"),
-        (META + POD.replace(b'"metadata"', b'"status": {"conditions": [1]}, "metadata"'), "not as Kubernetes has it"),
+        (META + POD.replace(b'"metadata"', b'"status": {"conditions": [1]}, "metadata"'), "not a valid Kubernetes"),
     ],
 )  # fmt: skip
 def test_what_is_no_recording_is_refused(call: Call, tmp_path: Path, content: bytes, words: str) -> None:
@@ -190,27 +193,27 @@ def test_a_compressed_file_that_was_cut_off_is_refused(call: Call, tmp_path: Pat
     path.write_bytes(Path(FIRST_POD).read_bytes()[:-100])
     done = call("compare", FIRST_POD, str(path))
     assert done.code == 2
-    assert "is cut off after line" in done.err
+    assert "is truncated after line" in done.err
     path.write_bytes(b"no gzip")
-    assert "cannot be unpacked after line 0" in call("compare", str(path), FIRST_POD).err
+    assert "cannot be decompressed after line 0" in call("compare", str(path), FIRST_POD).err
     path.write_bytes(gzip.compress(META)[:10] + b"\xff" * 30)
-    assert "cannot be unpacked" in call("compare", str(path), FIRST_POD).err
+    assert "cannot be decompressed" in call("compare", str(path), FIRST_POD).err
 
 
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        ([], "name two recordings: kubesim compare A B"),
-        ([FIRST_POD], "name two recordings"),
+        ([], "specify two recordings: kubesim compare A B"),
+        ([FIRST_POD], "specify two recordings"),
         ([FIRST_POD, "nowhere.jsonl"], "nowhere.jsonl: there is no such file"),
-        ([FIRST_POD, "nowhere/*.jsonl"], "nowhere/*.jsonl: no file is called so"),
-        ([FIRST_POD, "."], "there is no recording in this folder"),
+        ([FIRST_POD, "nowhere/*.jsonl"], "nowhere/*.jsonl: no file matches"),
+        ([FIRST_POD, "."], "this directory contains no recordings"),
         ([FIRST_POD, str(GOLDEN / "self-heal.jsonl.gz")], "these are runs of different scenarios"),
-        ([FIRST_POD, FIRST_POD, "--tolerance", "soon"], "a tolerance is seconds, a share of the delay, or both"),
+        ([FIRST_POD, FIRST_POD, "--tolerance", "soon"], "a tolerance is seconds, a percentage of the delay, or both"),
         ([FIRST_POD, FIRST_POD, "--report", "nowhere/report.html"], "cannot write the report"),
         ([FIRST_POD, str(GOLDEN)], "different scenarios"),
-        ([FIRST_POD, FIRST_POD, "--scenario", "node-failure"], "name either recordings or --scenario, not both"),
-        ([FIRST_POD, FIRST_POD, "--keep", "here"], "go with --scenario FILE_OR_NAME"),
+        ([FIRST_POD, FIRST_POD, "--scenario", "node-failure"], "specify either recordings or --scenario, not both"),
+        ([FIRST_POD, FIRST_POD, "--keep", "here"], "require --scenario FILE_OR_NAME"),
         (["--scenario", "no-such-scenario"], "no-such-scenario"),
         (["--scenario", "node-failure", "--keep", FIRST_POD + "/x"], "cannot be written"),
     ],
@@ -255,4 +258,4 @@ def test_a_selftest_says_what_could_not_be_played(call: Call, tmp_path: Path, mo
         result = json.loads(archive.read("result.json"))
     assert "connection refused" in result["lessons"]["scale-up-and-down"]["problem"]
     done = call("compare", "--selftest", "--scenario", "node-failure")
-    assert (done.code, "--selftest has scenarios and a file of its own" in done.err) == (2, True)
+    assert (done.code, "--selftest uses its own scenarios and output file" in done.err) == (2, True)

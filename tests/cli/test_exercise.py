@@ -47,7 +47,7 @@ def test_a_hint_is_given_at_a_time_and_the_solution_at_once(call: Call, home: Pa
 def test_bad_input_is_one_sentence(call: Call) -> None:
     """Teaches: what to do instead."""
     assert "no exercise was started; `kubesim exercise list`" in call("exercise", "check").err
-    assert 'no exercise is called "service-without-answer"; did you mean' in (
+    assert 'there is no exercise named "service-without-answer"; did you mean' in (
         call("exercise", "start", "service-without-answer").err
     )
     assert 'called "xyz"; `kubesim exercise list` lists the exercises\n' in call("exercise", "start", "xyz").err

@@ -31,13 +31,13 @@ def test_the_table_has_a_column_for_what_makes_a_difference() -> None:
     assert attempt_in_lines(ATTEMPT | {"table": TABLE}) == [
         "",
         "NODE   NodeResourcesFit   TOTAL",
-        "a      90 (90)            390     as good",
+        "a      90 (90)            390     tied",
         "c      90 (90)            390     ← chosen",
         "d      70 (70)            370",
-        "The same for all: TaintToleration 300",
+        "Equal for all nodes: TaintToleration 300",
         "",
-        "b is out (NodeResourcesFit): it has 300m cpu left, the Pod requests 500m.",
-        "a and c are equally good (390 points); chance, which the seed decides, chose c.",
+        "b is filtered out (NodeResourcesFit): it has 300m cpu left, the Pod requests 500m.",
+        "a and c are tied (390 points); c was picked at random, based on the seed.",
     ]
 
 
@@ -48,10 +48,10 @@ def test_one_winner_is_compared_with_the_next() -> None:
     assert attempt_in_lines(ATTEMPT | {"table": table})[-1] == "c is chosen with 390 points; next is d with 370."
     table |= {"feasible": [{"nodes": ["c"]}]}
     assert attempt_in_lines(ATTEMPT | {"table": table}) == [
-        "c is chosen: it is the only node that is left, so nothing is scored."
+        "c is chosen: it is the only feasible node, so scoring is skipped."
     ]
     other = attempt_in_lines(ATTEMPT | {"chosen": "d", "table": TABLE})[-1]
-    assert other == "d is chosen, though by the plugins' points it would be a and c: an extender has its say."
+    assert other == "d is chosen because of an extender's scores; the plugins alone would choose a and c."
 
 
 def test_a_big_cluster_is_not_looked_at_as_a_whole() -> None:
@@ -62,13 +62,13 @@ def test_a_big_cluster_is_not_looked_at_as_a_whole() -> None:
         ATTEMPT | {"nodes": 500, "evaluated": 143, "feasible": 100, "chosen": "n99", "table": table}
     )
     assert found[0] == (
-        "Only 143 of 500 nodes were looked at: with 100 that will do the search ends (percentageOfNodesToScore); "
-        "the next Pod's begins where this one stopped."
+        "Only 143 of 500 nodes were evaluated: the search stops at 100 feasible nodes (percentageOfNodesToScore); "
+        "the search for the next Pod starts where this one stopped."
     )
-    assert "and 80 nodes more (`--output json` names them)" in found
-    assert found[-1] == "100 nodes are equally good (1 points); chance, which the seed decides, chose n99."
+    assert "and 80 nodes more (`--output json` lists them)" in found
+    assert found[-1] == "100 nodes are tied (1 points); n99 was picked at random, based on the seed."
     promised = attempt_in_lines(ATTEMPT | {"nodes": 5, "evaluated": 1, "feasible": 1, "table": {"best": ["c"]}})
-    assert promised[0] == "The Pod is promised c and fits there by now: no other of 5 nodes is looked at."
+    assert promised[0] == "The Pod now fits on its nominated node c, so only 1 of 5 nodes is evaluated."
 
 
 def test_attempts_that_came_to_the_same_are_a_line() -> None:
@@ -81,12 +81,12 @@ def test_attempts_that_came_to_the_same_are_a_line() -> None:
     ]}  # fmt: skip
     assert story_in_lines(story) == [
         "default/web, attempt 1, at 1.000 s",
-        "b is out (NodeResourcesFit): it has 300m cpu left, the Pod requests 500m.",
-        "No node will do. kube-scheduler says: 0/1 nodes are available: 1 Too many pods.",
+        "b is filtered out (NodeResourcesFit): it has 300m cpu left, the Pod requests 500m.",
+        "No node fits. kube-scheduler reports: 0/1 nodes are available: 1 Too many pods.",
         "default/web, attempt 2, at 2.000 s: as attempt 1",
         "",
         "default/web, attempt 3, at 3.000 s",
-        "It failed: no nodes available to schedule pods",
+        "The attempt failed: no nodes available to schedule pods",
     ]
     assert pods_in_lines([{"pod": "default/web", "attempts": 3, "node": "", "message": "no"}]) == [
         "POD           ATTEMPTS   NODE", "default/web   3          none: no",
@@ -97,7 +97,7 @@ def test_a_forgotten_past_shows_the_summary() -> None:
     """Teaches: what a record keeps when the store has forgotten."""
     lines = attempt_in_lines(ATTEMPT | {"forgotten": "it is gone", "scores": {"c": 9, "a": 8}, "rejected": {"full": 2}})
     assert lines == [
-        "The table cannot be made: it is gone.", "The best nodes and their points: c 9, a 8.", "2 nodes: full",
+        "The score table is not available: it is gone.", "The best nodes and their scores: c 9, a 8.", "2 nodes: full",
         "c was chosen.",
     ]  # fmt: skip
 
@@ -130,7 +130,7 @@ def test_a_recording_and_a_scenario_are_asked_alike(call: Call, files: Files, tm
         told = call("explain-schedule", "hello", *source)
         assert told.out.splitlines() == [
             "default/hello, attempt 1, at 1.000 s",
-            "node-1 is chosen: it is the only node that is left, so nothing is scored.",
+            "node-1 is chosen: it is the only feasible node, so scoring is skipped.",
         ]
         listed = call("explain-schedule", *source, "--output", "json")
         assert json.loads(listed.out) == [{"pod": "default/hello", "attempts": 1, "node": "node-1", "message": ""}]
@@ -141,11 +141,11 @@ def test_a_recording_and_a_scenario_are_asked_alike(call: Call, files: Files, tm
 @pytest.mark.parametrize(
     ("arguments", "sentence"),
     [
-        (("nobody",), 'RUN shows no Pod "nobody" in the namespace "default"; there is hello'),
-        (("hello", "-n", "else"), 'RUN shows no Pod "hello" in the namespace "else"'),
+        (("nobody",), 'RUN has no Pod "nobody" in the namespace "default"; available: hello'),
+        (("hello", "-n", "else"), 'RUN has no Pod "hello" in the namespace "else"'),
         (("hello", "--attempt", "2"), 'the Pod "hello" has no attempt 2; the last is 1'),
-        (("hello", "--scenario", "x"), "ask a recording (--trace) or a scenario (--scenario), not both"),
-        (("hello", "--seed", "2"), "--seed and --set go with --scenario"),
+        (("hello", "--scenario", "x"), "use either --trace or --scenario, not both"),
+        (("hello", "--seed", "2"), "--seed and --set require --scenario"),
     ],
 )
 def test_what_a_recording_does_not_show_is_refused(
@@ -170,7 +170,7 @@ def test_files_that_are_no_recordings_are_refused(call: Call, tmp_path: Path) ->
     )
     assert f"{noise}, line 1 is not JSON" in call("explain-schedule", "web", "--trace", str(noise)).err
     assert call("explain-schedule", "web", "--trace", str(bare)).err == (
-        f"Error: {bare} holds no attempts of the scheduler's; `kubesim run NAME --trace FILE` writes them\n"
+        f"Error: {bare} contains no scheduling attempts; `kubesim run NAME --trace FILE` writes them\n"
     )
     assert call("explain-schedule", "web", "--scenario", "no-such").code == 2
 
@@ -178,9 +178,10 @@ def test_files_that_are_no_recordings_are_refused(call: Call, tmp_path: Path) ->
 @pytest.mark.parametrize(
     ("spec", "sentence"),
     [
-        ("schedulingGates: [{name: example.com/quota}]", "is not tried yet: it waits at its scheduling gates "
+        ("schedulingGates: [{name: example.com/quota}]", "has no scheduling attempt yet: it is blocked by its "
+         "scheduling gates "
          "(example.com/quota) until they are removed from spec.schedulingGates"),
-        ("schedulerName: theirs", 'was not tried yet by any scheduler here; it asks for "theirs"'),
+        ("schedulerName: theirs", 'has no scheduling attempt yet; its schedulerName is "theirs"'),
         ("nodeName: node-1", "is on node-1, but it was not this scheduler that put it there"),
     ],
 )  # fmt: skip
@@ -201,4 +202,4 @@ def test_the_list_is_of_one_namespace_if_one_is_named(call: Call, tmp_path: Path
     assert call("run", "pending-for-lack-of-cpu", "--quiet", "--trace", trace).code == 0
     assert "default/batch-" in call("explain-schedule", "--trace", trace, "-n", "default").out
     none = call("explain-schedule", "--trace", trace, "-n", "shop")
-    assert (none.code, none.out) == (0, 'No Pod was tried in the namespace "shop".\n')
+    assert (none.code, none.out) == (0, 'There are no scheduling attempts in the namespace "shop".\n')

@@ -32,7 +32,7 @@ def test_our_own_recordings_can_be_kept_and_compared(call: Any, tmp_path: Path) 
     """Teaches: what came out is there to be looked at, not only counted."""
     assert call("fidelity", "timeline", "--in-process", FIRST_POD, "--keep", str(tmp_path / "ours")).code == 0
     done = call("compare", FIRST_POD, str(tmp_path / "ours" / "first-pod.jsonl.gz"))
-    assert "containers of hollow nodes (kubemark) end without a reason" in done.out
+    assert "containers of hollow nodes (kubemark) terminate without a reason" in done.out
 
 
 @pytest.mark.parametrize(

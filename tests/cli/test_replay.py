@@ -36,7 +36,7 @@ def file(tmp_path: Path) -> str:
         (("replay", "node-failure", "--context", "nope"), 'there is no context "nope" in '),
         (("replay", "node-failure", "--context", "production"), "--allow-context production"),
         (("replay", "node-failure"), 'context "kind-a" (https://127.0.0.1:1) cannot be reached: dial 127.0.0.1:1'),
-        (("replay", "no-such-scenario"), 'no scenario is called "no-such-scenario"'),
+        (("replay", "no-such-scenario"), 'there is no scenario named "no-such-scenario"'),
         (("replay",), "specify a scenario"),
         (("replay", "node-failure", "--driver", "vagrant"), 'there is no driver "vagrant"'),
         (("replay", "drain", "--trace", "/no/folder/x"), "cannot write the trace"),

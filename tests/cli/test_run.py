@@ -18,7 +18,7 @@ def test_a_scenario_whose_expectations_hold_ends_with_0(call: Any, files: Any) -
     done = call("run", files.scenario)
     assert (done.code, done.err) == (0, "")
     assert "✔ the Pod runs" in done.out
-    assert "1 of 1 expectations hold (0:10 minutes of virtual time in" in done.out
+    assert "1 of 1 expectations met (0:10 minutes of virtual time in" in done.out
 
 
 @pytest.mark.parametrize(
@@ -42,7 +42,7 @@ def test_a_folder_will_do(call: Any, files: Any) -> None:
 def test_quiet_tells_only_the_verdicts(call: Any, files: Any) -> None:
     """Teaches: for scripts."""
     lines = call("run", files.scenario, "--quiet").out.strip().splitlines()
-    assert [line.strip().split(" (")[0] for line in lines if line][-1] == "1 of 1 expectations hold"
+    assert [line.strip().split(" (")[0] for line in lines if line][-1] == "1 of 1 expectations met"
     assert "✔ the Pod runs" in lines[0]
     assert len(lines) == 3
 
@@ -64,7 +64,7 @@ def test_an_expectation_that_fails_ends_with_1_and_says_why(call: Any, files: An
     assert "expected: eventually pod/hello where status.phase is Succeeded, between 0 s and 8 s" in done.out
     assert "seen at 0:08.000: 1 of 1 match" not in done.out
     assert "0 of 1 match; hello has status.phase=Running" in done.out
-    last = done.out.partition("The last that happened before:")[2]
+    last = done.out.partition("The last events before that:")[2]
     assert "Pod hello is Running" in last
     assert "crash node-1" not in last, "what came later is no reason"
     assert f"To reproduce it: kubesim run {files.scenario} --seed 4 --set until=11s" in done.err

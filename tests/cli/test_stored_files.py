@@ -63,11 +63,11 @@ def test_a_recording_without_lines_has_a_picture() -> None:
 def test_lines_without_types_are_read_at_the_door() -> None:
     """Teaches: faults and deadlines of an old recording are known only by their texts."""
     clocks = [clock_of(picture_of("untyped-lines.jsonl.gz", at).nodes["Node node-2"], at) for at in (30, 95, 200, 450)]
-    assert clocks == ["", "no power, silent for 41 s", "Pods evicted in 3 min 25 s", "no power"]
+    assert clocks == ["", "powered off, no heartbeat for 41 s", "Pods evicted in 3 min 25 s", "powered off"]
 
 
 def test_a_moment_is_seconds_or_a_duration(call: Call) -> None:
     """Teaches: --at takes 95, 95s and 1m35s alike."""
     file = str(STORED / "untyped-lines.jsonl.gz")
     (said,) = {call("why", "node/node-2", "--trace", file, "--at", at).out for at in ("95", "95s", "1m35s")}
-    assert "In 10 s node-2 counts as lost" in said
+    assert "In 10 s node-2 is marked Ready=Unknown" in said

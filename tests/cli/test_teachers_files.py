@@ -37,7 +37,7 @@ def test_what_is_expected_holds(name: str) -> None:
 
 def test_a_drain_and_a_reboot_cost_no_request() -> None:
     """Teaches: that is what a budget is for."""
-    assert "3 of 3 expectations hold" in told("pdb-zones", "--set=until=200s")
+    assert "3 of 3 expectations met" in told("pdb-zones", "--set=until=200s")
 
 
 def test_steps_know_the_verbs_of_a_class() -> None:
@@ -50,7 +50,7 @@ def test_steps_know_the_verbs_of_a_class() -> None:
 
 def test_a_service_has_no_name_outside() -> None:
     """Teaches: the fault is not in the Pods."""
-    assert "name not found outside of the cluster" in told("traf", "--set=traffic.0.from=outside", code=1)
+    assert "name not found outside the cluster" in told("traf", "--set=traffic.0.from=outside", code=1)
 
 
 def test_all_mistakes_come_at_once() -> None:
@@ -67,7 +67,7 @@ def test_square_brackets_stay() -> None:
 
 def test_never_of_a_misspelt_name_gets_a_warning() -> None:
     """Teaches: what is not there is never anything."""
-    assert "there was no deployment/wbe in the whole run" in told("never")
+    assert "there was no deployment/wbe at any time during the run" in told("never")
 
 
 def test_stays_has_one_verdict() -> None:
@@ -85,7 +85,7 @@ def test_a_step_that_waits_in_vain_has_its_line_the_verdicts_and_a_report(tmp_pa
     """Teaches: this is the run that one needs to look at."""
     text = told("when", f"--report={tmp_path}/when.html", code=1)
     assert "line 10: steps.1.when: a step waited" in text
-    assert "1 of 1 expectations hold" in text
+    assert "1 of 1 expectations met" in text
     assert "A step that waits in vain" in (tmp_path / "when.html").read_text()
 
 
@@ -95,7 +95,7 @@ def test_the_share_of_a_canary_is_counted() -> None:
     text = told("canary", f"--set=traffic.0.answers={answers}", "--set=until=140s", code=1)
     assert "✔ 7% to 13% of the requests of before are answered by Pods with track=canary" in text
     assert '✘ 100% of the requests of before are answered with "version 1"' in text
-    assert "5 of 6 expectations hold" in text
+    assert "5 of 6 expectations met" in text
 
 
 def test_a_sweep_counts_one_cause_once() -> None:

@@ -124,7 +124,7 @@ def test_a_dead_node_is_seen_before_the_control_plane_knows_of_it(service: Servi
     """Teaches: silence is all that a dead machine says; signs and words tell states apart, not colours alone."""
 
     async def look(screen: Screen) -> None:
-        assert screen.text("news").startswith("All 3 Pods are ready, and nothing has to be done.\nWhat is wanted")
+        assert screen.text("news").startswith("All 3 Pods are ready.\nThe actual state matches")
         assert "node-2  ● Ready" in screen.text("list")
         await screen.press("down", "down", "p")
         assert screen.text("news").startswith("node-2 is stopped.\nstop node-2")
@@ -132,9 +132,9 @@ def test_a_dead_node_is_seen_before_the_control_plane_knows_of_it(service: Servi
         await screen.news()
         service.passing(5)
         await screen.news()
-        assert "node-2 has been silent for " in screen.text("news")
-        assert "Until then 1 dead Pod counts as ready." in screen.text("news")
-        assert "node-2  ○ believed Ready  no power, silent for " in screen.text("list")
+        assert "node-2 has sent no heartbeat for " in screen.text("news")
+        assert "Until then 1 failed Pod still shows as Ready." in screen.text("news")
+        assert "node-2  ○ still shows Ready  powered off, no heartbeat for " in screen.text("list")
         service.passing(60)
         await screen.news()
         service.passing(5)
@@ -152,7 +152,7 @@ def test_the_keys_are_those_of_the_dashboard(service: Service) -> None:
 
     async def look(screen: Screen) -> None:
         await screen.press("right")
-        assert "Space pauses it" in screen.text("remark")
+        assert "Press Space to pause it" in screen.text("remark")
         await screen.press("space")
         assert "paused" in screen.text("clock")
         service.run(lambda: service.cluster.kubectl.run("scale deployment/web --replicas=4"))
@@ -173,18 +173,18 @@ def test_an_object_says_why_it_is_so_and_shows_its_manifest(service: Service) ->
     async def look(screen: Screen) -> None:
         await screen.press("down", "enter")
         assert "is Running and ready on node-1." in screen.text("page")
-        assert "because you asked for it with kubectl." in " ".join(screen.text("page").split())
+        assert "because you requested it with kubectl." in " ".join(screen.text("page").split())
         await screen.press(*["down"] * 5, "m")  # Two nodes more with a Pod each, then the Deployment.
         assert screen.text("page").startswith("Deployment default/web\n")
         assert "\n-   observedGeneration: 1\n+   observedGeneration: 2\n" in screen.text("page")
         assert "[bold]not bold[/]" in screen.text("page")
         assert "\x1b" not in screen.text("page")
         await screen.press("m")
-        assert "Deployment web was created because you asked for it with kubectl." in " ".join(
+        assert "Deployment web was created because you requested it with kubectl." in " ".join(
             screen.text("page").split()
         )
         await screen.press("escape")
-        assert "Here begins what the cluster remembers." in screen.text("page")
+        assert "Start of the recorded history." in screen.text("page")
 
     seen(service, look)
 
@@ -221,7 +221,7 @@ def test_a_service_that_is_gone_is_awaited(service: Service) -> None:
         service.kubectl("scale deployment/web --replicas=2")
         await screen.news()
         assert screen.text("remark") == ""
-        assert "2 of 2 Pods count as ready" in screen.text("clock")
+        assert "2 of 2 Pods Ready" in screen.text("clock")
 
     seen(service, look, size=(70, 30))
 
@@ -251,7 +251,7 @@ def test_many_nodes_take_a_line_each() -> None:
 
 def test_without_textual_or_a_terminal_one_sentence_says_what_to_do(call: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """Teaches: an extra is asked for by the command that needs it."""
-    assert "`kubesim watch` writes the story line by line" in call("top").err
+    assert "`kubesim watch` prints the narration line by line" in call("top").err
     monkeypatch.setattr(top_command, "find_spec", lambda _: None)
     done = call("top")
     assert (done.code, done.err) == (

@@ -13,9 +13,7 @@ def test_a_service_without_endpoints_says_what_it_selects(call: Any) -> None:
     """Teaches: labels that match nothing are the usual reason."""
     outcome = call("why", "svc/shop", "--scenario", "service-without-endpoints", "--at", "25s")
     assert outcome.code == 0
-    assert outcome.out.startswith(
-        "Service shop has 0 ready endpoints.\nNo Pod in default has the labels that it selects:"
-    )
+    assert outcome.out.startswith("Service shop has 0 ready endpoints.\nNo Pod in default matches its selector:")
 
 
 def test_a_recording_is_asked_and_told(call: Any, tmp_path: Path) -> None:
@@ -49,7 +47,7 @@ def test_what_cannot_be_asked_is_one_sentence(call: Any, arguments: tuple[str, .
 @pytest.mark.parametrize("command", [("narrate",), ("why", "web", "--trace"), ("explain-schedule", "--trace")])
 @pytest.mark.parametrize(
     ("content", "words"),
-    [("[1]", "line 1 is no JSON object"), ('{"a": 1}', "its first line holds no `meta`"), ("", "it is empty")],
+    [("[1]", "line 1 is not a JSON object"), ('{"a": 1}', "its first line holds no `meta`"), ("", "it is empty")],
 )
 def test_a_file_that_is_no_recording_is_told_in_a_sentence(
     call: Any, tmp_path: Path, command: tuple[str, ...], content: str, words: str

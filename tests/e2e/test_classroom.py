@@ -62,19 +62,19 @@ def test_a_teacher_sees_who_needs_help(classroom: Classroom, browser: Any) -> No
     """Teaches: one sentence for the room, and a card for each cluster; who needs help stands first."""
     browser.resize(1280, 720)
     browser.open(classroom.address)
-    browser.until("document.querySelector('#headline').textContent === 'All 30 clusters are well.'")
+    browser.until("document.querySelector('#headline').textContent === 'All 30 clusters are healthy.'")
     last = "document.querySelector('.student:last-child').getBoundingClientRect().bottom"
     assert browser.run(last) < 720, "thirty are seen at a glance"
     classroom.tell("student-07", "nodes/node-2/status", ready="Unknown")
     classroom.tell("student-07", "trace/record", record={"event": "fault", "verb": "stop", "name": "node-2"})
     browser.until("document.querySelector('#headline').textContent === 'student-07: node-2 is not ready.'")
-    assert "The last fault there was “stop node-2”." in browser.text()
+    assert "Its last fault was “stop node-2”." in browser.text()
     struck = "[...document.querySelectorAll('.student')].findIndex((card) => card.matches('.is-in-trouble'))"
     assert browser.run(struck) == 0
     classroom.tell("student-09", "components/scheduler/status", name="scheduler", state="crashed")
     classroom.tell("student-11", "bridge", state="offline")
-    browser.until("document.querySelector('#headline').textContent.startsWith('2 of 29 clusters have trouble')")
-    assert "1 cluster is gone." in browser.text()
+    browser.until("document.querySelector('#headline').textContent.startsWith('2 of 29 clusters have problems')")
+    assert "1 cluster is offline." in browser.text()
     goals = [{"say": "the shop answers", "holds": False}]
     classroom.tell("student-20", "student", exercise="A shop", goals=goals, hints=2, idleSeconds=610)
     browser.until("document.querySelector('.student').textContent.includes('idle 10 min · 2 hints')")

@@ -37,7 +37,7 @@ def test_one_command_plays_on_both_sides_and_compares(behavior: str, cluster: Se
     assert done.code == 0, done.output
     assert "nothing differs" in done.output
     assert [path.name for path in sorted(runs.rglob("*.gz"))] == ["1.jsonl.gz", "1.jsonl.gz"]
-    assert "The two runs tell the same story." in page.read_text()
+    assert "The two runs match." in page.read_text()
 
 
 def test_a_live_cluster_is_imported_and_asked(cluster: Served) -> None:

@@ -59,7 +59,7 @@ def test_a_course_leads_from_its_first_step_to_its_last(
     steps, told = read_course(name).steps, call("course", "start", name)
     for step in steps:
         if step.startswith("lesson/"):
-            assert "expectations hold" in told.out, step
+            assert "expectations met" in told.out, step
             assert "✘" not in told.out, step
         else:
             assert call("course", "next").code == 1, step

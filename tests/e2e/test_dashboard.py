@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
 def test_a_class_breaks_a_node_and_sees_what_follows(served: Any, browser: Any) -> None:
     """Teaches: a page shows what kubectl does elsewhere; its buttons own the time and the machines."""
     browser.open(served.kubesim("dashboard", "--url").strip())
-    browser.until("document.querySelector('#headline').textContent.startsWith('The cluster is empty')")
+    browser.until("document.querySelector('#headline').textContent.startsWith('The cluster has no workloads')")
     served.kubectl("create", "deployment", "web", "--image=nginx", "--replicas=3")
     browser.until("document.querySelectorAll('.node .pod[data-state=running]').length === 3")
     browser.until("document.querySelector('#lines').textContent.includes('Deployment web is created with 3 replicas')")
@@ -48,7 +48,7 @@ def test_an_object_tells_its_events_its_writers_its_node_and_whom_it_reaches(ser
     answers = "document.querySelector('.answer').textContent.includes('{}')"
     browser.run(press.format("Events"))
     browser.until(answers.format("Pulling image"))
-    browser.run(press.format("Why on this node?"))
+    browser.run(press.format("Explain scheduling"))
     browser.until(answers.format("is chosen"))
     browser.run(
         "(() => { const all = document.querySelector('select.act-on'); all.selectedIndex = 1;"
@@ -85,13 +85,13 @@ def test_a_failure_is_watched_gone_back_to_saved_and_done_again_without_a_mouse(
         if not browser.run("document.querySelector('[data-node=node-2]').classList.contains('has-no-power')"):
             break
     assert browser.run("document.querySelector('[data-node=node-2] .state').dataset.word") == "Ready"
-    assert "This is the past; the cluster goes on." in browser.text()
+    assert "Viewing the history; the cluster keeps running." in browser.text()
     browser.press("End")
     browser.until("document.querySelector('[data-node=node-2]').classList.contains('has-no-power')")
 
-    browser.tab_to("Save what was done as a scenario")
+    browser.tab_to("Save as scenario")
     browser.press("Enter")
-    browser.until("document.querySelector('#pace').textContent.startsWith('Saved. Unpack it')")
+    browser.until("document.querySelector('#pace').textContent.startsWith('Saved. Unzip it')")
     saved = tmp_path / "kubesim.zip"
     while not saved.exists():
         time.sleep(0.05)
@@ -99,7 +99,7 @@ def test_a_failure_is_watched_gone_back_to_saved_and_done_again_without_a_mouse(
         archive.extractall(tmp_path)
     told = unstarted.kubesim("run", str(tmp_path / "kubesim"))
     assert "Node node-2 is not Ready" in told
-    assert "2 of 2 expectations hold" in told
+    assert "2 of 2 expectations met" in told
     assert browser.complaints == []
 
 
@@ -156,7 +156,7 @@ def test_logs_scaling_a_shell_and_an_editor_are_on_the_page(unstarted: Any, brow
     browser.push("web ")
     browser.push("Logs")
     browser.reads(".answer pre", "worker process")
-    browser.push("One more")
+    browser.push("Scale up")
     browser.reads("#score", "2of 2")
     browser.push("Shell")
     browser.reads(".screen", "# ")
@@ -195,8 +195,8 @@ def test_a_course_leads_from_a_text_with_commands_to_a_lesson_that_waits(unstart
     browser.push(load_scenario(find_scenario("missing-volume")).scenario.spec.title)
     browser.wait_for_page()
     browser.push("ContainerCreating")
-    browser.reads(".reply", "Right.")
+    browser.reads(".reply", "Correct.")
     assert "paused" in unstarted.kubesim("clock", "-p", "exercise")
     assert "No resources" in unstarted.kubectl("get", "pods")
-    browser.push("Go on")
+    browser.push("Continue")
     browser.reads(".node .pod", "ContainerCreating")

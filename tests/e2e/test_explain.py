@@ -64,7 +64,7 @@ def test_a_pod_that_waits_is_explained_in_numbers(annotated: Served) -> None:
 def test_what_cannot_be_explained_is_one_sentence(annotated: Served) -> None:
     """Teaches: a gate is an answer; a Pod that is not there or an attempt that was not made is a mistake."""
     annotated.kubectl("run", "gated", "--image=nginx", f"--overrides={json.dumps(GATED)}")
-    assert "waits at its scheduling gates (example.com/wait)" in annotated.kubesim("explain-schedule", "gated")
+    assert "is blocked by its scheduling gates (example.com/wait)" in annotated.kubesim("explain-schedule", "gated")
     for arguments, words in {
         ("nobody",): 'there is no Pod "nobody" in the namespace "default"',
         ("web", "--attempt", "9"): "has no attempt 9; the last is 1",

@@ -31,7 +31,7 @@ def test_make_demo_in_a_fresh_clone_tells_the_story_of_a_dead_node(clone: Path) 
     assert done.returncode == 0, done.stderr
     story = [
         "crash node-2",
-        "kubelet/node-2            is silent",
+        "kubelet/node-2            has stopped sending heartbeats",
         "Ready=Unknown",
         "node.kubernetes.io/unreachable:NoSchedule",
         "node.kubernetes.io/unreachable:NoExecute",
@@ -40,7 +40,7 @@ def test_make_demo_in_a_fresh_clone_tells_the_story_of_a_dead_node(clone: Path) 
         "are bound to",
         "Running and ready",
         "now has 6 ready endpoints",
-        "expectations hold",
+        "expectations met",
     ]
     position = 0
     for line in story:

@@ -25,7 +25,7 @@ def test_the_page_shows_how_a_node_died(browser: Any, tmp_path: Path) -> None:
     browser.until("document.querySelectorAll('.lanes .bar').length > 6")
     text = browser.text()
     assert "5 min 46 s after “crash node-2”, all 6 Pods are ready again." in text
-    assert "7 of 7 expectations hold." in text
+    assert "7 of 7 expectations met." in text
     for line in ("kubectl apply -f manifests/web.yaml", "Node node-2 is now Ready=Unknown", "node-2 is powered off"):
         assert line in text
     browser.run("document.querySelector('[data-show=\"Node node-2\"]').click()")
@@ -45,7 +45,7 @@ def test_two_runs_are_drawn_on_one_scale(browser: Any, tmp_path: Path) -> None:
     browser.until("document.querySelectorAll('.lanes .fault').length === 2")
     places = browser.run("[...document.querySelectorAll('.lanes .fault')].map((line) => line.getAttribute('x1'))")
     assert places[0] == places[1]
-    assert "The two runs tell the same story." in browser.text()
+    assert "The two runs match." in browser.text()
     assert browser.complaints == []
 
 
@@ -67,7 +67,7 @@ def test_the_film_stands_still_at_a_question(browser: Any, film: str) -> None:
         "Not quite. A node without power cannot report its failure. The control plane has to wait for a timeout. "
         "The answer: After",
     )
-    browser.push("Go on")
+    browser.push("Continue")
     browser.until("document.querySelector('.has-no-power')")
     assert browser.complaints == []
 

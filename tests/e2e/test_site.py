@@ -82,7 +82,7 @@ def test_an_exercise_is_solved_and_all_there_without_a_server(site: Path, tmp_pa
         student.until(f"{SCREEN}.includes('requirements updated') && {PODS}.includes('report')")
         student.type("tr a-z A-Z < why.txt", "INSUFFICIENT MEMORY")
         browser.run("void (window.confirm = () => true)")
-        student.click("Start again")
+        student.click("Reset")
         student.until(f"{READY} && {SCREEN} === '~ $' && !document.body.innerText.includes('Solved.')")
         assert browser.complaints == []
 
@@ -108,10 +108,10 @@ def test_an_embedded_film_is_light_and_its_cluster_goes_on_from_the_moment_shown
         student.click("Terminal")
         student.type("kubesim pause; kubectl create deployment mine --image=nginx", "mine created")
         student.click("Cluster")
-        student.click("Let one component write", FRAME)
+        student.click("Step to the next write", FRAME)
         student.sees("ReplicaSet mine-", FRAME)
         student.click("Step back", FRAME)
-        student.sees("Back to now", FRAME)
+        student.sees("Back to live", FRAME)
 
 
 def test_a_shared_exercise_is_repaired_in_the_editor_and_graded_by_its_teacher(

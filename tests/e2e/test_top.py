@@ -22,7 +22,7 @@ def test_the_cluster_is_shown_in_a_terminal(served: Served) -> None:
     with subprocess.Popen(command, env=environment, stdin=theirs, stdout=theirs, stderr=theirs) as top:
         os.close(theirs)
         try:
-            read_until(ours, b"The cluster is empty")
+            read_until(ours, b"The cluster has no workloads")
             os.write(ours, b" ")
             read_until(ours, b"paused")
             os.write(ours, b"q")

@@ -32,8 +32,8 @@ def test_a_student_watches_what_kubectl_sets_off(served: Served) -> None:
             assert watch.wait(SECONDS_MAX) == 130
         finally:
             watch.kill()
-    assert told[0] == "kubectl: Deployment watched is created with 1 replica wanted"
+    assert told[0] == "kubectl: Deployment watched is created with 1 replica"
     assert [each.partition(":")[0] for each in told[1:4]] == [
         "deployment-controller", "replicaset-controller", "scheduler",
     ]  # fmt: skip
-    assert "Deployment watched was created because you asked for it with kubectl." in served.kubesim("why", "watched")
+    assert "Deployment watched was created because you requested it with kubectl." in served.kubesim("why", "watched")

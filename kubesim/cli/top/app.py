@@ -1,4 +1,4 @@
-"""The screen of `kubesim top`, and what its keys do. What it shows is worked out in the modules beside it."""
+"""The screen and key bindings of `kubesim top`. The neighbouring modules compute its content."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ QUIET_SECONDS = 4.0  # So long a line is news.
 FORGOTTEN_SECONDS = 25.0  # After so long without a request the service has dropped the feed.
 NEWS = "dashboard/news"
 KEYS = (
-    "Space pause   → step   ← past   s speed   Enter why   m manifest   p power   Esc story   Tab scroll   "
-    "t light   q quit"
+    "Space pause   → step   ← back   s speed   Enter why   m manifest   p power   Esc close   Tab scroll   "
+    "t theme   q quit"
 )
 SPEEDS = (1, 10, 60, 600)
 FAST = 5  # At such a speed the seconds of a countdown are no longer read.
@@ -181,7 +181,7 @@ class Top(App[None]):
             if self._story.clock["isPaused"]:
                 self._act("step", {"event": True})
             else:
-                self._say("The cluster's time goes on. Space pauses it; then → lets one component write one thing.")
+                self._say("The cluster is running. Press Space to pause it, then → to step to the next write.")
         elif 0 <= place + direction < len(beats):
             self._go(beats[place + direction])
 
@@ -229,7 +229,7 @@ class Top(App[None]):
         elif key in PROCESSES:
             self._act("fault", {"restart" if key in off else "crash": key})
         else:
-            self._say("Nodes and parts of the control plane have a power button: go to one with ↑ and ↓.")
+            self._say("Select a node or a control plane component with ↑ and ↓ to stop or start it.")
 
     def action_theme(self) -> None:
         """Dark on light, or light on dark."""
@@ -291,7 +291,7 @@ class Top(App[None]):
         if not self._chosen:
             page.show(story_page(story, until, width))
         elif self._chosen in PROCESSES:
-            page.show(plain(f"{self._chosen}: p crashes it, or starts it again."))
+            page.show(plain(f"{self._chosen}: press p to crash or restart it."))
         elif self._has_manifest:
             now, before = (story.object(self._chosen, None if self._past is None else until, back) for back in (0, 1))
             page.show(manifest_page(self._chosen, now, before))

@@ -27,7 +27,7 @@ def top(profile_name: str, home: Path) -> None:
     if find_spec("textual") is None:
         raise click.ClickException(f"`kubesim top` needs {install_advice('tui')}")
     if not (sys.stdin.isatty() and sys.stdout.isatty()):
-        raise click.ClickException("`kubesim top` needs a terminal; `kubesim watch` writes the story line by line")
+        raise click.ClickException("`kubesim top` needs a terminal; `kubesim watch` prints the narration line by line")
 
     from functools import partial
 

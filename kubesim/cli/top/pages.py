@@ -1,4 +1,4 @@
-"""What stands on the right: the story, or one object with why it is so, and its manifest."""
+"""The right pane: the narration, or the explanation or manifest of one object."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def why_page(key: str, answer: Object, width: int) -> Content:
 def manifest_page(key: str, obj: Object | None, before: Object | None) -> Content:
     """An object as kubectl prints it; what its last change has changed is marked."""
     if obj is None:
-        return plain(f"{key} does not exist at this moment.")
+        return plain(f"{key} does not exist at this time.")
     now = yaml_lines(obj)
     old = now if before is None else yaml_lines(before)
     page = [plain(key, "bold $primary"), plain("")]

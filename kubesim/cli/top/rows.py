@@ -1,6 +1,6 @@
-"""The list on the left: nodes with their Pods, and what makes Pods or sends them requests.
+"""The left pane: nodes with their Pods, workloads, Services and the control plane.
 
-The widgets draw only what has changed: over ssh every line counts.
+The widgets redraw only what has changed, which matters over ssh.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def rows(picture: Picture, seconds: float, chosen: str) -> Iterator[Row]:
     is_open = len(picture.nodes) <= NODES_OPEN_MAX and len(picture.pods) <= PODS_OPEN_MAX
     open_node = picture.pods[chosen].node if chosen in picture.pods else chosen
     if queued := picture.on[""]:
-        yield heading(f"{number(len(queued), 'Pod')} without a node")
+        yield heading(f"{number(len(queued), 'Pod')} not scheduled")
         yield from pod_rows(queued)
     yield heading("Nodes")
     width = max((len(short(key)) for key in picture.nodes), default=0)
@@ -58,7 +58,7 @@ def rows(picture: Picture, seconds: float, chosen: str) -> Iterator[Row]:
     yield heading("Control plane")
     for name in PROCESSES:
         is_off = name in picture.whole.off
-        yield Row(name, joined(sign("failed" if is_off else "running"), f" {name}  ", quiet("does not run" * is_off)))
+        yield Row(name, joined(sign("failed" if is_off else "running"), f" {name}  ", quiet("not running" * is_off)))
 
 
 def node_row(name: str, node: Node, pods: Mapping[str, Pod], clock: str, lists_pods: bool) -> Content:
@@ -68,7 +68,7 @@ def node_row(name: str, node: Node, pods: Mapping[str, Pod], clock: str, lists_p
     if clock:
         parts.append(plain(f"  {clock}", "$waiting"))
     elif used and node.cpu:
-        parts.append(quiet(f"  {min(100, round(100 * used / node.cpu))} % CPU promised"))
+        parts.append(quiet(f"  {min(100, round(100 * used / node.cpu))} % CPU requested"))
     if not lists_pods and pods:
         parts += [plain("  "), *signs([pod.sign for pod in pods.values()])]
     return joined(*parts)

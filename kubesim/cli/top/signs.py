@@ -1,4 +1,4 @@
-"""How states look: a sign beside the colour, so that they can be told apart without it. Text of others stays text."""
+"""Symbols and colours for states. The symbols work without colour; user text is never parsed as markup."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ SIGNS = {
     "failed": "✕",
     "unknown": "?",
 }
-WORDS = {"believed": "believed ready"}
+WORDS = {"believed": "still shows Ready", "ending": "terminating", "ended": "completed"}
 DARK = Theme(
     "kubesim-dark",
     primary="#86abf5",

@@ -49,8 +49,8 @@ class Story:
         """Which cluster it is, its time, and how that passes."""
         clock, ready, wanted = self.clock, picture.whole.ready, picture.whole.wanted
         pace = "paused" if clock["isPaused"] else f"speed {clock['speed']:g}"
-        parts = [self.title, self.time_of(seconds), "the past (End: back to now)" if is_past else pace]
-        return "   ".join([*parts, *[f"{ready} of {wanted} Pods count as ready"] * bool(wanted)])
+        parts = [self.title, self.time_of(seconds), "history (End: back to live)" if is_past else pace]
+        return "   ".join([*parts, *[f"{ready} of {wanted} Pods Ready"] * bool(wanted)])
 
     def news_at(self, beat: int) -> Headline:
         """A line in the narrator's words."""
@@ -91,8 +91,8 @@ class Story:
         self._changes: list[Object] = []
         heading = whole({"seconds": answer["began"], "style": "say"})
         earlier = [whole(line) | {"seconds": answer["began"], "style": "before"} for line in answer["earlier"]]
-        self.lines: list[Line] = [heading | {"text": "Before the last start"}, *earlier] if earlier else []
-        self.lines.append(heading | {"text": "Here begins what the cluster remembers."})
+        self.lines: list[Line] = [heading | {"text": "Before the last restart"}, *earlier] if earlier else []
+        self.lines.append(heading | {"text": "Start of the recorded history."})
         self._add(answer["lines"], [each for each in answer["changes"] if not each.get("initial")])
 
     def _add(self, lines: list[Object], changes: list[Object]) -> None:

@@ -1,9 +1,8 @@
-"""What a comparison finds: one verdict on one thing.
+"""The findings of a comparison: one verdict for each compared detail.
 
-`same`; `later` or `earlier` by so many seconds; `different` (both have it, in other words, numbers or order);
-`missing` (only A has it) and `extra` (only B has it).
-
-A difference whose reason is known is still one; it only comes with its explanation.
+The verdicts are `same`; `later` or `earlier` by some seconds; `different` (both runs have it, with other wording,
+counts or order); `missing` (only in A) and `extra` (only in B). A difference with a known reason is still reported,
+together with that reason.
 """
 
 from __future__ import annotations
@@ -85,18 +84,18 @@ OF_KUBELET_START = r"^event (Starting|NodeAllocatableEnforced|NodeHas(Sufficient
 SIDES = (("A", "missing"), ("B", "extra"))
 KNOWN: tuple[Known, ...] = (
     Known(
-        "another release of Kubernetes has other words for it, or lacks the field", REAL, only_if="releases",
+        "the Kubernetes versions differ in this message or field", REAL, only_if="releases",
         words=r"^event (Created|Started) |^event Pulled (?!.*Successfully pulled)|^terminatingReplicas ",
         aspects=("event", "state"), verdicts=("different",),
     ),
     Known(
-        "another release of the kubelet looks at a crash loop at other times", REAL, only_if="releases",
+        "the kubelet versions restart a crashing container at different times", REAL, only_if="releases",
         words=r'^event BackOff .*"Back-off restarting|^restarts |^waiting\..*CrashLoopBackOff',
         object="^Pod/", aspects=("event", "time"),
     ),
     *(
         Known(
-            "real containers start and end at the pace of their machine", REAL, only_if=f"containers in {side}",
+            "start and stop times of real containers depend on the machine", REAL, only_if=f"containers in {side}",
             object="^(Pod|Deployment)/", words=OF_CONTAINERS, verdicts=(verdict,),
         )
         for side, verdict in (("A", "earlier"), ("B", "later"))
@@ -104,7 +103,7 @@ KNOWN: tuple[Known, ...] = (
     Known("one cluster has more nodes", REAL, object="^Pod/", aspects=("placement",), only_if="sizes"),
     *(
         Known(
-            "readiness probes fail while a real container starts or ends, the more often the slower its machine", REAL,
+            "readiness probes fail while a real container starts or stops, more often on a slow machine", REAL,
             only_if=f"containers in {side}", object="^Pod/", words=f"{REFUSED_PROBE}|{UNREADY_BEFORE_END}",
             aspects=("event", "change"), verdicts=(verdict, "different"),
         )
@@ -112,7 +111,7 @@ KNOWN: tuple[Known, ...] = (
     ),
     *(
         Known(
-            "a real kubelet started again, which no step asked for", REAL, only_if=f"restart in {side}",
+            "a real kubelet restarted, although no step restarts it", REAL, only_if=f"restart in {side}",
             object="^Node/", words=OF_KUBELET_START, verdicts=(verdict,),
         )
         for side, verdict in SIDES
@@ -126,43 +125,43 @@ KNOWN: tuple[Known, ...] = (
     ),
     Known("the real machine has cgroup v1", REAL, words="^event CgroupV1 "),
     Known(
-        "whether a node has an image already depends on what ran there before",
+        "whether a node has cached an image depends on what ran there before",
         RECORDINGS, words="^event Pull(ing|ed) .* from kubelet", aspects=("event", "time"),
     ),
     Known(
-        "hollow nodes (kubemark) tell no events of the kubelet, real and simulated ones do", RECORDINGS,
+        "hollow nodes (kubemark) emit no kubelet events; real and simulated nodes do", RECORDINGS,
         words=r'^event .* from kubelet( |$)', aspects=("event",),
         verdicts=("missing", "extra"), only_if="hollow",
     ),
     Known(
-        "containers of hollow nodes (kubemark) end without a reason; ours say Completed or Error", RECORDINGS,
-        object="^Pod/", words=r"^ended\.", aspects=("change",), only_if="hollow",
+        "containers of hollow nodes (kubemark) terminate without a reason; kubesim reports Completed or Error",
+        RECORDINGS, object="^Pod/", words=r"^ended\.", aspects=("change",), only_if="hollow",
     ),
     Known(
         "an artefact of the build that was recorded: no such event upstream", RECORDINGS, words="^event KubeAPIReadyz ",
     ),
     Known(
-        "the real controller told SawCompletedJob of one Job twice", RECORDINGS,
+        "the real controller emitted SawCompletedJob twice for one Job", RECORDINGS,
         scenario="^cronjob-history$", words="^event SawCompletedJob ",
     ),
     Known(
-        "a budget is told to have no Pods: in simulation `apply` takes no time", RECORDINGS,
+        "a PodDisruptionBudget gets a NoPods event, because `apply` takes no time in simulation", RECORDINGS,
         object="^PodDisruptionBudget/", words="^event NoPods ",
     ),
     Known(
-        "our back-off is one doubling behind, since no sync of ours fails on a stale read", RECORDINGS,
+        "kubesim's back-off is one doubling behind, because its syncs never fail on a stale read", RECORDINGS,
         scenario="^resource-quota$", aspects=("time",),
     ),
     Known(
-        "one attempt between the ends of two victims is not made: simulated decisions take no time", RECORDINGS,
+        "no scheduling attempt falls between two victims' terminations: simulated decisions take no time", RECORDINGS,
         scenario="^preemption$", words="Unschedulable|FailedScheduling",
     ),
     Known(
-        "of a state that lasted some milliseconds one Pod more is told: simulated decisions take no time", RECORDINGS,
+        "one more Pod is reported in a state that lasted milliseconds: simulated decisions take no time", RECORDINGS,
         scenario="^(topology-spread|anti-affinity)$", words="Unschedulable|FailedScheduling",
     ),
     Known(
-        "a readiness that flips while a Pod ends, and which Pod returns where, is chance here", RECORDINGS,
+        "readiness changes during termination, and where replacement Pods run, are random here", RECORDINGS,
         scenario="^node-crash-return-400$",
     ),
 )  # fmt: skip

@@ -1,8 +1,7 @@
-"""The history of each object: what happened to it, in order; and which object of B is which object of A.
+"""Builds the ordered history of each object, and matches the objects of run B with those of run A.
 
-Generated names differ between runs, so an object is identified by owner, template and role: `web-<rs1>-<p>` is a Pod
-of the first ReplicaSet of web. Twin Pods are paired by their histories: equal ones belong together, and of the rest
-those that have most in common.
+Generated names differ between runs, so an object is identified by owner, template and role: `web-<rs1>-<p>` is a Pod of
+the first ReplicaSet of web. Replicas are paired by their histories: identical ones first, then the most similar.
 """
 
 from __future__ import annotations

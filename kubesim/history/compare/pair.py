@@ -1,14 +1,11 @@
-"""One run of A and one of B: everything that is the same, and everything that is not.
+"""Compares one run of A with one run of B, and reports every match and every difference.
 
-What happened is paired entry by entry with the engine of the timelines (`timelines`), and times are
-held against their causes there too; here each occurrence is, not only the first. What is left over on both sides and
-is about the same thing is one difference: another reason, another message. Beside the entries stand the order within
-the history of each object, placements, the counters at the end of each step, and the steps themselves.
+`timelines` pairs the entries and measures their times from their causes; this module does so for every occurrence, not
+only the first. Unpaired entries about the same subject become one difference, such as another reason or message. The
+order of each object's history, Pod placement, the counters after each step and the steps are compared too.
 
-Placements as sets: how many Pods of each role went to how many nodes, not which twin went where.
-
-Of several equal nodes the scheduler draws one, so what can be compared is the shape: three Pods on three nodes, or two
-of them on one. Nodes that are equal (allocatable, labels, taints) may stand for each other; nodes that differ may not.
+The scheduler breaks ties randomly, so placement is compared by shape: three Pods on three nodes, or two of them on one.
+Nodes with the same allocatable resources, labels and taints are interchangeable.
 """
 
 from __future__ import annotations

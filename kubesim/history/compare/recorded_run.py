@@ -1,11 +1,10 @@
-"""A recording as the comparison takes it: read, checked, and summed up.
+"""Reads, validates and summarizes a recording for comparison.
 
-A recording comes from a simulated cluster or from a real one; the format is the same (docs/reference/recordings.md).
-What is wrong with a file is said in one sentence with the number of the line. Several runs of one scenario may be named
-one by one, as a folder, or by a pattern.
+Simulated and real clusters use the same format (docs/reference/recordings.md). An invalid file gets a one-sentence
+error with the line number. Several runs of a scenario can be given as files, as a directory or as a glob pattern.
 
-A comparison heeds more than the ordered outcome does: claims, volumes, Pods' conditions, containers. The outcome keeps
-to what recordings of a real control plane with hollow nodes contain, which is nothing about containers.
+A comparison also covers PersistentVolumeClaims, volumes, Pod conditions and containers. The ordered outcome leaves them
+out, because recordings of a real control plane with hollow nodes say nothing about containers.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ QUIET_REASONS = {"", "ContainerCreating", "PodInitializing"}  # Every Pod says s
 
 
 class RecordingError(Exception):
-    """A file is no recording, or a broken one; the message says which line."""
+    """A file is not a recording, or a broken one; the message says which line."""
 
 
 class RecordedRun(msgspec.Struct, frozen=True):
@@ -78,13 +77,13 @@ def recordings_in(place: str) -> list[Path]:
     if path.is_dir():
         found = sorted(each for each in path.iterdir() if each.name.endswith(SUFFIXES))
         if not found:
-            raise RecordingError(f"{place}: there is no recording in this folder (*.jsonl, *.jsonl.gz)")
+            raise RecordingError(f"{place}: this directory contains no recordings (*.jsonl, *.jsonl.gz)")
         return found
     if path.exists() or not glob.has_magic(place):
         return [path]
     found = sorted(Path(each) for each in glob.glob(place))
     if not found:
-        raise RecordingError(f"{place}: no file is called so")
+        raise RecordingError(f"{place}: no file matches")
     return found
 
 
@@ -101,7 +100,7 @@ def run_of(lines: Sequence[Object], label: str) -> RecordedRun:
         outcome = ordered_outcome(lines, wider_facts)
     except (KeyError, TypeError, AttributeError, ValueError, IndexError) as error:
         raise RecordingError(
-            f"{label}: an object is not as Kubernetes has it ({type(error).__name__}: {error})"
+            f"{label}: an object is not a valid Kubernetes object ({type(error).__name__}: {error})"
         ) from None
     nodes: dict[str, Object] = {}
     for line in lines:
@@ -140,13 +139,15 @@ def checked_lines(path: Path) -> Iterator[Object]:
     except FileNotFoundError:
         raise RecordingError(f"{path}: there is no such file") from None
     except EOFError:
-        raise RecordingError(f"{path} is cut off after line {number}: the compressed file has no end") from None
+        raise RecordingError(
+            f"{path} is truncated after line {number}: the compressed data ends unexpectedly"
+        ) from None
     except (gzip.BadGzipFile, zlib.error) as error:
-        raise RecordingError(f"{path} cannot be unpacked after line {number}: {error}") from None
+        raise RecordingError(f"{path} cannot be decompressed after line {number}: {error}") from None
     except OSError as error:
         raise RecordingError(f"{path} cannot be read: {error.strerror or error}") from None
     if number == 0:
-        raise RecordingError(f"{path} is no recording: it is empty")
+        raise RecordingError(f"{path} is not a recording: it is empty")
 
 
 def checked(line: bytes, number: int, path: Path) -> Object:
@@ -157,9 +158,9 @@ def checked(line: bytes, number: int, path: Path) -> Object:
     except orjson.JSONDecodeError as error:
         raise RecordingError(f"{where} is not JSON: {error}") from None
     if not isinstance(row, dict):
-        raise RecordingError(f"{where} is no JSON object")
+        raise RecordingError(f"{where} is not a JSON object")
     if number == 1 and not isinstance(row.get("meta"), dict):
-        raise RecordingError(f"{path} is no recording: its first line holds no `meta`")
+        raise RecordingError(f"{path} is not a recording: its first line has no `meta`")
     if not isinstance(row.get("t"), int | float):
         raise RecordingError(f"{where} has no time `t` in seconds")
     fault = fault_of(row)
@@ -175,12 +176,12 @@ def fault_of(row: Object) -> str:
             return f"`verb` must be one of {', '.join(VERBS)}, not {row['verb']!r}"
         for key in ("kind", "namespace", "name"):
             if not isinstance(row.get(key), str):
-                return f"`{key}` is missing or no text"
+                return f"`{key}` is missing or not a string"
         obj = row.get("object")
         if not isinstance(obj, dict) or not isinstance(obj.get("metadata"), dict) or "name" not in obj["metadata"]:
-            return "`object` is no object of Kubernetes: it has no metadata.name"
+            return "`object` is not a Kubernetes object: it has no metadata.name"
     if "step" in row and not (isinstance(row.get("n"), int) and isinstance(row["step"], dict)):
-        return "a step needs a number `n` and what it does"
+        return "a step needs a number `n` and an action"
     last = row.get("lease_last")
     if "lease_last" in row and not (isinstance(last, dict) and {"node", "renewed_t"} <= last.keys()):
         return "`lease_last` needs `node` and `renewed_t`"

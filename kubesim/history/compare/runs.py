@@ -1,8 +1,8 @@
-"""Several runs of A beside several runs of B: what differs in every pair of them.
+"""Compares several runs of A with several runs of B.
 
-Two runs of one real cluster differ in what chance decides. So with several runs a difference counts if each run of A
-shows it against each run of B: something that always happens here and never there, two spreads of times that do not
-touch even with the tolerance. What only some pairs show is reported as varying.
+Even two runs of one real cluster differ randomly. A difference therefore counts only if every run of A shows it against
+every run of B: something always happens on one side and never on the other, or the two ranges of times are further
+apart than the tolerance. Differences in only some pairs are reported as varying.
 """
 
 from __future__ import annotations

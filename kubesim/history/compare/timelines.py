@@ -1,14 +1,13 @@
-"""The engine of comparison: pairs the entries of two outcomes, and judges their times and their order.
+"""The comparison engine: pairs the entries of two outcomes, and checks their times and order.
 
-`pair` words what it finds for `kubesim compare`; `compare_timelines` counts it for `kubesim fidelity`.
-There every entry of the recording gets a verdict: it *agrees*, *differs* (in its count, its time or its order), or
-is *missing*; what only the play has is *extra*. Beside them stand the counters at the end of each step.
+`pair` presents the results for `kubesim compare`; `compare_timelines` counts them for `kubesim fidelity`. There, each
+entry of the recording *agrees*, *differs* (in count, time or order) or is *missing*; an entry that only the simulated
+run has is *extra*. The counters after each step are compared too.
 
-A time is taken from its cause. A real control plane and its machine are slower here and there, and what follows
-then comes later too; so an entry's time agrees if its distance from its step, or from something before it that
-itself agreed, is the recorded one within 2 s or 5 %. A node's silence counts from the last renewal of its Lease.
-What succeeds at last after failures counts from the last of them: how many there were before is chance, and with
-it how far their back-off had come. Where a loop polls, one period more is allowed (`period_of`).
+Times are measured from their cause, because one delay in a real control plane shifts everything after it. A time agrees
+if its distance from its step, or from an earlier entry that agreed, is within 2 s or 5 % of the recorded one. A node
+failure is measured from the last renewal of its Lease. A success after retries is measured from the last failure, since
+the number of failures, and thus the back-off, is random. Polling loops get one extra period (`period_of`).
 """
 
 from __future__ import annotations

@@ -1,1 +1,5 @@
-"""The narrator: describes changes and their causes, and joins related changes into one line."""
+"""The narrator: describes cluster changes and their causes in English.
+
+`meaning` turns a change into facts (`events`), `causes` finds their causes, `line_grouping` merges similar ones,
+`words` writes the sentences, and `narrator` connects these steps.
+"""

@@ -1,11 +1,11 @@
-"""Because of what something happened. Pure.
+"""Finds the cause of a change.
 
-A cause is a revision, or the name that a component gave to something that is no object: a timer, a command, a fault. A
-component reacts to everything that has changed since it last looked, so a write has many causes, and the last one need
-not be the reason. `EXPLAINS` says which facts are reasons for which.
+A cause is a revision, or a name for something that is not an object: a timer, a command or a fault. A controller reacts
+to everything that changed since its last sync, so a write has many causes, and the latest is not necessarily the
+relevant one. `EXPLAINS` and `FOLLOWS` list which facts explain which.
 
-`Interpreter` has the rules, and needs to look at earlier changes for them. The narrator's `Memory` keeps those as they
-pass; `why` looks them up when it is asked (`why.past.Past`). So both give the same reasons.
+`Interpreter` applies these rules and needs access to earlier changes. The narrator's `RecentChanges` caches them as
+they arrive, and `why.past.Past` looks them up on demand, so the narration and `kubesim why` report the same causes.
 """
 
 from __future__ import annotations
@@ -92,7 +92,7 @@ FOLLOWS = (
 
 
 class Meant(msgspec.Struct, frozen=True):
-    """What a revision meant, who wrote it, and what they were reacting to."""
+    """The facts of one revision, its writer, and what the writer was reacting to."""
 
     revision: int
     time_ns: int
@@ -101,7 +101,7 @@ class Meant(msgspec.Struct, frozen=True):
     facts: tuple[Fact, ...]
     news: tuple[Fact, ...]  # What it stands for as a cause. Never empty, and all about one object.
     is_asked: bool = True  # False for changes of the system's own objects that follow from no command.
-    silence: tuple[Reason, ...] = ()  # Why a node left Ready, if the reason is that nothing was heard of it.
+    silence: tuple[Reason, ...] = ()  # Why a node left Ready, if the reason is missing heartbeats.
 
 
 class Candidate(NamedTuple):
@@ -187,7 +187,7 @@ class Interpreter(ABC):
         return Event(fact, meant.by, because, meant.time_ns, meant.revision, self._roots(meant.causes))
 
     def _causes(self, change: Change, causes: tuple[Cause, ...]) -> tuple[Cause, ...]:
-        """The node monitor looks every 5 s; what it reacts to is the readiness of the node."""
+        """Replaces the node monitor's timer with what it reacts to: the node's last Ready transition."""
         if MONITOR not in causes or change.kind not in ("Node", "Pod"):
             return causes
         node = change.new.name if change.kind == "Node" else (change.object.get("spec") or {}).get("nodeName", "")
@@ -206,7 +206,7 @@ class Interpreter(ABC):
         """The best reason among what the writer was reacting to."""
         named = next((cause for cause in reversed(meant.causes) if isinstance(cause, str)), "")
         if is_command(named):
-            return Because()  # Told in the line above.
+            return Because()  # The command is on the previous line.
         if effect.why and (not named or named.startswith(WAKING)):
             return Because(effect.why)
         found = list(self._candidates(effect, meant.revision, meant.causes))
@@ -258,7 +258,7 @@ class Notes(msgspec.Struct):
 
 
 class Memory(Interpreter):
-    """Hears changes in order of revision, and keeps what the last `size` of them meant, without their objects."""
+    """Receives changes in revision order and caches the interpretation of the last `size`, without objects."""
 
     def __init__(self, size: int = MEMORY_MAX) -> None:
         self._size = size
@@ -372,7 +372,7 @@ def is_of_system(change: Change) -> bool:
 
 
 def is_turned(change: Change) -> bool:
-    """Whether a Node has another readiness than before."""
+    """Whether a Node's Ready condition has changed its status."""
     if change.kind != "Node" or change.old is None:
         return False
     before, after = condition(change.old.object, "Ready"), condition(change.object, "Ready")

@@ -1,10 +1,8 @@
-"""What happened, as data: a type, an object, values, and the reason. `words` makes sentences of it, last.
+"""The data model of the narration. `words` turns it into sentences.
 
-A `Fact` is what one change means, such as POD_BOUND with the detail node=node-2. An `Event` is a fact with its writer,
-revision, time and causes. A `Line` is one or several equal events as they are shown and recorded. Whatever needs to
-know what happened reads types and values: no code reads a sentence, so each can be reworded or translated.
-
-(Kubernetes' own Event objects are changes like any other; they mean REPORTED.)
+A `Fact` is one aspect of a change, such as POD_BOUND with node=node-2. An `Event` is a fact with its writer, revision,
+time and causes. A `Line` is one or more similar events as they are displayed and recorded. Code reads types and values,
+never sentences, so every sentence can be reworded. Kubernetes' own Event objects become REPORTED facts.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Grouping of lines: equal things that happen within a moment become one line, if order and cause stay true. Pure.
+"""Merges similar events that happen close together into one line, without misrepresenting order or cause.
 
-What happened waits in order. Something new joins an equal group before it, unless that would put it before something
-that it follows: the group of its cause, another change of the same object, or a verdict.
+Events wait in a queue. A new event joins an earlier group of the same shape, unless that would move it ahead of its
+cause, of another change to the same object, or of a verdict.
 """
 
 from __future__ import annotations

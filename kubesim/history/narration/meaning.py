@@ -1,7 +1,7 @@
-"""What one change of one object means, as facts. Pure.
+"""Extracts facts from one change to one object.
 
-Of Kubernetes' own events those are told that say more than the change of their object does. The kubelet reports a
-container's end in the status alone, so the status is where the cause of a Pod's failure is read.
+A Kubernetes Event is narrated only if it adds to what the change of its object shows. The kubelet reports a container's
+termination only in the Pod status, so the cause of a Pod's failure is read from there.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
-"""The narrator: a readable timeline in virtual time of what happened, who did it, and because of what.
+"""The narrator: produces a timeline of what happened, which component did it, and why.
 
-It hears moments (`recording.moments`), so it tells a running cluster, a stored past and a recording alike. Equal things
-that happen to several objects within half a second become one line, with the time of the first.
+Its input is a stream of moments (`recording.moments`), so it works on a running cluster, on stored history and on a
+recording. Similar changes to several objects within half a second become one line with the time of the first.
 
-It also announces what a node in trouble will come to. Silence is noticed in steps: the node controller looks every 5 s,
-counts from the look that found the last sign of life, and gives a node up at the first look that is 50 s later.
+It also predicts when a node without heartbeats will be marked Ready=Unknown. The node controller runs every 5 s, starts
+counting at the run that saw the last heartbeat, and marks the node at the first run that is 50 s later.
 """
 
 from __future__ import annotations
@@ -199,7 +199,7 @@ class Narrator:
     # -- heartbeats and deadlines -------------------------------------------------------------------------
 
     def _heartbeat(self, beat: Heartbeat) -> None:
-        """Winds the alarm of a node again; it rings when a heartbeat is overdue."""
+        """Resets the timer that fires when the node's next heartbeat is overdue."""
         node, renewed_ns = beat.node, self._memory.renewed_ns
         self._overdue_ns.pop(node, None)
         self._writable.pop(RESTORED, None)
@@ -293,12 +293,12 @@ def is_writable(event: str, fields: Mapping[str, Any]) -> bool | None:
 
 
 def lost_ns(renewed_ns: int, looked_ns: int) -> int:
-    """When a node is given up. `looked_ns`: some moment at which the node controller looked."""
+    """When a node is marked Ready=Unknown. `looked_ns` is the time of any run of the node monitor."""
     return look_after(look_after(renewed_ns, looked_ns) + GRACE_NS, looked_ns)
 
 
 def look_after(time_ns: int, looked_ns: int) -> int:
-    """The first look of the node controller from a moment on."""
+    """The first run of the node monitor at or after `time_ns`."""
     return time_ns + (looked_ns - time_ns) % LOOK_NS
 
 

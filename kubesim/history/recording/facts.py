@@ -1,7 +1,7 @@
-"""The facts of an object whose changes make a story: phase, readiness, conditions, taints, counts.
+"""Extracts the fields of an object that are worth tracking: phase, readiness, conditions, taints and counts.
 
-The ordered outcome of a recording and the narrator both speak of these, so that what a student reads is
-what is compared with a real cluster. The rules are those of the recordings' own tool.
+The narrator and the ordered outcome of a recording both use them, so what a student reads is also what is compared with
+a real cluster. The rules match those of the tool that recorded the real control planes.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
-"""What happened, one moment after the other: the same three sorts, wherever they come from.
+"""A uniform stream of moments (writes, heartbeats and trace records) from any of three sources.
 
-    follow(observer, hear)      a cluster as it runs, simulated or real
+    follow(observer, hear)      a running cluster, simulated or real
     recorded(rows)              a recording
-    StoredPast(cluster)         the store and the trace of a simulated cluster (`kubesim.history.stored_past`)
+    StoredPast(cluster)         the etcd history and trace of a simulated cluster (`kubesim.history.stored_past`)
 
-Recordings of real clusters have no revisions, writers and causes (docs/reference/recordings.md); their changes are
-numbered. Heartbeats are recorded as gaps, of which the renewals at both ends are read back.
+Recordings of real clusters have no revisions, writers or causes (docs/reference/recordings.md), so their changes are
+numbered in order. Heartbeats are recorded as gaps; reading a gap yields the Lease renewals at both ends.
 """
 
 from __future__ import annotations

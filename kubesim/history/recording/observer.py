@@ -1,9 +1,8 @@
-"""One observer for all readers of a run: recorder, narrator, expectations, invariants.
+"""The shared observer for everything that reads a run: the recorder, narrator, expectations and invariants.
 
-It watches the kinds that matter as any client would, and publishes what changed in the order of revisions,
-at the end of every instant of virtual time. It never writes, so a run is the same with and without it.
-
-A custom kind is followed from the moment on in which its definition is established.
+It watches the relevant kinds like any client, and publishes changes in revision order at the end of each instant of
+virtual time. It never writes, so it does not affect the run. A custom resource is watched as soon as its
+CustomResourceDefinition is established.
 """
 
 from __future__ import annotations

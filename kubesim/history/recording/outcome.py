@@ -1,14 +1,12 @@
-"""The ordered outcome of a recording: what a faithful control plane must also do, without clocks or chance.
+"""Reduces a recording to its ordered outcome: the behaviour that does not depend on timing or randomness.
 
-One entry per (step window, thing, change), in order of first occurrence, with how often it happened and
-when. A step window lasts from one step of the scenario to the next. Which changes are worth an entry is
-decided by `facts`.
-Entries marked `racy` are intermediate sizes of a rolling update, which depend on how readiness is batched.
+There is one entry per (step window, object, change), in order of first occurrence, with its count and times. A step
+window lasts from one scenario step to the next. `facts` decides which changes get an entry. Entries marked `racy` are
+intermediate sizes of a rolling update, which depend on how readiness updates are batched.
 
-`Names` replaces generated names by placeholders, so that two runs can be compared.
-
-`web-7887448d46-9b5gw` becomes `web-<rs1>-<p1>`: numbered in order of first appearance. UIDs, addresses and
-dates inside messages become `<uid>`, `<ip>` and `<time>`.
+`Names` replaces generated names with placeholders, numbered in order of first appearance, so that two runs can be
+compared: `web-7887448d46-9b5gw` becomes `web-<rs1>-<p1>`. UIDs, addresses and timestamps in messages become `<uid>`,
+`<ip>` and `<time>`.
 """
 
 from __future__ import annotations

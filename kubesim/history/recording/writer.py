@@ -1,12 +1,10 @@
-"""Writing a recording: one JSON object a line, keys in fixed order, nothing that depends on the machine.
+"""Writes and reads recordings: one JSON object per line, with a fixed key order and nothing machine-specific.
 
-The format is the one in which real control planes were recorded (see docs/reference/recordings.md), with three more
-keys where they are known: `rev` (revision), `by` (who wrote it) and `cause` (what they were reacting to), and a line
-for every attempt of the scheduler's.
+The format is that of the recordings of real control planes (docs/reference/recordings.md), plus `rev` (revision), `by`
+(writer) and `cause` where they are known, and one line for each scheduling attempt.
 
-These attempts are gathered by Pod, from a recording or from a trace.
-The story of one Pod is plain data: `pod`, `node` (where it is), `gates` (why nothing was tried yet), `scheduler` (its
-schedulerName) and `attempts`: number, time `t`, what was chosen or why not, and the table.
+This module also groups scheduling attempts by Pod. The result for one Pod is plain data: `pod`, `node`, `gates` (its
+scheduling gates), `scheduler` (its schedulerName) and `attempts`, each with its number, time `t`, result and scores.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Two runs as one page: a sentence, both timelines, the story with both times, and what differs.
+"""Renders two runs as one page: a summary, both timelines, the narration side by side, and the differences.
 
-Differences whose reason is known are folded away. All but the timelines is plain HTML, so it can be read without a
-script, and everything that comes from a recording is escaped.
+Differences with a known reason are collapsed. Everything except the timelines is plain HTML and readable without
+JavaScript. All text from a recording is escaped.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def compared_page(report: Report) -> str:
     story = side_by_side(datas[0]["lines"], datas[1]["lines"], [*first[0].nodes, *first[1].nodes])
     title = datas[0]["title"] or report.name or "Two recordings"
     parts = [*head(report, title), *timelines(report), *differences(report), *told(story)]
-    parts.append(folded("The life of each object", "\n".join(object_part(report))))
+    parts.append(folded("History of each object", "\n".join(object_part(report))))
     drawn = [data if data["lines"] else None for data in datas]
     return file_of("compare.html", "compare.js", drawn, title=title, body="\n".join(parts))
 
@@ -59,9 +59,9 @@ def sentence(report: Report) -> tuple[str, str]:
     known, count = len(report.differences) - len(new), len(report.same)
     same = f"{number(count, 'detail')} {'is' if count == 1 else 'are'} the same."
     if not report.differences:
-        return "The two runs tell the same story.", f"Nothing differs; {same}"
+        return "The two runs match.", f"Nothing differs; {same}"
     if not new:
-        return f"The two runs tell the same story, but for {number(known, 'detail')} with known reasons.", same
+        return f"The two runs match, except for {number(known, 'detail')} with known reasons.", same
     first = new[0].finding
     more = (
         f" {number(known, 'more difference')} {'has a known reason' if known == 1 else 'have known reasons'}."
@@ -88,7 +88,7 @@ def differences(report: Report) -> Iterator[str]:
     """Unexplained differences are open; the others are folded, by reason."""
     new = [item for item in report.differences if item.known is None]
     if new:
-        yield f'<section id="differences"><h2>What differs</h2>{items(new)}</section>'
+        yield f'<section id="differences"><h2>Differences</h2>{items(new)}</section>'
     by_reason: dict[Known, list[Item]] = {}
     for item in report.differences:
         if item.known is not None:
@@ -127,8 +127,8 @@ def finding(item: Item) -> str:
 
 def told(story: Iterable[Passage]) -> Iterator[str]:
     """Both stories beside each other; what B tells in the same words is not written twice."""
-    yield '<section class="story-of-both"><h2>What happened</h2>'
-    yield '<table><caption class="heard">The stories of both runs, side by side</caption><thead><tr>'
+    yield '<section class="story-of-both"><h2>Narration</h2>'
+    yield '<table><caption class="heard">The narration of both runs, side by side</caption><thead><tr>'
     yield '<th scope="col">A</th><th scope="col">B</th></tr></thead><tbody>'
     for passage in story:
         ours, theirs = "".join(map(line, passage.a)), "".join(map(line, passage.b))

@@ -1,6 +1,6 @@
-"""The life of each object in A beside its life in B, on one axis of time.
+"""Renders the history of each object in run A beside its history in run B, on one time axis.
 
-As a drawing and as a table, so that it can be read, printed, searched, and heard. Everything in it is escaped.
+Each is shown as a drawing and as a table, for printing, searching and screen readers. All text is escaped.
 """
 
 from __future__ import annotations
@@ -24,7 +24,10 @@ def object_part(report: Report) -> Iterator[str]:
     odd = {(item.finding.object, item.finding.step, item.finding.what): item for item in report.differences}
     yield '<section id="objects">'
     if report.pairs > 1:
-        yield f"<p>Of {escape(report.a[0].label)} and {escape(report.b[0].label)}; other runs are in the numbers.</p>"
+        yield (
+            f"<p>This shows {escape(report.a[0].label)} and {escape(report.b[0].label)}; the other runs are only "
+            "included in the totals.</p>"
+        )
     pairs = sorted(matched(ours, theirs), key=lambda pair: first_time(ours, theirs, pair))
     for name, twin in pairs:
         role = without_pod_numbers(name or twin)

@@ -1,7 +1,7 @@
-"""A recorded run for books and blogs: a moment or a short film as SVG, and the story as Markdown.
+"""Exports a recorded run for books and blogs: a snapshot or an animation as SVG, and the narration as Markdown.
 
-The drawings show the same picture as the page (`history.picture`). They have no script and load nothing, so they work
-in an <img>, and their colours are plain rules of a style sheet, which drawing programs understand.
+The drawings use the same view model as the web page (`history.picture`). They have no scripts and load nothing, so they
+work in an <img>. Their colours are plain CSS rules, which drawing programs understand.
 """
 
 from __future__ import annotations
@@ -177,7 +177,7 @@ class Layout:
         yield text(MARGIN, 28, f"{minutes(frame.seconds)} · {title}", "quiet", room=full - 210)
         if whole.wanted:
             colour = "running" if whole.ready >= whole.wanted else "waiting"
-            yield text(WIDTH - MARGIN, 28, f"{whole.ready} of {whole.wanted} count as ready", colour, is_right=True)
+            yield text(WIDTH - MARGIN, 28, f"{whole.ready} of {whole.wanted} Pods Ready", colour, is_right=True)
         yield from (text(MARGIN, *row) for row in heading(frame.headline))
         for place, key in enumerate(self._nodes):
             if key in picture.nodes:
@@ -187,7 +187,7 @@ class Layout:
                 yield from self._node(short(key), picture.nodes[key], list(picture.on[key].values()), frame.seconds)
                 yield "</g>"
         if queued := list(picture.on[""].values()):
-            yield text(MARGIN, self._queue_top + 14, f"{number(len(queued), 'Pod')} without a node", "quiet")
+            yield text(MARGIN, self._queue_top + 14, f"{number(len(queued), 'Pod')} not scheduled", "quiet")
             yield from pods_drawn(queued, self._queued, MARGIN, self._queue_top + 24, full)
         services = (f"Service {short(key)}: {number(count, 'endpoint')}" for key, count in picture.services.items())
         yield text(MARGIN, self._services_top + 16, " · ".join(services), "quiet", room=full)
@@ -258,7 +258,7 @@ def pods_drawn(pods: list[Pod], most: int, left: float, top: float, width: float
             x, y, step - 4, POD_HEIGHT, pod.sign, f'fill-opacity="{tint}" stroke="currentColor" stroke-opacity=".5"'
         )
         yield mark(x + 11, y + 13, pod.sign) + text(x + 21, y + 17, f"{pod.app} {pod.suffix}", "text", room=step - 25)
-        detail = "believed ready" if pod.sign == "believed" else pod.detail
+        detail = "still shows Ready" if pod.sign == "believed" else pod.detail
         yield text(x + 6, y + 33, detail, "quiet", 10, room=step - 10)
 
 

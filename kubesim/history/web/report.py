@@ -1,7 +1,7 @@
-"""The page of page/, as one file with a run in it, or for the dashboard, whose server has its parts.
+"""Assembles the files in page/ into a single-file report of a run, or into the dashboard page.
 
-The data of a run are compressed and encoded, so no text of a user's stands in the markup; the page puts it in as text.
-A content security policy allows the page's own script and style, for a file by their hashes, and nothing else.
+The run's data is compressed and encoded, so no user text appears in the markup; the page inserts it as text. The
+Content Security Policy allows only the page's own script and style, which a report identifies by their hashes.
 """
 
 from __future__ import annotations

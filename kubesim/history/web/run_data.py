@@ -1,8 +1,7 @@
-"""What a page shows of a recorded run: the narrator's lines, and every object as it changed.
+"""The data that a page needs to show a recorded run: the narration, and every change to every object.
 
-A change is written as what it changed, a JSON merge patch (RFC 7386) on the revision before it, so that a node's list
-of images stands in the page once and not with every heartbeat. The page puts the objects together again.
-Changes and lines also carry what they change in the picture (`history.picture`).
+A change is stored as a JSON merge patch (RFC 7386) against the previous revision, so a node's image list appears once
+rather than with every heartbeat. Changes and lines also carry their updates to the view model (`history.picture`).
 """
 
 from __future__ import annotations

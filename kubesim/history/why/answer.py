@@ -1,10 +1,8 @@
-"""An answer: what an object is now, why, what does not happen and why not, and what led to it. Data first.
+"""Builds the answer of `kubesim why`: an object's current state, what blocks it, and the chain of causes.
 
-`said` are sentences and `lines` the timeline of what led there, which are the narrator's lines.
-
-The causal chain: what led to something, back to a user's request, a fault, a clock, or where the known past begins.
-
-Reasons are the narrator's. Where it gives none for an object that another one owns, the owner's wish is the reason.
+`said` holds the sentences and `lines` the timeline, in the narrator's format. The chain of causes goes back to a user's
+request, a fault, a timer, or the start of the recorded history. Causes are the narrator's; if it has none for an owned
+object, the cause is the owner's desired state.
 """
 
 from __future__ import annotations
@@ -108,7 +106,7 @@ def made(past: Past, link: Link) -> Iterator[str]:
     if link.cause.fact.kind != "Pod":
         yield from cause_sentences(link.cause)
     elif found and link.cause.fact.what in LOSSES:
-        yield from cause_sentences(link.cause, f"It saw {found[1] or 'none'}", link.event.because.facts)
+        yield from cause_sentences(link.cause, f"It had {found[1] or 'none'}", link.event.because.facts)
     else:
         yield from cause_sentences(link)
     yield from took(link)
@@ -134,7 +132,7 @@ def cause_sentences(link: Link, saw: str = "", alike: Sequence[Fact] = ()) -> It
             return
         because = step.event.because
         if step.change.initial:
-            yield f"{happened([step.fact])} when the known past begins."
+            yield f"{happened([step.fact])} at the start of the recorded history."
         elif step_number == 0 and saw and because.facts and not because.delay:
             yield f"{saw} because {happened(alike)}."
             yield with_reason(alike, because)
@@ -151,7 +149,7 @@ def cause_sentences(link: Link, saw: str = "", alike: Sequence[Fact] = ()) -> It
 
 def by_whom(actor: str) -> str:
     """The actor of a change without a cause: mostly the user."""
-    return " because you asked for it with kubectl" if actor == "kubectl" else f" by {actor}" if actor else ""
+    return " because you requested it with kubectl" if actor == "kubectl" else f" by {actor}" if actor else ""
 
 
 def took(link: Link) -> Iterator[str]:
@@ -175,7 +173,7 @@ def took(link: Link) -> Iterator[str]:
 def limit(step: Link) -> str:
     """The setting that makes something take so long."""
     if step.meant.silence:
-        return " (50 s after its last heartbeat, and the node-controller looks every 5 s)"
+        return " (50 s after its last heartbeat, and the node-controller checks every 5 s)"
     if step.meant.by == "taint-eviction-controller":
         taints = [fact.get("key") for fact in step.event.because.facts]
         for toleration in (step.change.object.get("spec") or {}).get("tolerations") or ():
@@ -185,7 +183,7 @@ def limit(step: Link) -> str:
 
 
 def wanted_and_seen(past: Past, link: Link) -> tuple[str, int] | None:
-    """Of a Pod's creation: `ReplicaSet web wanted 6 Pods and saw 4`, and the 4; None if its owner counts otherwise."""
+    """Of a Pod's creation: `ReplicaSet web needed 6 Pods and had 4`, and the 4; None if its owner counts otherwise."""
     pod = link.change.new
     owner = controller_of(pod.object)
     if owner is None:
@@ -207,7 +205,7 @@ def wanted_and_seen(past: Past, link: Link) -> tuple[str, int] | None:
     seen = sum(is_counted(each, owner["uid"]) for each in past.living("Pod", before, naming=owner["uid"]))
     if seen >= wanted:  # Its cache was behind, or it replaces one that it does not count.
         return None
-    return f"{owner['kind']} {owner['name']} wanted {number(wanted, 'Pod')} and saw {seen or 'none'}", seen
+    return f"{owner['kind']} {owner['name']} needed {number(wanted, 'Pod')} and had {seen or 'none'}", seen
 
 
 def is_made_with(past: Past, revision: int, link: Link) -> bool:

@@ -1,4 +1,4 @@
-"""Explanations by kind: what state an object is in, and what keeps it from its goal. The table is at the end."""
+"""Explanations by kind: an object's current state, and what blocks it. `KINDS` maps each kind to its functions."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Explained(NamedTuple):
 def anything_now(_: Past, obj: Object) -> str:
     """The phase, or just that it is there."""
     phase = (obj.get("status") or {}).get("phase")
-    return f"is {phase}" if phase else "is being deleted" if "deletionTimestamp" in obj["metadata"] else "is there"
+    return f"is {phase}" if phase else "is being deleted" if "deletionTimestamp" in obj["metadata"] else "exists"
 
 
 def anything_troubles(past: Past, obj: Object) -> Iterator[str]:
@@ -46,9 +46,9 @@ def anything_troubles(past: Past, obj: Object) -> Iterator[str]:
         if is_telling and entry.get("message"):
             yield f"{entry['type']} is {entry['status']} ({entry.get('reason')}): {entry['message'].rstrip('.')}."
     if (obj.get("status") or {}).get("phase") == "Pending" and (told := last_warning(past, obj, anything=True)):
-        yield f"The last event about it: {told}."
+        yield f"Its latest event: {told}."
     if "deletionTimestamp" in obj["metadata"] and (finalizers := obj["metadata"].get("finalizers")):
-        yield f"It is not gone because its finalizers are still there: {', '.join(finalizers)}."
+        yield f"It still exists because it has finalizers: {', '.join(finalizers)}."
 
 
 def staying(past: Past, pod: Object) -> Iterator[str]:
@@ -58,11 +58,11 @@ def staying(past: Past, pod: Object) -> Iterator[str]:
         taints = [each for each in node.object["spec"].get("taints") or () if each["effect"] == "NoExecute"]
         tolerated = [each["key"] for each in taints if is_tolerated_for_ever(pod, each)]
         if taints and len(tolerated) == len(taints):
-            yield f"It is not evicted because it tolerates the taint {tolerated[0]} for ever."
+            yield f"It is not evicted because it tolerates the taint {tolerated[0]} indefinitely."
         if not taints and all(condition(each.object, "Ready").get("status") != "True" for each in past.living("Node")):
             yield (
-                "It is not evicted because no node is Ready: then the node controller suspects the network, not the "
-                "nodes, and gives none a NoExecute taint."
+                "It is not evicted because no node is Ready: the node controller then assumes a network problem "
+                "and does not add NoExecute taints."
             )
     yield from budgets(past, pod)
 
@@ -89,11 +89,11 @@ def budgets(past: Past, pod: Object) -> Iterator[str]:
 
 
 def budget_now(budget: Object) -> str:
-    """`allows no disruption (healthy Pods: 3, needed: 3)`."""
+    """`allows no disruptions (healthy Pods: 3, required: 3)`."""
     status = budget.get("status") or {}
     allowed = status.get("disruptionsAllowed", 0)
     healthy, wanted = status.get("currentHealthy", 0), status.get("desiredHealthy", 0)
-    return f"allows {allowed or 'no'} disruption{'s' * (allowed > 1)} (healthy Pods: {healthy}, needed: {wanted})"
+    return f"allows {allowed or 'no'} disruption{'s' * (allowed != 1)} (healthy Pods: {healthy}, required: {wanted})"
 
 
 NEAR_MAX = 3
@@ -102,7 +102,7 @@ NEAR_MAX = 3
 def service_now(past: Past, service: Object) -> str:
     """`has 2 ready endpoints`."""
     if (service.get("spec") or {}).get("type") == "ExternalName":
-        return f"is another name for {service['spec'].get('externalName')}"
+        return f"is a DNS alias for {service['spec'].get('externalName')}"
     metadata = service["metadata"]
     slices = [
         each.object
@@ -127,12 +127,12 @@ def service_troubles(past: Past, service: Object) -> Iterator[str]:
     if spec.get("type") == "ExternalName":
         return
     if not selector:
-        yield "It has no selector, so Kubernetes makes no endpoints for it; EndpointSlices are yours to make."
+        yield "It has no selector, so Kubernetes creates no EndpointSlices for it; you have to create them yourself."
         return
     there = [pod for pod in past.living("Pod") if pod.namespace == namespace]
     chosen = [pod for pod in there if equality_selector(selector).matches(labels(pod))]
     if not chosen:
-        yield f"No Pod in {namespace} has the labels that it selects: {written(selector)}.{near(there, selector)}"
+        yield f"No Pod in {namespace} matches its selector: {written(selector)}.{near(there, selector)}"
         return
     if all(condition(pod.object, "Ready").get("status") != "True" for pod in chosen):
         yield f"It selects {number(len(chosen), 'Pod')}, and none of them is ready."
@@ -158,7 +158,7 @@ def missing_ports(spec: Object, pods: list[Stored]) -> Iterator[str]:
     for port in spec.get("ports") or ():
         target = port.get("targetPort")
         if isinstance(target, str) and not target.isdecimal() and target not in names:
-            yield f'Its targetPort "{target}" is the name of no port of these Pods.'
+            yield f'Its targetPort "{target}" does not match a named port of these Pods.'
 
 
 def labels(pod: Stored) -> dict[str, str]:

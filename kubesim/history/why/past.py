@@ -1,7 +1,7 @@
-"""The past up to a moment, looked up as far as a question needs it.
+"""Looks up a cluster's history on demand, up to a given time.
 
-An answer rests on a few hundred revisions, however many there are. So nothing is read in advance: a revision is decoded
-and interpreted when it is first asked for, and the time that an answer takes does not grow with the cluster's age.
+An answer needs only a few hundred revisions, however many exist. A revision is therefore decoded and interpreted on
+first use, so the time that an answer takes does not grow with the cluster's age.
 """
 
 from __future__ import annotations

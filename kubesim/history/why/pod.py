@@ -1,4 +1,4 @@
-"""What a Pod or a node is now, and why it is not more than that: Pending, not Ready, not gone, without Pods."""
+"""Explains the state of a Pod or a node: why it is Pending, not Ready, still Terminating, or without Pods."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def pod_now(pod: Object) -> str:
     how = f" ({status['reason']})" if status.get("reason") else ""
     readiness = "" if phase not in ("Running",) else " and ready" if ready else ", but not ready,"
     ending = " and is being deleted" if "deletionTimestamp" in pod["metadata"] else ""
-    where = f" on {node}" if node else ", on no node yet"
+    where = f" on {node}" if node else " and not scheduled yet"
     return f"is {phase}{how}{readiness}{where}{ending}"
 
 
@@ -45,13 +45,13 @@ def pod_scheduled(past: Past, pod: Object, *, is_gone: bool = False) -> str:
     node = (pod.get("spec") or {}).get("nodeName")
     attempt, runs = past.last_attempt(pod), "It ran" if is_gone else "It runs"
     if attempt is None or attempt.get("chosen") != node:
-        return f"{runs} on {node}, but it was not this scheduler that chose it."
+        return f"{runs} on {node}, but this scheduler did not place it there."
     nodes, feasible = attempt["nodes"], attempt.get("feasible", 1)
     out = rejected(attempt)
     others = f" ({out})" if out else ""
     if feasible <= 1:
         return f"{runs} on {node} because that was the only one of {number(nodes, 'node')} that fit{others}."
-    return f"{runs} on {node} because the scheduler chose it among {choice(feasible, nodes)}{others}."
+    return f"{runs} on {node} because the scheduler chose that node from {choice(feasible, nodes)}{others}."
 
 
 def pod_troubles(past: Past, pod: Object) -> Iterator[str]:
@@ -63,9 +63,9 @@ def pod_troubles(past: Past, pod: Object) -> Iterator[str]:
     silent = node_trouble(past, node)
     if "deletionTimestamp" in metadata:
         if metadata.get("finalizers"):
-            yield f"It is not gone because its finalizers are still there: {', '.join(metadata['finalizers'])}."
+            yield f"It still exists because it has finalizers: {', '.join(metadata['finalizers'])}."
         elif silent:
-            yield f"It is not gone because only its kubelet can confirm its end, and {silent}."
+            yield f"It still exists because only its kubelet can confirm that it has terminated, and {silent}."
         return
     if status.get("phase") in ("Succeeded", "Failed"):
         return
@@ -87,18 +87,20 @@ def unscheduled(past: Past, pod: Object) -> str:
     """Why no node was chosen."""
     spec = pod.get("spec") or {}
     if gates := [gate["name"] for gate in spec.get("schedulingGates") or ()]:
-        return f"It has no node because it waits at its scheduling gates: {', '.join(gates)}."
+        return f"It is not scheduled because it has scheduling gates: {', '.join(gates)}."
     attempt = past.last_attempt(pod)
     if attempt is None:
         is_usual = spec.get("schedulerName") == "default-scheduler"
         if is_usual and (trouble := process_trouble(past, "scheduler", "the scheduler")):
-            return f"It has no node because {trouble}."
-        return f"It has no node because the scheduler that it asks for, {spec.get('schedulerName')}, has not tried it."
+            return f"It is not scheduled because {trouble}."
+        return f"It is not scheduled because its scheduler, {spec.get('schedulerName')}, has not processed it."
     tries = number(attempt["attempt"], "attempt")
-    told = attempt.get("message") or attempt.get("error") or "it was chosen a node, which is not written yet"
+    told = attempt.get("message") or attempt.get("error") or "a node was selected, but the binding is not stored yet"
     if out := told.partition(NONE_FITS)[2].partition(". ")[0]:  # Then the message is about preemption.
-        return f"It has no node because none of {number(attempt['nodes'], 'node')} fits: {out.rstrip('.')} ({tries})."
-    return f"It has no node after {tries} of the scheduler: {told.rstrip('.')}."
+        return (
+            f"It is not scheduled because none of {number(attempt['nodes'], 'node')} fits: {out.rstrip('.')} ({tries})."
+        )
+    return f"It is not scheduled after {tries}: {told.rstrip('.')}."
 
 
 def unbound(past: Past, pod: Object) -> Iterator[str]:
@@ -107,11 +109,11 @@ def unbound(past: Past, pod: Object) -> Iterator[str]:
         name = (volume.get("persistentVolumeClaim") or {}).get("claimName")
         claim = past.get("PersistentVolumeClaim", f"{pod['metadata']['namespace']}/{name}") if name else None
         if name and claim is None:
-            yield f"It has no node because there is no PersistentVolumeClaim {name}."
+            yield f"It is not scheduled because PersistentVolumeClaim {name} does not exist."
         elif claim is not None and (claim.object.get("status") or {}).get("phase") != "Bound":
             told = last_warning(past, claim.object, anything=True)
             reason = f": {told}" if told else ""
-            yield f"It has no node because its PersistentVolumeClaim {name} is not bound{reason}."
+            yield f"It is not scheduled because its PersistentVolumeClaim {name} is not bound{reason}."
 
 
 def containers(past: Past, pod: Object) -> Iterator[str]:
@@ -136,7 +138,7 @@ def containers(past: Past, pod: Object) -> Iterator[str]:
             kills = past.kills(name_of("Pod", pod["metadata"]["name"], pod["metadata"]["namespace"]), 0)
             if entry["name"] in kills and kills[entry["name"]].explains(last):
                 ended = f"; {reason_words(how_it_ended(entry['name'], last, kills))}"
-            yield f"Its container {entry['name']} does not run: {reason}{f': {message}' if message else ''}{ended}."
+            yield f"Its container {entry['name']} is not running: {reason}{f': {message}' if message else ''}{ended}."
         elif warning := last_warning(past, pod):
             yield f"Its container {entry['name']} is not ready: {warning}."
         else:
@@ -144,17 +146,17 @@ def containers(past: Past, pod: Object) -> Iterator[str]:
 
 
 def node_trouble(past: Past, name: str) -> str:
-    """`node-2 is silent`, or that it is gone; nothing if a node is well."""
+    """Describes what is wrong with a node; "" if it is healthy."""
     if not name:
         return ""
     node = past.get("Node", name)
     if node is None:
-        return f"there is no Node {name} any more"
+        return f"Node {name} no longer exists"
     ready = condition(node.object, "Ready").get("status")
     renewed = past.last_heartbeat_ns(name, past.now_ns)
     silent = 0.0 if renewed is None else (past.now_ns - renewed) / 1e9
     if ready == "Unknown" or silent > SILENT_AFTER_SECONDS:
-        return f"{name} has been silent for {silent:.1f} s"
+        return f"{name} has sent no heartbeat for {silent:.1f} s"
     if ready != "True":
         return f"{name} is not Ready: {condition(node.object, 'Ready').get('message', '')}"
     parts = {
@@ -172,7 +174,7 @@ def process_trouble(past: Past, name: str, called: str) -> str:
     if fault is not None and fault.fields["verb"] in BREAKS:
         return f"{called} {fault_words(fault.fields['verb'])} {lasting(ago)} ago"
     if fault is not None and name in ELECTED and ago <= LEASE_SECONDS + RETRY_SECONDS:
-        until = f"waits up to {LEASE_SECONDS} s for the Lease of its predecessor"
+        until = f"waits up to {LEASE_SECONDS} s for the previous leader's Lease to expire"
         return f"{called} was started {lasting(ago)} ago and {until}"
     return ""
 
@@ -204,7 +206,7 @@ def node_now(past: Past, node: Object) -> str:
     ready = condition(node, "Ready").get("status", "Unknown")
     name = node["metadata"]["name"]
     pods = len(pods_on(past, name))
-    state = {"True": "is Ready", "False": "is not Ready"}.get(ready, "is not Ready: nothing is heard of it")
+    state = {"True": "is Ready", "False": "is not Ready"}.get(ready, "is not Ready (Ready=Unknown)")
     return f"{state}, with {number(pods, 'Pod')}"
 
 
@@ -214,10 +216,10 @@ def node_troubles(past: Past, node: Object) -> Iterator[str]:
     if trouble := node_trouble(past, name):
         yield f"{trouble[0].upper()}{trouble[1:]}." if not trouble.startswith(name) else f"{trouble}."
     if spec.get("unschedulable"):
-        yield f"It gets no new Pods because it is cordoned; `kubectl uncordon {name}` ends that."
+        yield f"It gets no new Pods because it is cordoned; `kubectl uncordon {name}` makes it schedulable."
     taints = [taint_words(taint) for taint in spec.get("taints") or () if taint["effect"] != "PreferNoSchedule"]
     if taints := [taint for taint in taints if not taint.startswith("node.kubernetes.io/unschedulable")]:
-        yield f"It gets only Pods that tolerate {listed(taints)}."
+        yield f"It only accepts Pods that tolerate {listed(taints)}."
     yield from full(past, node)
     if not (trouble or spec.get("unschedulable") or taints):
         yield from passed_over(past, name)
@@ -233,8 +235,8 @@ def passed_over(past: Past, name: str) -> Iterator[str]:
     if tried:
         namespace, _, pod = tried["pod"].partition("/")
         yield (
-            f"Nothing keeps Pods away from it, but the scheduler preferred others or had to; "
-            f"`kubesim explain-schedule {pod} -n {namespace}` shows how it chose last."
+            f"It is schedulable, but the scheduler chose other nodes; "
+            f"`kubesim explain-schedule {pod} -n {namespace}` shows its latest decision."
         )
 
 
@@ -259,9 +261,9 @@ def full(past: Past, node: Object) -> Iterator[str]:
         if there and asked >= FULL * there:
             style = BINARY_SI if resource == "memory" else DECIMAL_SI
             some, all_ = format_quantity(asked, style), format_quantity(there, style)
-            yield f"Its Pods ask for {some} of {all_} {resource}, so hardly another one fits."
+            yield f"Its Pods request {some} of {all_} allocatable {resource}, so little is left for another Pod."
     if len(pods) >= int(allocatable.get("pods", "110")):
-        yield f"It is full: {number(len(pods), 'Pod')} are as many as it takes."
+        yield f"It is full: it has reached its limit of {number(len(pods), 'Pod')}."
 
 
 def pods_on(past: Past, node: str) -> list[Object]:

@@ -1,7 +1,7 @@
-"""Why a request was refused, and which rule would have allowed it.
+"""Explains why RBAC denied a request, and which rule would have allowed it.
 
-The apiserver records each request that authorization refuses. What its user may do is asked of the roles and bindings
-as they are at the moment of the answer.
+The API server records every request that the authorizer denies. The explanation uses the roles and bindings as they are
+at the time of the question.
 """
 
 from __future__ import annotations
@@ -56,23 +56,26 @@ def reasons(past: Past, index: RbacIndex, user: User, attributes: Attributes) ->
     grants = index.grants(user)
     decision = Grants(grants).decide(attributes)
     if decision.allowed:
-        yield f"By now it is allowed ({decision.reason})."
+        yield f"The request is allowed now ({decision.reason})."
         return
     near = [told for grant in grants for rule in grant.rules if (told := missed(grant, rule, attributes))]
     yield from near[:NEAR_MAX]
     if not near:
-        yield f"No role that is bound to {user.name} says anything of {attributes.what}."
+        yield f"No role bound to {user.name} has a rule for {attributes.what}."
     names = f", resourceNames: [{attributes.name}] (or none, for all)" if attributes.name else ""
     yield (
         f'This rule would allow it: apiGroups: ["{attributes.group}"], resources: [{attributes.what}], '
         f"verbs: [{attributes.verb}]{names}."
     )
     if found := role_with(past, attributes):
-        yield f"{found[0]} {found[1]} has it: `{binding(user, *found, attributes.namespace)}`."
+        yield f"{found[0]} {found[1]} includes this permission: `{binding(user, *found, attributes.namespace)}`."
     else:
         name = f"{attributes.verb}-{attributes.resource}"
         make = f"kubectl create clusterrole {name} --verb={attributes.verb} --resource={written(attributes)}"
-        yield f"No small role has it. `{make}` makes one, and `{binding(user, 'ClusterRole', name, '')}` gives it."
+        yield (
+            f"No narrow role includes this permission. `{make}` creates one, and "
+            f"`{binding(user, 'ClusterRole', name, '')}` binds it."
+        )
 
 
 def missed(grant: Grant, rule: Rule, wanted: Attributes) -> str:
@@ -86,7 +89,7 @@ def missed(grant: Grant, rule: Rule, wanted: Attributes) -> str:
     if rule.allows_resource(verb, group, what, wanted.subresource):
         return f"{grant.source} allows it only for {', '.join(rule.names)}."
     if verb in rule.verbs or ALL in rule.verbs:
-        return f'{grant.source} names {what} in the API group "{rule.groups[0]}", but they are in "{group}".'
+        return f'{grant.source} lists {what} in the API group "{rule.groups[0]}", but they are in "{group}".'
     return f"{grant.source} allows {', '.join(rule.verbs)}, not {verb}." if group in rule.groups else ""
 
 

@@ -1,4 +1,4 @@
-"""Deadlines: what happens next if nothing else does, and when."""
+"""Deadlines: what happens to an object next if nothing else changes, and when."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def awaited(world: World, obj: Object) -> list[Awaited]:
 
 
 def of_node(world: World, node: Object) -> Iterator[Awaited]:
-    """When a silent node counts as lost."""
+    """When a node without heartbeats is marked Ready=Unknown."""
     name = node["metadata"]["name"]
     renewed = world.renewed_seconds(name)
     if renewed is None or world.now_ns / 1e9 - renewed < SILENT_AFTER_SECONDS:
@@ -88,7 +88,9 @@ def of_pod(world: World, pod: Object) -> Iterator[Awaited]:
     metadata, spec = pod["metadata"], pod.get("spec") or {}
     node = world.get("Node", spec.get("nodeName", ""))
     if "deletionTimestamp" in metadata:
-        yield Awaited(world.seconds_of(metadata["deletionTimestamp"]), "its containers are killed if they still run")
+        yield Awaited(
+            world.seconds_of(metadata["deletionTimestamp"]), "its containers are killed if they are still running"
+        )
         return
     if node is not None:
         yield from of_node(world, node.object)
@@ -98,7 +100,7 @@ def of_pod(world: World, pod: Object) -> Iterator[Awaited]:
         ended = ((entry.get("lastState") or {}).get("terminated") or {}).get("finishedAt")
         if ended and (found := BACK_OFF.search(message)):
             due = world.seconds_of(ended) + go_seconds(found[1])
-            yield Awaited(due, f"its container {entry['name']} is started again")
+            yield Awaited(due, f"its container {entry['name']} is restarted")
 
 
 def eviction(world: World, pod: Object, node: Object) -> Iterator[Awaited]:
@@ -110,7 +112,7 @@ def eviction(world: World, pod: Object, node: Object) -> Iterator[Awaited]:
             seconds = toleration.get("tolerationSeconds")
             if toleration.get("key") == taint["key"] and seconds is not None:
                 due = world.seconds_of(taint["timeAdded"]) + seconds
-                yield Awaited(due, f"it is evicted if the taint {taint['key']} stays")
+                yield Awaited(due, f"it is evicted if the taint {taint['key']} remains")
 
 
 def of_deployment(world: World, deployment: Object) -> Iterator[Awaited]:
@@ -119,7 +121,7 @@ def of_deployment(world: World, deployment: Object) -> Iterator[Awaited]:
     is_under_way = progress.get("status") == "True" and progress.get("reason") != "NewReplicaSetAvailable"
     if seconds and is_under_way and progress.get("lastUpdateTime"):
         due = world.seconds_of(progress["lastUpdateTime"]) + seconds
-        yield Awaited(due, "its rollout counts as stuck if it makes no progress")
+        yield Awaited(due, "its rollout exceeds its progress deadline if it makes no progress")
 
 
 def of_job(world: World, job: Object) -> Iterator[Awaited]:
@@ -127,10 +129,10 @@ def of_job(world: World, job: Object) -> Iterator[Awaited]:
     spec, status = job.get("spec") or {}, job.get("status") or {}
     if spec.get("activeDeadlineSeconds") and status.get("startTime") and not status.get("completionTime"):
         due = world.seconds_of(status["startTime"]) + spec["activeDeadlineSeconds"]
-        yield Awaited(due, "it is ended by its activeDeadlineSeconds")
+        yield Awaited(due, "it is terminated because its activeDeadlineSeconds expires")
     if "ttlSecondsAfterFinished" in spec and status.get("completionTime"):
         due = world.seconds_of(status["completionTime"]) + spec["ttlSecondsAfterFinished"]
-        yield Awaited(due, "it is deleted by its ttlSecondsAfterFinished")
+        yield Awaited(due, "it is deleted because its ttlSecondsAfterFinished expires")
 
 
 def go_seconds(duration: str) -> float:

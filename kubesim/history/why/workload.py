@@ -1,4 +1,4 @@
-"""Why a workload does not have what it wants: not scaled, also by its autoscaler, not rolled out, not ended."""
+"""Explains why a workload has not reached its desired state: not scaled, not rolled out, or not complete."""
 
 from __future__ import annotations
 
@@ -28,29 +28,29 @@ def workload_now(obj: Object) -> str:
 
 
 def workload_troubles(past: Past, obj: Object) -> Iterator[str]:
-    """What keeps a Deployment, ReplicaSet, StatefulSet or DaemonSet from its wish."""
+    """What keeps a Deployment, ReplicaSet, StatefulSet or DaemonSet from its desired state."""
     spec, status, metadata = obj.get("spec") or {}, obj.get("status") or {}, obj["metadata"]
     is_unseen = status.get("observedGeneration", 0) < metadata.get("generation", 0)
     pods = pods_of(past, obj)
     is_short = isinstance(spec.get("replicas"), int) and len(pods) != spec["replicas"]
     if (is_unseen or is_short) and (trouble := process_trouble(past, "controller-manager", "the controller-manager")):
-        yield f"Nothing is done for it because {trouble}."
+        yield f"It is not being reconciled because {trouble}."
     elif is_unseen:
-        yield "Its controller has not seen its last change yet; is the controller-manager running?"
+        yield "Its controller has not observed its latest change yet; is the controller-manager running?"
     if spec.get("paused"):
-        yield "A change of its template does nothing while spec.paused is true; `kubectl rollout resume` ends that."
+        yield "Template changes are not rolled out while spec.paused is true; run `kubectl rollout resume`."
     progress = condition(obj, "Progressing")
     if progress.get("status") == "False":
         yield f"Its rollout is stuck ({progress.get('reason')}): {str(progress.get('message', '')).rstrip('.')}."
     if obj["kind"] == "DaemonSet" and not status.get("desiredNumberScheduled"):
-        yield "No node is right for it: its node selector, affinity or tolerations leave none."
+        yield "No node is eligible: its node selector, affinity or missing tolerations exclude all of them."
     yield from unmade(past, obj)
     yield from autoscalers_of(past, obj)
     yield from unready(past, pods)
     waiting = [pod.name for pod in pods if condition(pod.object, "Ready").get("status") != "True"]
     is_in_order = obj["kind"] == "StatefulSet" and spec.get("podManagementPolicy") != "Parallel"
     if is_in_order and waiting and len(pods) < spec["replicas"]:
-        yield f"Its next Pod is made only when {waiting[0]} is ready (podManagementPolicy OrderedReady)."
+        yield f"Its next Pod is created only when {waiting[0]} is ready (podManagementPolicy OrderedReady)."
 
 
 def unmade(past: Past, obj: Object) -> Iterator[str]:
@@ -59,10 +59,10 @@ def unmade(past: Past, obj: Object) -> Iterator[str]:
         made, wanted = len(owned_by(past, "Pod", each)), (each.get("spec") or {}).get("replicas")
         failure = condition(each, "ReplicaFailure")
         if failure.get("status") == "True":
-            yield f"{each['kind']} {each['metadata']['name']} cannot make its Pods: {failure.get('message')}."
+            yield f"{each['kind']} {each['metadata']['name']} cannot create Pods: {failure.get('message')}."
             return
         if isinstance(wanted, int) and made < wanted and "FailedCreate" in (told := last_warning(past, each)):
-            yield f"{each['kind']} {each['metadata']['name']} cannot make its Pods: {told}."
+            yield f"{each['kind']} {each['metadata']['name']} cannot create Pods: {told}."
             return
 
 
@@ -98,19 +98,22 @@ def job_troubles(past: Past, obj: Object) -> Iterator[str]:
     if condition(obj, "Complete").get("status") == "True":
         return
     if spec.get("suspend"):
-        yield "It makes no Pods while spec.suspend is true."
+        yield "It creates no Pods while spec.suspend is true."
         return
     if spec.get("parallelism") == 0:
-        yield "It makes no Pods because its parallelism is 0."
+        yield "It creates no Pods because its parallelism is 0."
     pods = pods_of(past, obj)
     yield from unready(past, pods)
     if running := [pod.name for pod in pods if (pod.object.get("status") or {}).get("phase") == "Running"]:
-        yield f"It ends when its Pods have ended, and {running[0]} still runs."
+        yield f"It finishes when its Pods have terminated, and {running[0]} is still running."
     elif failures := (obj.get("status") or {}).get("failed", 0):
         yield from endings(pods)
-        yield f"{number(failures, 'Pod')} failed; after {spec.get('backoffLimit', 6)} retries the Job gives up."
+        yield (
+            f"{number(failures, 'Pod')} failed; the Job fails after {spec.get('backoffLimit', 6)} retries "
+            "(backoffLimit)."
+        )
     if warning := last_warning(past, obj):
-        yield f"The last warning about it: {warning}."
+        yield f"Its latest warning: {warning}."
 
 
 def endings(pods: list[Stored]) -> Iterator[str]:
@@ -170,8 +173,8 @@ def measured(autoscaler: Object) -> Iterator[str]:
         now, target = (found.get("current") or {}).get("averageUtilization"), wanted.get(found.get("name", ""))
         if now is not None and target:
             is_near = abs(now / target - 1) <= TOLERANCE
-            reason = "; within 10 % of it nothing is scaled" if is_near else ""
-            yield f"Its Pods use {now} % of the {found['name']} that they ask for, the target is {target} %{reason}."
+            reason = ", which is within the 10 % tolerance" if is_near else ""
+            yield f"Its Pods use {now} % of their {found['name']} requests; the target is {target} %{reason}."
 
 
 def autoscalers_of(past: Past, obj: Object) -> Iterator[str]:

@@ -1,8 +1,8 @@
-"""A narration for a first reading: in chapters, and without the routine. Pure.
+"""Groups the narration into chapters and folds routine steps, for a first reading.
 
-Each `say` of a scenario begins a chapter. Routine is the way of a Pod that nothing holds up: created, bound, pulled,
-running. Of what the usual actors do to an object in quick succession only the last is told. A Pod that gets stuck is
-thus seen where it got stuck. Warnings, faults, verdicts and all other actors are never folded.
+Each `say` of a scenario starts a chapter. Routine steps are those of a healthy Pod: created, bound, image pulled,
+running. Of such steps in quick succession only the last is shown, so a stuck Pod appears at the step where it is stuck.
+Warnings, faults, verdicts and the actions of other components are never folded.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Checks: does something hold now? Pure; reads objects, never the cluster.
+"""Checks: conditions on the objects of a cluster. They read objects and never call the cluster.
 
-A check selects objects (kind, name, namespace, labels), keeps those whose fields match, and counts them.
+A check selects objects by kind, name, namespace and labels, keeps those whose fields match, and counts them.
 """
 
 from __future__ import annotations

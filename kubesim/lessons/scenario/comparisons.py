@@ -71,7 +71,7 @@ class Where:
     def _field(self, path: str, wanted: Any) -> Test:
         if path == ANY_OF:
             if not isinstance(wanted, list) or not wanted:
-                raise CheckError(f"where.{path}: expected a list, each entry with paths and their values")
+                raise CheckError(f"where.{path}: expected a list of mappings from paths to values")
             choices = [self._all_fields(path, each) for each in wanted]
             return lambda *seen: any(choice(*seen) for choice in choices)
         test = self._value(path, wanted)
@@ -184,7 +184,7 @@ class Where:
             return lambda *_: operand
         field = operand.get("field")
         if not isinstance(field, str) or set(operand) - {"get", "namespace", "field"}:
-            raise CheckError(f"where.{path}: another field is named by field, and its object by get and namespace")
+            raise CheckError(f"where.{path}: a reference to another field takes only field, get and namespace")
         if "get" not in operand:
             return lambda obj, _: value_at(obj, field)
         resource, name = target_of(str(operand["get"]), f"where.{path}.get")
@@ -207,7 +207,7 @@ def target_of(text: str, path: str = "get") -> tuple[Resource, str]:
     except KubectlError as error:
         raise CheckError(f"{path}: {error}") from None
     if len(found) != 1:
-        raise CheckError(f"{path}: a check is about one kind")
+        raise CheckError(f"{path}: a check can select only one kind")
     return found[0]
 
 
@@ -287,6 +287,6 @@ def show(value: Any) -> str:
     if not isinstance(value, dict) or not value or not all(name in TESTS for name in value):
         return str(value)
     return " and ".join(
-        ("there" if operand else "not there") if name == "exists" else f"{IN_WORDS.get(name, name)} {show(operand)}"
+        ("present" if operand else "absent") if name == "exists" else f"{IN_WORDS.get(name, name)} {show(operand)}"
         for name, operand in value.items()
     )

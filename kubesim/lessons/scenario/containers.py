@@ -1,4 +1,4 @@
-"""What containers do, as a scenario file says it, and the same in the runtime's own terms."""
+"""The scenario file's model of container behaviour, and its conversion to the runtime's types."""
 
 from __future__ import annotations
 
@@ -16,110 +16,114 @@ from kubesim.runtime import Behaviour
 
 
 class UsagePoint(Model):
-    """What a container uses from some time on."""
+    """A container's resource usage from a given time on."""
 
-    after: Seconds = Field(description="Since the container began.")
+    after: Seconds = Field(description="Time since the container started.")
     cpu: Quantity = Field("10m", description="CPU, as a quantity.")
-    memory: Quantity | None = Field(None, description="Memory, as a quantity; absent: as before all points.")
-    ramp: bool = Field(False, description="It got there evenly from the point before, not in a step.")
+    memory: Quantity | None = Field(None, description="Memory, as a quantity; default: the container's `memory`.")
+    ramp: bool = Field(False, description="Change linearly from the previous point instead of in one step.")
 
 
 class HttpAnswer(Model):
-    """What a container answers to HTTP requests."""
+    """A container's response to HTTP requests."""
 
-    path: str = Field("/", description="Requests whose path begins so; the longest match counts.")
+    path: str = Field("/", description="Path prefix; the longest match wins.")
     code: int = Field(200, ge=100, le=599, description="The status code.")
     body: str = Field("", description="The body.")
-    content_type: str = Field("text/plain; charset=utf-8", description="Its type.")
-    after: Seconds = Field(0, description="From when on, since the container began.")
-    until: Seconds | None = Field(None, description="Until when; absent: to the end.")
-    port: int | None = Field(None, description="At which port; absent: at every one.")
-    every: int = Field(1, ge=1, description="Only every so many-th request: an error now and then.")
+    content_type: str = Field("text/plain; charset=utf-8", description="The Content-Type header.")
+    after: Seconds = Field(0, description="Applies from this long after the container started.")
+    until: Seconds | None = Field(None, description="Applies until this time; default: indefinitely.")
+    port: int | None = Field(None, description="The port; default: all ports.")
+    every: int = Field(1, ge=1, description="Applies only to every Nth request, for intermittent errors.")
 
 
 class OutputLine(Model):
     """A line that a container prints."""
 
     text: str = Field(description="The line.")
-    after: Seconds = Field(0, description="Since the container began.")
-    every: Seconds | None = Field(None, description="Again and again; absent: once.")
-    stderr: bool = Field(False, description="On standard error.")
-    dated: bool = Field(False, description="strftime's signs in the text are replaced by the virtual date.")
+    after: Seconds = Field(0, description="Time since the container started.")
+    every: Seconds | None = Field(None, description="Repeat at this interval; default: print once.")
+    stderr: bool = Field(False, description="Print to standard error.")
+    dated: bool = Field(False, description="Replace strftime directives in the text with the virtual time.")
 
 
 class Needs(Model):
     """A Service that a container depends on."""
 
     service: str = Field(description="`db` or `db.namespace`.")
-    otherwise: Literal["unready", "exit"] = Field("unready", description="What it does while that has no endpoint.")
-    patience: Seconds = Field(0, description="For `exit`: how long it tries.")
+    otherwise: Literal["unready", "exit"] = Field("unready", description="Behaviour while it has no endpoints.")
+    patience: Seconds = Field(0, description="For `exit`: how long the container retries.")
     exit_code: int = Field(1, ge=0, le=255, description="For `exit`.")
 
 
 class ImageRow(Model):
-    """What the Dockerfile of an image says."""
+    """The contents of an image, as its Dockerfile would define them."""
 
-    like: str = Field("", description="The well-known image that it is built from; absent fields are as there.")
+    like: str = Field("", description="The well-known image to build on; it supplies the omitted fields.")
     base: Literal["", "alpine", "busybox", "debian", "redhat"] | None = Field(
-        None, description='Whose shell and tools it has; "": none.'
+        None, description='The distribution that supplies the shell and tools; "": none.'
     )
-    programs: list[str] = Field(default=[], description="What it has beside them, such as bash.")
+    programs: list[str] = Field(default=[], description="Additional programs, such as bash.")
     entrypoint: list[str] | None = Field(None, description="ENTRYPOINT.")
     cmd: list[str] | None = Field(None, description="CMD.")
     user: str | None = Field(None, description="USER.")
     working_dir: str | None = Field(None, pattern="^/", description="WORKDIR.")
-    ports: list[Annotated[int, Field(ge=1, le=65535)]] | None = Field(None, description="Where its program listens.")
-    port_from: str | None = Field(None, description="The option or the variable that moves the first port: `PORT`.")
-    needs: list[str] | None = Field(None, description="Its program exits with 1 unless one of these variables is set.")
+    ports: list[Annotated[int, Field(ge=1, le=65535)]] | None = Field(None, description="Ports to listen on.")
+    port_from: str | None = Field(
+        None, description="The flag or environment variable that sets the first port: `PORT`."
+    )
+    needs: list[str] | None = Field(
+        None, description="The program exits with code 1 unless one of these variables is set."
+    )
 
     @field_validator("like")
     @classmethod
     def _is_known(cls, like: str) -> str:
         if like and known_image(like) is None:
-            raise ValueError(f'"{like}" is no well-known image; say `base` and `ports` instead')
+            raise ValueError(f'"{like}" is not a well-known image; set `base` and `ports` instead')
         return like
 
 
 class ContainerBehavior(Model):
-    """What the containers of one image do."""
+    """The behaviour of the containers of one image."""
 
-    start_delay: Seconds = Field(0.2, description="From create to running.")
-    start_jitter: Seconds = Field(0, description="Up to so much more, by chance.")
-    start_error: str = Field("", description="Why its program cannot be started at all.")
-    runs_for: Seconds | None = Field(None, description="It exits by itself after this long; absent: never.")
-    exit_after_requests: int | None = Field(None, ge=1, description="It exits when it has answered so many requests.")
-    exit_code: int = Field(0, ge=0, le=255, description="With which it exits by itself.")
-    fails: int | None = Field(None, ge=0, description="Only the first so many starts exit; absent: every one.")
+    start_delay: Seconds = Field(0.2, description="Time from created to running.")
+    start_jitter: Seconds = Field(0, description="Maximum random addition to `startDelay`.")
+    start_error: str = Field("", description="If set, the container fails to start with this error.")
+    runs_for: Seconds | None = Field(None, description="Exit after this long; default: never.")
+    exit_after_requests: int | None = Field(None, ge=1, description="Exit after serving this many requests.")
+    exit_code: int = Field(0, ge=0, le=255, description="The exit code when it exits by itself.")
+    fails: int | None = Field(None, ge=0, description="Only the first N starts exit; default: all of them.")
     message: str = Field("", description="The termination message when it exits by itself.")
-    ready_after: Seconds = Field(0, description="Readiness probes fail until then.")
-    ready_for: Seconds | None = Field(None, description="Readiness probes fail from here on; absent: never.")
-    healthy_for: Seconds | None = Field(None, description="Liveness probes fail after this long; absent: never.")
-    answer_time: Seconds = Field(0, description="How long it takes to answer.")
-    stop_time: Seconds = Field(0.1, description="From SIGTERM to the exit.")
-    stop_exit_code: int = Field(0, ge=0, le=255, description="With which it exits after SIGTERM.")
-    ignores_sigterm: bool = Field(False, description="It waits for SIGKILL.")
-    cpu: Quantity = Field("10m", description="CPU that it uses.")
-    memory: Quantity = Field("20Mi", description="Memory that it uses; above its limit it is killed.")
-    usage: list[UsagePoint] = Field(default=[], description="How that changes with time.")
-    leak: Quantity = Field(0, description="Memory that is lost every second.")
-    request_cpu: Seconds = Field(0, description="CPU time that one request costs.")
-    request_leak: Quantity = Field(0, description="Memory that is lost with every request.")
-    disk: Quantity = Field(0, description="What it writes to the node's disk as it begins.")
-    disk_growth: Quantity = Field(0, description="What it writes every second.")
-    disk_volume: str = Field("", description="The emptyDir that it writes to; absent: its own layer.")
-    forks: float = Field(0, ge=0, description="Processes that it starts every second and that never end.")
-    http: list[HttpAnswer] = Field(default=[], description="What it answers; absent: what its image does.")
-    log: list[OutputLine] = Field(default=[], description="What it prints; absent: what its image does.")
+    ready_after: Seconds = Field(0, description="Readiness probes fail until this time.")
+    ready_for: Seconds | None = Field(None, description="Readiness probes fail after this time; default: never.")
+    healthy_for: Seconds | None = Field(None, description="Liveness probes fail after this long; default: never.")
+    answer_time: Seconds = Field(0, description="Response time.")
+    stop_time: Seconds = Field(0.1, description="Time from SIGTERM to exit.")
+    stop_exit_code: int = Field(0, ge=0, le=255, description="The exit code after SIGTERM.")
+    ignores_sigterm: bool = Field(False, description="Keep running until SIGKILL.")
+    cpu: Quantity = Field("10m", description="CPU usage.")
+    memory: Quantity = Field("20Mi", description="Memory usage; above its limit the container is OOMKilled.")
+    usage: list[UsagePoint] = Field(default=[], description="How usage changes over time.")
+    leak: Quantity = Field(0, description="Memory leaked per second.")
+    request_cpu: Seconds = Field(0, description="CPU time per request.")
+    request_leak: Quantity = Field(0, description="Memory leaked per request.")
+    disk: Quantity = Field(0, description="Bytes written to the node's disk at startup.")
+    disk_growth: Quantity = Field(0, description="Bytes written per second.")
+    disk_volume: str = Field("", description="The emptyDir volume to write to; default: the writable layer.")
+    forks: float = Field(0, ge=0, description="Processes started per second; they never exit.")
+    http: list[HttpAnswer] = Field(default=[], description="HTTP responses; default: those of the image.")
+    log: list[OutputLine] = Field(default=[], description="Log output; default: that of the image.")
     needs: list[Needs] = Field(default=[], description="Services that it depends on.")
     image: ImageRow | None = Field(
-        None, description="Makes it an image like the well-known ones: a Pod's `command` and `args` count."
+        None, description="Defines a full image like the well-known ones, so a Pod's `command` and `args` take effect."
     )
 
     @model_validator(mode="after")
     def _in_order(self) -> ContainerBehavior:
         times = [point.after for point in self.usage]
         if times != sorted(set(times)):
-            raise ValueError("the points of usage are in order of time, each later than the one before")
+            raise ValueError("usage points must be in strictly increasing time order")
         return self
 
 

@@ -1,7 +1,7 @@
-"""The short forms of a scenario file, written out: parameters, loops, and several faults in one step. Pure.
+"""Expands the shorthand of a scenario file: parameters, loops, and several faults in one step.
 
-This comes before validation, so the runner, recordings and replays on real clusters know plain steps only. Each step
-that is made keeps the YAML node that it was made from, and so the line for its errors.
+This runs before validation, so the runner, recordings and replays on real clusters see only plain steps. Each generated
+step keeps its source YAML node, which gives errors their line number.
 """
 
 from __future__ import annotations
@@ -86,10 +86,10 @@ class Expansion:
             self._complain(node, LOOP)
             return
         if others := [key for key in loop if key not in ("forEach", "steps", *BEGINS_A_LOOP)]:
-            self._complain(node, f"{others[0]} belongs into one of its steps")
+            self._complain(node, f"{others[0]} belongs in one of the loop's steps")
         self._repeated += len(values) * len(body)
         if self._repeated > STEPS_MAX:
-            self._complain(node, f"loops may make {STEPS_MAX} steps at most")
+            self._complain(node, f"loops may generate at most {STEPS_MAX} steps")
             return
         if begins := {key: loop[key] for key in BEGINS_A_LOOP if key in loop}:
             yield {"say": f"For each of {', '.join(map(str, values))}:"} | begins, node

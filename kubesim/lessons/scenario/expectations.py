@@ -1,7 +1,7 @@
-"""Expectations: what must come true during a run, judged at the end of every instant at which something changed.
+"""Expectations: conditions that a run must meet, evaluated at the end of every instant in which something changed.
 
-Pure: `judge` is told the time and the world, and keeps its verdict. Upstream's tests call these Eventually
-and Consistently.
+`judge` receives the time and the objects, and stores the verdict. Upstream's tests call these Eventually and
+Consistently.
 """
 
 from __future__ import annotations
@@ -91,7 +91,7 @@ class Judged:
 
 @dataclass(slots=True)
 class Counted:
-    """An expectation about how many requests had some fate; decided at the end of the run."""
+    """An expectation about how many requests succeeded or failed; decided at the end of the run."""
 
     text: str
     limits: str

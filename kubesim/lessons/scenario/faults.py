@@ -1,4 +1,4 @@
-"""Carries out a fault that a scenario's step or a message on the bus describes."""
+"""Injects a fault from a scenario step or an MQTT message."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How kubelets are configured, as a scenario file says it, and the same in the kubelet's own terms."""
+"""The scenario file's model of the kubelet configuration, and its conversion to the kubelet's types."""
 
 from __future__ import annotations
 
@@ -17,38 +17,38 @@ DEFAULTS = KubeletConfiguration()
 
 
 class PriorityShutdown(Model):
-    """How long Pods of a priority may take when their node shuts down."""
+    """The grace period for Pods of one priority range during a graceful node shutdown."""
 
-    priority: int = Field(description="Of this priority and those above, up to the next entry.")
-    grace: Seconds = Field(description="How long they may take.")
+    priority: int = Field(description="Applies from this priority up to the next entry.")
+    grace: Seconds = Field(description="The grace period.")
 
 
 class KubeletSettings(Model):
     """A kubelet's configuration. Signals are `memory.available`, `nodefs.available`, `pid.available` and so on."""
 
     eviction_hard: dict[str, str] | None = Field(
-        None, description="Below this Pods are evicted at once: `{memory.available: 100Mi}`; absent: the defaults."
+        None, description="Hard eviction thresholds: `{memory.available: 100Mi}`; default: the kubelet's."
     )
-    eviction_soft: dict[str, str] = Field(default={}, description="Below this they are evicted after the grace period.")
+    eviction_soft: dict[str, str] = Field(default={}, description="Soft eviction thresholds, with a grace period.")
     eviction_soft_grace_period: dict[str, Seconds] = Field(
-        default={}, description="By signal; every soft threshold needs one."
+        default={}, description="Grace periods by signal; every soft threshold needs one."
     )
     eviction_minimum_reclaim: dict[str, str] = Field(
-        default={}, description="How much more than the threshold must be free before it stops."
+        default={}, description="How much beyond the threshold an eviction reclaims."
     )
-    eviction_pressure_transition_period: Seconds = Field(300, description="How long a condition outlasts its cause.")
-    eviction_max_pod_grace_period: int = Field(0, ge=0, description="Seconds that a Pod has after a soft threshold.")
-    kube_reserved: dict[str, Quantity] = Field(default={}, description="Kept for Kubernetes' own programs.")
-    system_reserved: dict[str, Quantity] = Field(default={}, description="Kept for the system.")
+    eviction_pressure_transition_period: Seconds = Field(300, description="Delay before a pressure condition clears.")
+    eviction_max_pod_grace_period: int = Field(0, ge=0, description="Maximum grace period in a soft eviction.")
+    kube_reserved: dict[str, Quantity] = Field(default={}, description="Reserved for Kubernetes daemons.")
+    system_reserved: dict[str, Quantity] = Field(default={}, description="Reserved for system daemons.")
     shutdown_grace_period: Seconds = Field(0, description="How long a node that shuts down waits for its Pods.")
-    shutdown_grace_period_critical_pods: Seconds = Field(0, description="Of these, the end is for critical Pods.")
+    shutdown_grace_period_critical_pods: Seconds = Field(0, description="The part reserved for critical Pods.")
     shutdown_by_priority: list[PriorityShutdown] = Field(
-        default=[], description="Instead of the two above: by priority."
+        default=[], description="Grace periods by Pod priority; replaces the two fields above."
     )
     static_pods: list[str] = Field(
-        default=[], description="Manifests in the scenario's folder that lie in the node's staticPodPath."
+        default=[], description="Manifests in the scenario's directory to put in the node's staticPodPath."
     )
-    pid_max: int = Field(32768, ge=200, description="How many processes the node can have.")
+    pid_max: int = Field(32768, ge=200, description="The maximum number of processes on the node.")
     allowed_unsafe_sysctls: list[str] = Field(default=[], description="Sysctls that Pods may set: `net.*`.")
 
     @model_validator(mode="after")
@@ -56,7 +56,9 @@ class KubeletSettings(Model):
         for thresholds in (self.eviction_hard or {}, self.eviction_soft, self.eviction_minimum_reclaim):
             for signal, amount in thresholds.items():
                 if signal not in RESOURCES:
-                    raise ValueError(f'there is no eviction signal "{signal}"; there is {", ".join(sorted(RESOURCES))}')
+                    raise ValueError(
+                        f'there is no eviction signal "{signal}"; available: {", ".join(sorted(RESOURCES))}'
+                    )
                 if not amount_is_valid(amount):
                     raise ValueError(f'a threshold is a quantity or a percentage, not "{amount}"')
         for signal in self.eviction_soft:
@@ -67,7 +69,7 @@ class KubeletSettings(Model):
                 "shutdownGracePeriodCriticalPods is longer than shutdownGracePeriod, of which it is a part"
             )
         if any(".." in PurePosixPath(path).parts for path in self.static_pods):
-            raise ValueError("static Pods are files in the scenario's folder")
+            raise ValueError("static Pods must be files in the scenario's directory")
         return self
 
 
@@ -107,7 +109,7 @@ def manifest(path: Path, consent: Consent) -> dict[str, Any]:
     except ManifestError as error:
         raise ValueError(f"static Pod {path.name}: {error}") from None
     if found["kind"] != "Pod" or "name" not in found["metadata"]:
-        raise ValueError(f"static Pod {path.name}: a Pod with a name is expected")
+        raise ValueError(f"static Pod {path.name}: expected a Pod with a name")
     if not (found.get("spec") or {}).get("containers"):
         raise ValueError(f"static Pod {path.name}: it has no containers")
     return found

@@ -1,7 +1,7 @@
-"""Where scenarios are: those that come with kubesim, and any file or folder of the user's own.
+"""Finds scenarios: the built-in ones, and any file or directory of the user's.
 
-The library is the folder scenarios/ beside the package in a checkout, and kubesim/_scenarios in a wheel. A
-name is a folder's without its number: `01-node-failure` is called `node-failure`.
+The built-in library is scenarios/ in a checkout and kubesim/_scenarios in a wheel. A scenario's name is that of its
+directory without the number: `01-node-failure` is `node-failure`.
 """
 
 from __future__ import annotations
@@ -54,8 +54,8 @@ def find_file(file_or_name: str, known: dict[str, Path], file: str, what: str, o
     if path.suffix in (".yaml", ".yml") or len(path.parts) > 1:
         raise ScenarioError(f"{path}: there is no such file")
     near = difflib.get_close_matches(file_or_name, known, n=1) or [name for name in known if file_or_name in name]
-    hint = f'did you mean "{near[0]}"?' if near else others or f"there is {', '.join(known) or 'none installed'}"
-    raise ScenarioError(f'no {what} is called "{file_or_name}"; {hint}')
+    hint = f'did you mean "{near[0]}"?' if near else others or f"available: {', '.join(known) or 'none installed'}"
+    raise ScenarioError(f'there is no {what} named "{file_or_name}"; {hint}')
 
 
 def load_library() -> list[tuple[str, Scenario]]:

@@ -1,7 +1,7 @@
-"""Reading a scenario file, so that every mistake in it has a line, a field and a sentence.
+"""Loads and validates a scenario file. Every error names its line and field.
 
-Everything that can be known before the run is checked here: the fields, the manifests and their YAML, the
-kubectl commands, the names that faults act upon. A run that begins does not end in its middle for a typo.
+Everything that can be checked before the run is checked here: fields, manifests, kubectl commands and fault targets. A
+typo therefore does not abort a run halfway.
 """
 
 from __future__ import annotations
@@ -141,7 +141,7 @@ def read_document(path: Path, what: str) -> Manifest:
         raise ScenarioError(str(error)) from None
     if len(contents) != 1 or not isinstance(contents[0], dict) or not isinstance(nodes[0], yaml.MappingNode):
         one = f"an {what}" if what[0] in "aeiou" else f"a {what}"
-        raise ScenarioError(f"{path}: {one} file holds one YAML document, a mapping with apiVersion and kind")
+        raise ScenarioError(f"{path}: {one} file must contain one YAML document, a mapping with apiVersion and kind")
     return Manifest(contents[0], str(path), nodes[0])
 
 
@@ -256,7 +256,7 @@ def _check_name(loaded: Loaded) -> None:
     folder, name = loaded.path.resolve().parent.name, loaded.scenario.metadata.name
     if name and folder[:1].isdigit() and folder.lstrip("0123456789").removeprefix("-") != name:
         where = loaded.locate("metadata", "name")
-        raise ScenarioError(f'{where}: metadata.name: "{name}" is not the name of its folder, {folder}')
+        raise ScenarioError(f'{where}: metadata.name: "{name}" does not match the directory name, {folder}')
 
 
 def _check_scheduler(loaded: Loaded) -> None:
@@ -273,9 +273,9 @@ def _check_time(loaded: Loaded, index: int, step: Step) -> None:
     before = [earlier.at for earlier in loaded.scenario.spec.steps[:index] if earlier.at is not None]
     where = f"{loaded.locate('spec', 'steps', index, 'at')}: steps.{index}.at"
     if before and step.at < before[-1]:
-        raise ScenarioError(f"{where}: steps stand in order of time, and one before is later")
+        raise ScenarioError(f"{where}: steps must be in time order, but an earlier step has a later time")
     if step.at > loaded.scenario.spec.until:
-        raise ScenarioError(f"{where}: the run ends before that, at until")
+        raise ScenarioError(f"{where}: this is after the end of the run (until)")
 
 
 def _check_etcd(loaded: Loaded, index: int, step: Step) -> None:
@@ -283,9 +283,9 @@ def _check_etcd(loaded: Loaded, index: int, step: Step) -> None:
         return
     where = f"{loaded.locate('spec', 'steps', index, 'etcd')}: steps.{index}.etcd"
     if loaded.scenario.spec.cluster.etcd_members == 1:
-        raise ScenarioError(f"{where}: only an etcd of several members (cluster.etcdMembers: 3)")
+        raise ScenarioError(f"{where}: this requires several etcd members (cluster.etcdMembers: 3)")
     if step.etcd != "save" and not any(each.etcd == "save" for each in loaded.scenario.spec.steps[:index]):
-        raise ScenarioError(f"{where}: there is no snapshot to restore; save one in a step before")
+        raise ScenarioError(f"{where}: there is no snapshot to restore; save one in an earlier step")
 
 
 def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
@@ -315,7 +315,7 @@ def _check_target(loaded: Loaded, index: int, verb: str, name: str) -> None:
 def _check_deadline(loaded: Loaded, index: int, expectation: Expectation) -> None:
     if expectation.by is not None and expectation.by > loaded.scenario.spec.until:
         where = loaded.locate("spec", "expect", index, "by")
-        raise ScenarioError(f"{where}: expect.{index}.by: the run ends before that, at until")
+        raise ScenarioError(f"{where}: expect.{index}.by: this is after the end of the run (until)")
 
 
 def check_check(loaded: Loaded, schema: Schema, check: Check, *path: str | int) -> None:

@@ -1,4 +1,4 @@
-"""What all parts of a scenario file have in common: camelCase names, and no unknown ones."""
+"""The base class of all scenario file models: camelCase field names, and no unknown fields."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""From a scenario's `cluster` section to a cluster."""
+"""Builds a cluster from a scenario's `cluster` section."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A step that sends packets: from a Pod, a node or outside to a Service, and what becomes of them."""
+"""The `packet` step: opens connections from a Pod, a node or an external client, and reports the results."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ if TYPE_CHECKING:
 
 
 class PacketStep(Model):
-    """Connections that are made one after the other, in no time; they leave nothing behind."""
+    """Test connections. They run one after another, take no virtual time and have no side effects."""
 
     from_: str = Field(alias="from", description="A Pod (NAME or NAMESPACE/NAME), a node, or `outside`.")
-    to: str = Field(description="A Service, pod/NAME, a node, a name or an address, with :PORT where it matters.")
-    namespace: str = Field("default", description="Of Pods and Services without one.")
-    times: int = Field(1, ge=1, le=1000, description="How many connections.")
-    answered: int | None = Field(None, ge=0, description="So many of them must be answered; absent: any number.")
+    to: str = Field(description="A Service, pod/NAME, a node, a name or an address, optionally with :PORT.")
+    namespace: str = Field("default", description="The namespace of Pods and Services named without one.")
+    times: int = Field(1, ge=1, le=1000, description="The number of connections.")
+    answered: int | None = Field(None, ge=0, description="How many must get a response; default: any.")
 
     @model_validator(mode="after")
     def _possible(self) -> Self:

@@ -1,7 +1,7 @@
-"""Paths into objects, as checks write them: `status.conditions[Ready].status`.
+"""Validates the field paths in checks, such as `status.conditions[Ready].status`.
 
-A path that names no field can never match, and a `never` about it would always hold. So paths are held against
-the schema before a run.
+A path to a nonexistent field never matches, so a `never` expectation on it would always pass. Paths are therefore
+validated against the schema before a run.
 """
 
 from __future__ import annotations
@@ -54,9 +54,9 @@ def _problem_with_path(path: str, wanted: Any, resource: Resource, schema: Schem
         if node is None or node.kind in (ANY, SCHEMA_OR_OTHER):
             return ""
         if node.kind not in (OBJECT, LIST, MAP):
-            return f"there is nothing inside a {node.go_type}"
+            return f"a {node.go_type} has no fields"
         if node.kind == LIST and name:
-            return f"[…] says which element of the list is meant, before .{name}"
+            return f"select a list element with […] before .{name}"
         inner = node.item if node.kind in (LIST, MAP) else node.child(name or chosen)
         if inner is None:
             return unknown(f'field "{name or chosen}"', name or chosen, sorted(node.fields))
@@ -68,11 +68,11 @@ def _problem_with_path(path: str, wanted: Any, resource: Resource, schema: Schem
 def _problem_with_value(value: Any, kind: str) -> str:
     """A value of another type than the field's never matches. YAML makes a boolean of False, and text of "False"."""
     if isinstance(value, bool) and kind == STRING:
-        return f'this field holds text, and {value} without quotes is none; write "{value}"'
+        return f'this field is a string, but {value} without quotes is not; write "{value}"'
     if isinstance(value, int | float) and kind == STRING:
-        return f'this field holds text, and {value} without quotes is a number; write "{value}"'
+        return f'this field is a string, but {value} without quotes is a number; write "{value}"'
     if isinstance(value, str) and kind == BOOL:
-        return f'this field is true or false, and "{value}" in quotes is text; leave out the quotes'
+        return f'this field is a boolean, but "{value}" in quotes is a string; remove the quotes'
     if isinstance(value, str) and kind in (INT32, INT64):
-        return f'this field holds a number, and "{value}" in quotes is text'
+        return f'this field is a number, but "{value}" in quotes is a string'
     return ""

@@ -1,4 +1,4 @@
-"""What is wrong with a value that a user wrote, in our own words: those of pydantic change with its releases."""
+"""Validation messages for scenario files. They replace pydantic's, which change between its releases."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ WORDS: Mapping[str, str] = {
     "bool_type": "expected true or false",
     "dict_type": "expected a mapping",
     "extra_forbidden": "there is no such field",
-    "finite_number": "expected a number that is not infinite",
+    "finite_number": "expected a finite number",
     "float_parsing": "expected a number",
     "float_type": "expected a number",
     "greater_than": "expected more than {gt}",

@@ -1,6 +1,6 @@
-"""Questions in a lesson: what is asked, and what is said to an answer. Pure.
+"""Questions in a lesson, and the feedback on an answer.
 
-A question changes nothing in a run. It is a line of the narration; a terminal or a page that shows it waits.
+A question does not affect the run. It is a narration line at which a terminal or a page waits.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from kubesim.lessons.scenario.values import Lines, Seconds, as_list
 
 
 class Choice(Model):
-    """One answer to choose. A plain text stands for `{text: …}`."""
+    """One choice. A plain string is short for `{text: …}`."""
 
     model_config = ConfigDict(coerce_numbers_to_str=True)
 
     text: str = Field(min_length=1, description="The answer.")
-    right: bool = Field(False, description="Whether it is right. If no choice is, the question is a poll.")
-    say: str = Field("", description="What is said to a student who chooses it.")
+    right: bool = Field(False, description="Whether it is correct. If no choice is, the question is a poll.")
+    say: str = Field("", description="Feedback for a student who chooses it.")
 
     @model_validator(mode="before")
     @classmethod
@@ -38,19 +38,19 @@ class Reply(NamedTuple):
 
 
 class Question(Model):
-    """A question to the student. A plain text stands for `{question: …}`."""
+    """A question to the student. A plain string is short for `{question: …}`."""
 
     model_config = ConfigDict(coerce_numbers_to_str=True)
 
-    question: str = Field(min_length=1, description="What is asked.")
+    question: str = Field(min_length=1, description="The question.")
     after: Seconds = Field(
-        0, description="Asked this long after its step began; absent: after the step's `say`, before it acts."
+        0, description="Asked this long after its step starts; default: after the step's `say`, before it acts."
     )
-    choices: list[Choice] = Field(default=[], max_length=9, description="Absent: the answer is free text.")
+    choices: list[Choice] = Field(default=[], max_length=9, description="If omitted, the answer is free text.")
     accept: Lines = Field(
-        default=[], description="Free text is right if it has one of these words, in upper or lower case."
+        default=[], description="Free text is correct if it contains one of these words, ignoring case."
     )
-    answer: str = Field("", description="What is said after any answer.")
+    answer: str = Field("", description="The explanation shown after any answer.")
 
     @model_validator(mode="before")
     @classmethod

@@ -17,18 +17,18 @@ from kubesim.lessons.scenario.schema import Scenario
 INTRODUCTION = """\
 # Scenario files
 
-A scenario is a folder with a `scenario.yaml`, the manifests that it applies, and a `lesson.md`. The file describes the
-cluster, the steps with their times, and the expected results. `kubesim new scenario FOLDER` creates a small working
-one, `kubesim run FOLDER` plays it, and `kubesim scenarios show node-failure` shows one from the library.
+A scenario is a directory with a `scenario.yaml`, the manifests that it applies, and a `lesson.md`. The file describes
+the cluster, the steps with their times, and the expected results. `kubesim new scenario FOLDER` creates a small working
+one, `kubesim run FOLDER` runs it, and `kubesim scenarios show node-failure` shows one from the library.
 
 - Durations are written as for kubectl: `90`, `90s`, `1m30s`, `2h`, `250ms`. Times count from the end of the cluster's
   boot.
 - `kubectl` in a step is [the built-in one](kubectl.md), whose page says which commands wait.
-  File paths are relative to the scenario's folder.
+  File paths are relative to the scenario's directory.
 - A *check* is a condition on objects of the cluster, in an expectation or in a step's `when`.
 - `--set FIELD=VALUE` changes a field below `spec` for one run: `--set cluster.nodes=5`, `--set steps.1.at=30s`.
-- Unknown fields are errors, and so are checks that can never hold: a condition's status is text, so write `"False"`
-  with quotes. All mistakes of a file are reported at once, each with its line.
+- Unknown fields are errors, and so are checks that can never hold: a condition's status is a string, so write `"False"`
+  with quotes. All errors in a file are reported at once, each with its line.
 
 This page is generated: `make reference`.
 
@@ -46,11 +46,11 @@ This page is generated: `make reference`.
   fault: {crash: node-2}
 ```
 
-In a terminal and on a page the run stands still at a question. Without a terminal, or with `--no-ask`, questions are
-left out. Answers change neither the run nor its exit code.
+In a terminal and on a page the run pauses at a question. Without a terminal, or with `--no-ask`, questions are
+skipped. Answers change neither the run nor its exit code.
 
-Each `say` begins a chapter. `kubesim run` folds the routine: of "created, bound, pulled, running" only the last is
-told. `unfold` names actors that a lesson is about, and `--tell story` folds nothing.
+Each `say` begins a chapter. `kubesim run` folds routine steps: of "created, bound, pulled, running" only the last is
+shown. `unfold` names the components that a lesson is about, and `--tell story` folds nothing.
 
 ## Parameters and loops
 
@@ -67,8 +67,8 @@ spec:
     - fault: [{crash: node-1}, {crash: node-2}]
 ```
 
-`${NAME}` is replaced everywhere below `spec`, but not in manifests. A name that is not declared stays, for a shell. A
-loop may have a time and a `say` of its own. Messages and recordings number the steps as they are written out, with one
+`${NAME}` is replaced everywhere below `spec`, but not in manifests. Undeclared names are left for the shell. A
+loop may have its own time and `say`. Messages and recordings number the steps after expansion, with one
 step for each fault.
 
 ## Scenarios that you did not write

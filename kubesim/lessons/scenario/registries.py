@@ -1,4 +1,4 @@
-"""What a scenario does to image registries: publish and delete tags, and the troubles that registries have."""
+"""Scenario actions on image registries: publishing and deleting tags, outages, throttling and authentication."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ SIX_HOURS = 6 * 3600.0
 class RegistryAction(Model):
     """One change to a registry: exactly one of publish, delete, down, up, slow, limit and private."""
 
-    publish: str | None = Field(None, description="An image is built and pushed: its name with a tag.")
-    delete: str | None = Field(None, description="A tag, a repository or all images of a registry are gone.")
-    down: str | None = Field(None, description="This registry cannot be reached: `docker.io`, `registry.example.com`.")
-    up: str | None = Field(None, description="It works again, at full speed and without a limit.")
-    slow: str | None = Field(None, description="It sends no more than `speed`.")
-    limit: str | None = Field(None, description="It gives only `pulls` images in a `window` to the cluster.")
-    private: str | None = Field(None, description="A registry, or a path in it, is only for `username`.")
-    behavior: ContainerBehavior | None = Field(None, description="For `publish`: what its containers do.")
-    size: Quantity = Field(0, description="For `publish`: its size; absent: 10 MB.")
+    publish: str | None = Field(None, description="Push an image with this name and tag.")
+    delete: str | None = Field(None, description="Delete a tag, a repository or all images of a registry.")
+    down: str | None = Field(None, description="Make a registry unreachable: `docker.io`, `registry.example.com`.")
+    up: str | None = Field(None, description="Restore a registry to full speed, without a rate limit.")
+    slow: str | None = Field(None, description="Throttle a registry to `speed`.")
+    limit: str | None = Field(None, description="Rate-limit a registry to `pulls` pulls per `window`.")
+    private: str | None = Field(None, description="Require credentials for a registry or a path in it.")
+    behavior: ContainerBehavior | None = Field(None, description="For `publish`: container behaviour.")
+    size: Quantity = Field(0, description="For `publish`: the image size; default: 10 MB.")
     how: Literal["refused", "timeout", "no-such-host", "unavailable"] = Field(
-        "refused", description="For `down`: how that shows."
+        "refused", description="For `down`: the kind of failure."
     )
-    speed: Quantity = Field("1M", description="For `slow`: bytes a second.")
+    speed: Quantity = Field("1M", description="For `slow`: bytes per second.")
     pulls: int = Field(100, ge=0, description="For `limit`.")
     window: Seconds = Field(SIX_HOURS, description="For `limit`.")
     username: str = Field("", description="For `private`.")
@@ -47,7 +47,7 @@ class RegistryAction(Model):
         if self.private is not None and not (self.username and self.password):
             raise ValueError("private needs a username and a password")
         if self.slow is not None and value(self.speed) <= 0:
-            raise ValueError("speed is more than 0")
+            raise ValueError("speed must be greater than 0")
         return self
 
     @property
@@ -81,12 +81,12 @@ def _carry_out(registries: Registries, action: RegistryAction) -> str:
         return f"registry {name} is down ({action.how})"
     if action.verb == "up":
         registries.up(name)
-        return f"registry {name} works again"
+        return f"registry {name} is up again"
     if action.verb == "slow":
         registries.slow(name, value(action.speed))
-        return f"registry {name} sends no more than {action.speed} bytes a second"
+        return f"registry {name} is throttled to {action.speed} bytes per second"
     if action.verb == "limit":
         registries.limit(name, action.pulls, action.window)
         return f"registry {name} allows {action.pulls} pulls in {action.window:g} s"
     registries.private(name, action.username, action.password)
-    return f"{name} is only for {action.username}"
+    return f"{name} now requires the credentials of {action.username}"

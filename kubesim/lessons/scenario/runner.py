@@ -1,7 +1,7 @@
-"""Runs a scenario: boots its cluster, takes its steps at their times, judges its expectations.
+"""Runs a scenario: boots its cluster, executes its steps on time and evaluates its expectations.
 
-Times in a scenario count from the moment at which the cluster has booted. The runner acts as a user with
-kubectl would, and as the fate that breaks machines; it never reaches into a component.
+Times count from the end of the cluster's boot. The runner uses kubectl like a user and injects faults; it never
+accesses a component's internals.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ REVISIONS_BUMPED = 1_000_000_000  # What etcd's manual recommends: more than can
 
 
 class RunResult(msgspec.Struct):
-    """What came of a run."""
+    """The result of a run."""
 
     name: str
     seed: int
@@ -61,7 +61,7 @@ class RunResult(msgspec.Struct):
 
 
 class WaitedInVainError(NotReachedError):
-    """A step waited for its `when` until the run was over. `result` has the verdicts all the same."""
+    """A step waited for its `when` until the end of the run. `result` still has the verdicts."""
 
     def __init__(self, message: str, result: RunResult) -> None:
         super().__init__(message)
@@ -86,7 +86,7 @@ async def run_scenario(
 
 
 class Stage(Protocol):
-    """What a scenario is played on: a simulated cluster, or a real one."""
+    """The cluster that a scenario runs on: a simulated cluster, or a real one."""
 
     sim: Simulation
     client: Client
@@ -186,7 +186,7 @@ class StagedRun:
                 await asyncio.sleep(max(0.0, due - self.now))
             elif step.timeout is not None and self.now + step.timeout <= until:
                 if missing := await self._wait_for(step.when, step.timeout):
-                    self.narrator.say("", f"goes on after waiting {step.timeout:g} s for {missing}", "warning")
+                    self.narrator.say("", f"continuing after waiting {step.timeout:g} s for {missing}", "warning")
             elif missing := await self._wait_for(step.when, until - self.now):
                 in_vain = f"a step waited until the end of the run for {missing}"
                 self.narrator.say("", f"✘ {in_vain}", "failed")
@@ -240,15 +240,15 @@ class StagedRun:
 
     def _act_on_registry(self, action: RegistryAction) -> str:
         """Registries are simulated with a cluster; a real one has its own."""
-        return f"is not ours, so nothing is done to it ({', '.join(action.model_dump(exclude_defaults=True))})"
+        return f"skipped on a real cluster ({', '.join(action.model_dump(exclude_defaults=True))})"
 
     async def _act_on_etcd(self, action: str) -> None:
         """The etcd of a real cluster is left alone."""
-        self.narrator.say("etcd", f"is not ours, so nothing is done to it ({action})", "fault")
+        self.narrator.say("etcd", f"skipped on a real cluster ({action})", "fault")
 
     async def _send(self, _: int, packet: PacketStep) -> str:
         """The rules and routes of a real cluster cannot be read."""
-        return f"{packet.from_} → {packet.to}: not sent, since this cluster is not ours"
+        return f"{packet.from_} → {packet.to}: skipped on a real cluster"
 
     async def _command(self, number: int, step: Step, line: str) -> None:
         where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))
@@ -331,7 +331,7 @@ class StagedRun:
             if self._lines_at_failure is None:
                 self.narrator.flush()
                 self._lines_at_failure = list(self._lines)
-            self.narrator.verdict(f"✘ {'no longer: ' if was_ticked else ''}{entry.text}", "failed", kind)
+            self.narrator.verdict(f"✘ {'no longer met: ' if was_ticked else ''}{entry.text}", "failed", kind)
 
     def _tell_last_verdicts(self) -> None:
         """What only the end decides, and what holds only because a name is misspelt."""
@@ -342,7 +342,9 @@ class StagedRun:
             is_named = bool(entry.check.name or check.selector)
             if entry.verdict is Verdict.MET and check.where and is_named and not entry.has_subject:
                 what = f"{check.get} with {check.selector}" if check.selector else check.get
-                self.narrator.say("", f'"{entry.text}" proves nothing: there was no {what} in the whole run', "warning")
+                self.narrator.say(
+                    "", f'"{entry.text}" proves nothing: there was no {what} at any time during the run', "warning"
+                )
 
     def _told(self, line: Line) -> None:
         if line.ask is None:

@@ -1,9 +1,9 @@
-"""Load in a scenario: clients that send requests and count what becomes of them.
+"""Load generation in a scenario: clients that send requests and count the results.
 
-An open loop sends at a rate, whatever comes back, as the internet does: when a Service is slow, requests pile up. A
-closed loop is so many clients, each of which waits for its answer (and thinks) before it asks again. Both look a name
-up for every request and open a connection for it, as `curl` does, so they take the packet's whole way: DNS, the rules
-of the sender's node, the endpoint, the container. Load generators such as fortio and k6 draw the same line.
+An open loop sends at a fixed rate regardless of responses, so requests pile up when a Service is slow. A closed loop
+has a number of clients that each wait for a response and pause before the next request. Load generators such as fortio
+and k6 make the same distinction. Like `curl`, both resolve the name and open a connection for every request, so each
+request passes through DNS, the node's proxy rules, the endpoint and the container.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from kubesim.sim import Tasks
 
 OUTSIDE = "outside"
 TIMED_OUT, NO_NAME = "timed out", "name not found"
-NO_NAME_OUTSIDE = "name not found outside of the cluster (send from a node or a Pod)"
+NO_NAME_OUTSIDE = "name not found outside the cluster (send from a node or a Pod)"
 IN_FLIGHT_MAX = 10_000
 QUIET_SECONDS = 2.0  # Without a failure: what was wrong is over.
 OK_CODES = range(200, 400)
@@ -250,7 +250,10 @@ class Load:
         since, last = self._failing_since, self.report.last_failure
         if since is not None and last is not None and self._now() - last >= QUIET_SECONDS:
             failed = self.report.failed - self._failed_before
-            told = f"{failed} request{' has' if failed == 1 else 's have'} failed in {last - since:.1f} s; all is well"
+            told = (
+                f"{failed} request{' has' if failed == 1 else 's have'} failed in {last - since:.1f} s; requests "
+                "succeed again"
+            )
             self._failing_since, self._failed_before = None, self.report.failed
             self._tell(self.actor, told, "change")
 

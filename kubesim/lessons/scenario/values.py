@@ -1,4 +1,4 @@
-"""The values in a scenario file that have a form of their own: durations, quantities, and lists of one."""
+"""Value types of scenario files: durations, quantities, and a single value in place of a list."""
 
 from __future__ import annotations
 

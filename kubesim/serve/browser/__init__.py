@@ -1,5 +1,5 @@
-"""A cluster in a browser tab: the same Python as everywhere, on Pyodide (CPython in WebAssembly) in a Web Worker.
+"""The browser version: the same Python code, running on Pyodide (CPython in WebAssembly) in a Web Worker.
 
-`tab` answers the page and gives the loop its turns, `tab_cluster` is what runs in them, and `journal` what is kept.
-page/ has the browser's modules. site/ makes static files of all this, and is itself no part of them.
+`tab` handles the page's requests and drives the event loop, `tab_cluster` is the cluster, and `journal` is the stored
+state. page/ has the JavaScript modules. site/ builds the static site and is not shipped with it.
 """

@@ -1,4 +1,4 @@
-"""The student's side of a tab: a terminal on the student's shell, the editor's files, and the program `kubesim`."""
+"""The student's tools in the browser version: the terminal with its shell, the editor's files and `kubesim`."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ class Desk:
                 await self.shell.attach(theirs)
             except Exception as error:  # It ends one shell, not the cluster.
                 self._post({"out": f"{in_words(error)}\r\n"})
-            self._post({"out": "The shell has ended. Any key starts a new one.\r\n"})
+            self._post({"out": "The shell has exited. Press any key to start a new one.\r\n"})
             self._keyboard, waiting = session_pair()
             await waiting.receive()
 
@@ -91,7 +91,7 @@ class Desk:
             text = body.get("text")
             self._edited.set_result(text and self._adapted(text, self._opened_text))
         else:
-            raise NotFoundError(f'nothing waits for "{path}"')
+            raise NotFoundError(f'no command is waiting for "{path}"')
         return {}
 
     def text_of(self, path: str) -> str | None:
@@ -199,5 +199,5 @@ class Laptop(Sockets):
 def in_words(error: BaseException | None) -> str:
     """A sentence for what nothing has caught."""
     if isinstance(error, ModuleNotFoundError):
-        return f"this needs the package {error.name}, which an installed kubesim has and a browser lacks"
+        return f"this needs the package {error.name}, which the browser version does not have; install kubesim"
     return f"this is a bug in kubesim: {type(error).__name__}: {error}"

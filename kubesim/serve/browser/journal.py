@@ -1,9 +1,8 @@
-"""What is kept of a tab: where it began, and everything that the student did, each at its virtual time.
+"""The stored state of the browser version: how the cluster started, and every input with its virtual time.
 
-A run depends on nothing else (`kubesim.sim.turns`). So a reload plays the journal again and has the same cluster, with
-its logs, its past and a command that still runs; and so does a teacher's `kubesim run`. Where that would take too
-long, or a newer kubesim comes to another end, the cluster restarts from a snapshot as after `kubesim stop`, and a new
-leg of the journal begins.
+A run depends on nothing else (`kubesim.sim.turns`). A reload replays the journal and gets the same cluster, including
+logs, history and running commands; so does a teacher's `kubesim run`. If the replay would take too long, or a newer
+kubesim reaches a different state, the cluster restarts from a snapshot and the journal begins a new leg.
 """
 
 from __future__ import annotations

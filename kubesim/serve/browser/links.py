@@ -1,4 +1,4 @@
-"""A teacher's folder in a link: its text files as compressed JSON, behind `#`, which no server is sent."""
+"""Share links: a directory's text files as compressed JSON in the URL fragment, which is never sent to a server."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from kubesim.serve.browser.journal import OpeningError
 MAIN_FILES = ("exercise.yaml", "scenario.yaml")
 FOR_THE_TEACHER = ("answers.md", "narration.txt")
 BYTES_MAX = 1 << 20
-DAMAGED = "this link is cut off or changed; ask for it again, and copy all of it"
+DAMAGED = "this link is truncated or corrupted; ask for it again and copy all of it"
 PATH = re.compile(r"[^./\\:\0][^/\\:\0]*(/[^./\\:\0][^/\\:\0]*)+")  # In a folder; no part is hidden or leads up.
 
 
@@ -31,13 +31,15 @@ def packed(folder: Path) -> str:
         if not is_meant or not path.is_file() or "__pycache__" in name:
             continue
         if not path.resolve().is_relative_to(folder):
-            raise OpeningError(f"{path} leads out of the folder; put a copy there")
+            raise OpeningError(f"{path} points outside the directory; replace it with a copy")
         try:
             files[name] = path.read_text("utf-8")
         except (OSError, ValueError):
-            raise OpeningError(f"{path} cannot be read as text, and a link carries only text; move it away") from None
+            raise OpeningError(
+                f"{path} is not a text file, and a link can only contain text; move it out of the directory"
+            ) from None
     if len(content := msgspec.json.encode(files)) > BYTES_MAX:
-        raise OpeningError(f"{folder} holds {len(content) / BYTES_MAX:.1f} MB; a link carries at most 1")
+        raise OpeningError(f"{folder} contains {len(content) / BYTES_MAX:.1f} MB; the limit for a link is 1 MB")
     return urlsafe_b64encode(zlib.compress(content, 9)).decode().rstrip("=")
 
 
@@ -65,7 +67,7 @@ def unpack(text: str, place: Path) -> Path:
         raise OpeningError(DAMAGED) from None
     main = next((path for name in MAIN_FILES for path in sorted(place.glob(f"*/{name}"))), None)
     if main is None:
-        raise OpeningError(f"the folder holds no {' or '.join(MAIN_FILES)}")
+        raise OpeningError(f"the directory contains no {' or '.join(MAIN_FILES)}")
     if code := [name for name in files if name.endswith(".py")]:
         refuse(RUNS_PYTHON, code[0])
     load = load_exercise if main.name == "exercise.yaml" else load_scenario
@@ -77,5 +79,5 @@ def unpack(text: str, place: Path) -> Path:
 def refuse(action: str, subject: str) -> None:
     """A link may neither run Python nor read other files."""
     if action == RUNS_PYTHON:
-        raise OpeningError(f"it brings Python of its own ({subject}), which a link may not; `kubesim run` plays it")
-    raise OpeningError(f"it reads {subject}, which is outside of its folder; put a copy into the folder")
+        raise OpeningError(f"it contains Python code ({subject}), which a link may not; use `kubesim run`")
+    raise OpeningError(f"it reads {subject}, which is outside its directory; copy the file into it")

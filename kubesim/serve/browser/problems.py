@@ -1,6 +1,6 @@
-"""What the editor marks while a manifest is typed: broken YAML, unknown kinds and fields, values of the wrong type.
+"""Validates a manifest as it is typed in the editor: invalid YAML, unknown kinds and fields, and wrong types.
 
-It asks no cluster, so that typing is no input of the journal. What only an apiserver knows, `kubectl apply` says.
+It does not query the cluster, so typing adds nothing to the journal. `kubectl apply` reports the remaining errors.
 """
 
 from __future__ import annotations

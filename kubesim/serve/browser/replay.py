@@ -1,7 +1,7 @@
-"""Replays a journal that a student has downloaded, natively: the student's inputs on the teacher's own files.
+"""Replays a student's downloaded journal natively, applying its inputs to the teacher's copy of the exercise.
 
-A browser can be made to show anything. A journal holds only keys and buttons, so what it reaches here was done. The
-result depends only on the replay; comparing its final state with the browser's just says how exact the replay was.
+A browser can be manipulated to show anything, but a journal holds only keystrokes and button presses. The result
+depends only on the replay; comparing its final state with the browser's shows how exact the replay was.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ def read_journal(path: Path, shared: Path | None) -> Journal:
         raise OpeningError(f"{path} cannot be read ({error.strerror})") from None
     if shared is None and journal.start.shared:
         raise OpeningError(
-            f"{path} began at a link of `kubesim share`; name your own folder of it with --shared FOLDER"
+            f"{path} was started from a `kubesim share` link; pass your copy of that directory with --shared"
         )
     if shared is None:
         return journal
@@ -74,10 +74,10 @@ def decode_journal(content: bytes, name: str) -> Journal:
     try:
         journal = msgspec.json.decode(decode_text(content), type=Journal)
     except msgspec.MsgspecError as error:
-        raise OpeningError(f'{name} is not what "Download" saves in the browser ({error})') from None
+        raise OpeningError(f'{name} is not a file saved by "Download" in the browser version ({error})') from None
     last_ns = sum(max(0, leg.end_ns, *(each.time_ns for each in leg.inputs)) for leg in journal.legs)
     if not journal.legs or last_ns > DAYS_MAX * 86400 * NANOSECONDS_PER_SECOND:
-        raise OpeningError(f"{name} holds no run, or one of more than {DAYS_MAX} days")
+        raise OpeningError(f"{name} contains no run, or one longer than {DAYS_MAX} days")
     return journal
 
 

@@ -1,7 +1,7 @@
-"""One tab: answers the page, gives the cluster its turns, and says what there is to show and to keep.
+"""The Python side of one browser tab: handles the page's requests, drives the cluster and returns the state to store.
 
-page/worker.js calls `turn` with the page's requests, {"number", "path", "body"}, whenever there is one or a timer is
-due. Requests that only look are answered here; all others are inputs of the journal (`TabCluster.take`).
+page/worker.js calls `turn` with the page's requests, {"number", "path", "body"}, whenever one arrives or a timer is
+due. Read-only requests are answered here; all others become journal inputs (`TabCluster.take`).
 """
 
 from __future__ import annotations
@@ -35,9 +35,7 @@ PASSED_SECONDS_MAX = 2.0  # Of one turn: the time of a hidden tab is slow, and t
 SHOWN_LETTERS_MAX = 200_000  # Of one turn; the terminal would scroll the rest away.
 REQUESTS_MAX = 8  # Drawn of one turn.
 SHEET_SECONDS = 5
-RESTARTED = (
-    "The cluster was restarted from its snapshot: objects and your files are as they were, containers start anew."
-)
+RESTARTED = "The cluster was restarted from its snapshot: objects and your files are unchanged; containers restart."
 
 
 class Tab:
@@ -111,7 +109,9 @@ class Tab:
         try:
             kept = msgspec.msgpack.decode(stored, type=Kept)
         except msgspec.MsgspecError:
-            raise OpeningError('what this browser has kept cannot be read; "Start again" begins anew') from None
+            raise OpeningError(
+                'the cluster stored in this browser cannot be read; press "Reset" to start over'
+            ) from None
         self._journal = kept.journal
         if kept.last.etcd.revision - (kept.first.etcd.revision if kept.first else 0) <= REPLAYED_REVISIONS_MAX:
             again = self._boot(kept.first)

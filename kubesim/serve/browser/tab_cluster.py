@@ -1,7 +1,7 @@
-"""The cluster of a tab, for one leg of its journal: boots it, and carries out what the student does.
+"""The cluster of the browser version, for one leg of its journal: boots it and applies the student's inputs.
 
-It is a served cluster without the server: the same settings, control endpoint and exercise, on a loop in turns. Its
-dates and its seed are those of `kubesim run`, so that a lesson goes on as its film did.
+It is a served cluster without the HTTP server: it has the same settings, control endpoint and exercise. It uses the
+dates and seed of `kubesim run`, so a live lesson continues exactly like its recording.
 """
 
 from __future__ import annotations
@@ -214,7 +214,7 @@ class TabCluster:
 
     def _note_failure(self, supervisor: Supervisor, loop: asyncio.AbstractEventLoop, context: Object) -> None:
         supervisor.note(loop, context)
-        self._post({"trouble": f"A part of the cluster has failed: {in_words(context.get('exception'))}"})
+        self._post({"trouble": f"A cluster component has failed: {in_words(context.get('exception'))}"})
 
     def _keep(self, **changes: Any) -> None:
         self._settings = msgspec.structs.replace(self._settings, **changes)

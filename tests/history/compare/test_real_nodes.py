@@ -29,12 +29,17 @@ def test_nothing_is_blamed_on_hollow_nodes_where_there_are_none() -> None:
     report = beside_ours("node-failure-1.34.3", Rules())
     why = {" ".join(item.finding.what.split()[:2]): item.known and item.known.why for item in report.differences}
     assert not any("hollow" in known.why for known in report.known)
-    assert why["event Starting"] == "a real kubelet started again, which no step asked for"
-    assert why["event Created"].startswith("another release")
+    assert why["event Starting"] == "a real kubelet restarted, although no step restarts it"
+    assert why["event Created"].startswith("the Kubernetes versions")
     assert why["phase Pending"].startswith("real containers")
 
 
-IMAGES, PACE, PROBES, RELEASE = "whether a node has", "real containers start", "readiness probes", "another release"
+IMAGES, PACE, PROBES, RELEASE = (
+    "whether a node has",
+    "real containers start",
+    "readiness probes",
+    "the Kubernetes versions",
+)
 
 
 @pytest.mark.parametrize(

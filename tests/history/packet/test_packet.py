@@ -48,7 +48,7 @@ async def test_a_trace_with_tls_says_whose_certificate_it_was_shown(cluster: Sim
     await cluster.run_for(5)
     assert (await trace_packet(cluster, "node-1", "https://guard")).verdict.endswith("HTTP 200")
     plain = await trace_packet(cluster, "node-1", "https://web:8080")
-    assert (plain.arrived, plain.verdict) == (False, "no answer: port 80 speaks no TLS")
+    assert (plain.arrived, plain.verdict) == (False, "no response: port 80 speaks no TLS")
 
 
 async def test_a_trace_leaves_no_trace(cluster: SimCluster) -> None:
@@ -68,7 +68,7 @@ async def test_from_outside_a_node_port_is_the_way_in(cluster: SimCluster) -> No
     assert (await trace_packet(cluster, "outside", f"node-2:{port}")).arrived
     assert (await trace_packet(cluster, "outside", "web")).outcome == "unresolved"
     inside = await trace_packet(cluster, "outside", service.object["spec"]["clusterIP"])
-    assert inside.verdict.startswith("no answer: no route leads from outside")
+    assert inside.verdict.startswith("no response: no route leads from outside")
 
 
 async def test_a_stale_proxy_is_named_with_the_pod_that_it_still_knows(cluster: SimCluster) -> None:
@@ -81,9 +81,10 @@ async def test_a_stale_proxy_is_named_with_the_pod_that_it_still_knows(cluster: 
     await cluster.run_for(12)
     trace = await trace_packet(cluster, "node-1", "web")
     assert kinds(trace) == ["source", "dns", "rules", "lost", "why"]
-    assert "stale: node-1's kube-proxy has heard of no change for 12 s" in trace.hops[2].text
+    assert "stale: node-1's kube-proxy has received no update for 12 s" in trace.hops[2].text
     assert trace.verdict == (
-        f"no answer: node-1's kube-proxy still knows {address}; the Pod default/{pod.name} was deleted 12 s ago"
+        f"no response: node-1's kube-proxy still has a rule for {address}; the Pod default/{pod.name} was "
+        "deleted 12 s ago"
     )
 
 
@@ -95,12 +96,12 @@ async def test_no_endpoints_and_dead_machines_are_named(cluster: SimCluster) -> 
     other = "node-1" if node != "node-1" else "node-2"
     refused = await trace_packet(cluster, other, f"pod/{pod.name}:81")
     assert refused.verdict == (
-        f"connection refused: the Pod default/{pod.name} runs, but no container in it listens at port 81"
+        f"connection refused: the Pod default/{pod.name} runs, but no container in it listens on port 81"
     )
     cluster.faults.crash(node)
     silent = await trace_packet(cluster, other, f"pod/{pod.name}")
     assert silent.verdict == (
-        f"no answer: the Pod default/{pod.name} is on {node}, whose machine is down (the cluster says Ready=True)"
+        f"no response: the Pod default/{pod.name} is on {node}, which is down (the Node shows Ready=True)"
     )
 
 
@@ -119,7 +120,7 @@ async def test_the_apiserver_answers_as_to_anybody(cluster: SimCluster) -> None:
     [
         ("nobody", "web", 'there is no Pod "default/nobody" and no node "nobody"'),
         ("node-1", "pod/nobody", 'there is no Pod "default/nobody"'),
-        ("node-1", "web:99999", '"web:99999" is no Service, Pod, name or address'),
+        ("node-1", "web:99999", '"web:99999" is not a Service, Pod, name or address'),
     ],
 )
 async def test_what_there_is_not_is_refused(cluster: SimCluster, source: str, target: str, words: str) -> None:

@@ -21,8 +21,8 @@ EXPLAINED = msgspec.structs.replace(LATER, known=KNOWN[0])
 @pytest.mark.parametrize(
     ("found", "what", "why"),
     [
-        ((), "The two runs tell the same story.", "Nothing differs; 1 detail is the same."),
-        ((EXPLAINED,), "The two runs tell the same story, but for 1 detail with", "1 detail is the same."),
+        ((), "The two runs match.", "Nothing differs; 1 detail is the same."),
+        ((EXPLAINED,), "The two runs match, except for 1 detail with", "1 detail is the same."),
         ((LATER, EXPLAINED), "The two runs differ in 1 detail.", "First in step 2: Pod/web, is Running."),
     ],
 )

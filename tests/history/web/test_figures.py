@@ -29,15 +29,15 @@ def texts(svg: str) -> list[str]:
 def test_a_moment_shows_what_the_control_plane_believes(data: Object) -> None:
     """Teaches: at 1:35 the machine is dead, and its Pods still count."""
     shown = texts(svg_of([frame_at(data, 95)], "A node dies"))
-    assert "node-2 has been silent for 41 s; in 10 s the control plane gives up on it." in " ".join(shown)
-    assert (shown.count("believed Ready"), shown.count("believed ready")) == (1, 2)
+    assert "node-2 has sent no heartbeat for 41 s; in 10 s it is marked Ready=Unknown." in " ".join(shown)
+    assert shown.count("still shows Ready") == 3, "the node and its two Pods"
 
 
 def test_a_film_has_the_fault_both_waits_and_the_end(data: Object) -> None:
     """Teaches: what takes longest in the run must not be left out of fifteen seconds."""
     frames = film_frames(data)
     told = " ".join(f"{frame.headline.what} {frame.headline.why}" for frame in frames)
-    assert told.index("crash node-2") < told.index("has been silent") < told.index("is unreachable")
+    assert told.index("crash node-2") < told.index("has sent no heartbeat") < told.index("is unreachable")
     assert (len(frames), frames[-1].seconds) == (9, 480)
     groups = ElementTree.fromstring(svg_of(frames, "")).findall(f"{SVG}g")
     assert [group.get("visibility") for group in groups] == ["hidden"] * 8 + [None]
@@ -66,5 +66,5 @@ def test_markdown_ends_at_its_moment(data: Object) -> None:
     """Teaches: the story so far, then the nodes."""
     told = markdown_of(data, "", 95)
     assert "| 1:00.0 | fault | **crash node-2** |  |" in told
-    assert "| node-2 | believed Ready, no power, silent for 41 s | web-" in told
+    assert "| node-2 | still shows Ready, powered off, no heartbeat for 41 s | web-" in told
     assert "Ready=Unknown" not in told

@@ -63,7 +63,7 @@ def test_every_way_to_look_at_a_run_tells_the_same() -> None:
     node = why(past, NODES, "node-2")
     assert node is not None
     there, *happened = words(line._asdict() for line in node.lines)
-    assert there == (0, "", "Node node-2 is there already", "")
+    assert there == (0, "", "Node node-2 already exists", "")
     assert set(happened) < set(story)
     for key in past.keys("Pod"):
         answer = why(past, PODS, key)

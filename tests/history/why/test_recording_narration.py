@@ -44,7 +44,7 @@ def test_a_recording_can_be_asked_why() -> None:
     early = why(PastOfRecording(lines, 80), NODES, "node-2")
     assert early is not None
     assert [(due.seconds, due.text, due.object) for due in early.awaited] == [
-        (105.0, "node-2 counts as lost if it stays silent", "Node node-2")
+        (105.0, "node-2 is marked Ready=Unknown if no heartbeat arrives", "Node node-2")
     ]
 
 
@@ -54,7 +54,7 @@ def test_a_recording_of_a_real_cluster_is_told_without_its_actors() -> None:
     retell(read_recording(RECORDINGS / "node-deleted.jsonl.gz"), told.append)
     texts = [line.text for line in told]
     assert texts.index("Node node-4 is gone") < texts.index("Pod web-64586f5df-8tq4k is created")
-    assert not any("counts as lost" in text for text in texts), "a node that was deleted is not waited for"
+    assert not any("is marked Ready=Unknown" in text for text in texts), "a node that was deleted is not waited for"
 
 
 def test_a_silence_that_is_over_can_be_narrated_again() -> None:
@@ -62,5 +62,5 @@ def test_a_silence_that_is_over_can_be_narrated_again() -> None:
     recording, told, again = io.BytesIO(), list[Line](), list[Line]()
     run(lambda: run_scenario(load_scenario(find_scenario("apiserver-dies")), told.append, trace_to=recording))
     retell(decode_lines(recording.getvalue().splitlines()), again.append)
-    silent = "speaks again, after 40.4 s of silence"
+    silent = "sends heartbeats again after 40.4 s"
     assert [line.text for line in again].count(silent) == [line.text for line in told].count(silent) == 3

@@ -51,14 +51,14 @@ PROBED = {
     [
         (
             pod(container={"resources": {"requests": {"cpu": "100"}}}),
-            "It has no node because none of 3 nodes fits: 3 Insufficient cpu (1 attempt).",
+            "It is not scheduled because none of 3 nodes fits: 3 Insufficient cpu (1 attempt).",
         ),
-        (pod(schedulerName="mine"), "It has no node because the scheduler that it asks for, mine, has not tried it."),
+        (pod(schedulerName="mine"), "It is not scheduled because its scheduler, mine, has not processed it."),
         (
             pod(schedulingGates=[{"name": "example.com/wait"}]),
-            "It has no node because it waits at its scheduling gates: example.com/wait.",
+            "It is not scheduled because it has scheduling gates: example.com/wait.",
         ),
-        (pod(volumes=[CLAIM]), "It has no node because there is no PersistentVolumeClaim data."),
+        (pod(volumes=[CLAIM]), "It is not scheduled because PersistentVolumeClaim data does not exist."),
         (
             pod(container={"image": NO_IMAGE}),
             f"Its image {NO_IMAGE} cannot be pulled: {NO_IMAGE}: not found.",
@@ -69,7 +69,7 @@ PROBED = {
         ),
         (
             pod(container={"envFrom": [{"configMapRef": {"name": "colours"}}]}),
-            'Its container main does not run: CreateContainerConfigError: configmap "colours" not found.',
+            'Its container main is not running: CreateContainerConfigError: configmap "colours" not found.',
         ),
     ],
 )
@@ -90,7 +90,7 @@ async def test_a_pod_that_tolerates_the_taint_is_not_evicted(cluster: SimCluster
     await cluster.faults.stop("node-2")
     await cluster.run_for(500)
     (lost,) = [each.name for each in cluster.all(PODS) if each.object["spec"]["nodeName"] == "node-2"]
-    assert "It is not evicted because it tolerates the taint node.kubernetes.io/unreachable for ever." in said(
+    assert "It is not evicted because it tolerates the taint node.kubernetes.io/unreachable indefinitely." in said(
         cluster, f"pod/{lost}"
     )
 
@@ -111,7 +111,7 @@ async def test_a_budget_refuses_an_eviction(cluster: SimCluster) -> None:
     spec = {"minAvailable": 1, "selector": {"matchLabels": {"app": "web"}}}
     await cluster.apply(obj("PodDisruptionBudget", "web", "policy/v1", spec=spec))
     await cluster.run_for(20)
-    refused = "PodDisruptionBudget web allows no disruption (healthy Pods: 1, needed: 1)."
+    refused = "PodDisruptionBudget web allows no disruptions (healthy Pods: 1, required: 1)."
     assert f"`kubectl drain` cannot evict it: {refused}" in said(cluster, "pod/web")
     assert refused in said(cluster, "pdb/web")
 
@@ -144,7 +144,7 @@ async def test_a_rollout_is_stuck(cluster: SimCluster) -> None:
     assert "Its rollout is stuck (ProgressDeadlineExceeded)" in told
     assert f"its image {NO_IMAGE} cannot be pulled" in told
     await cluster.kubectl.run("rollout pause deployment/web")
-    assert "`kubectl rollout resume` ends that." in said(cluster, "deploy/web")
+    assert "is true; run `kubectl rollout resume`." in said(cluster, "deploy/web")
 
 
 async def test_a_service_has_no_endpoints(cluster: SimCluster) -> None:
@@ -155,7 +155,7 @@ async def test_a_service_has_no_endpoints(cluster: SimCluster) -> None:
     await cluster.run_for(30)
     assert (
         "Service typo has 0 ready endpoints.\n"
-        "No Pod in default has the labels that it selects: app=wbe. There are Pods with app=web."
+        "No Pod in default matches its selector: app=wbe. There are Pods with app=web."
     ) in said(cluster, "svc/typo")
     assert "It selects 1 Pod, and none of them is ready.\nPod web: its container main" in said(cluster, "svc/unready")
 
@@ -166,22 +166,24 @@ async def test_a_node_gets_no_pods(cluster: SimCluster) -> None:
     await cluster.kubectl.run("taint nodes node-2 gpu=yes:NoSchedule")
     await cluster.apply(pod(container={"resources": {"requests": {"cpu": "1900m"}}}))
     await cluster.run_for(20)
-    assert "It gets no new Pods because it is cordoned; `kubectl uncordon node-1` ends that." in said(
+    assert "It gets no new Pods because it is cordoned; `kubectl uncordon node-1` makes it schedulable." in said(
         cluster, "node/node-1"
     )
-    assert "It gets only Pods that tolerate gpu=yes:NoSchedule." in said(cluster, "node/node-2")
-    assert "Its Pods ask for 1900m of 2 cpu, so hardly another one fits." in said(cluster, "node/node-3")
+    assert "It only accepts Pods that tolerate gpu=yes:NoSchedule." in said(cluster, "node/node-2")
+    assert "Its Pods request 1900m of 2 allocatable cpu, so little is left for another Pod." in said(
+        cluster, "node/node-3"
+    )
     await cluster.kubectl.run("uncordon node-1")
-    assert "`kubesim explain-schedule web -n default` shows how it chose last." in said(cluster, "node/node-1")
+    assert "`kubesim explain-schedule web -n default` shows its latest decision." in said(cluster, "node/node-1")
 
 
 @pytest.mark.parametrize(
     ("manifest", "sentence"),
     [
-        (job("sleep", "100000"), "It ends when its Pods have ended, and sums-"),
+        (job("sleep", "100000"), "It finishes when its Pods have terminated, and sums-"),
         (job("false"), "failed: its container main exited with code 1."),
         (job("false", backoffLimit=0), "It has failed (BackoffLimitExceeded)"),
-        (job("true", suspend=True), "It makes no Pods while spec.suspend is true."),
+        (job("true", suspend=True), "It creates no Pods while spec.suspend is true."),
     ],
 )
 async def test_a_job_does_not_end(cluster: SimCluster, manifest: Object, sentence: str) -> None:
@@ -207,7 +209,7 @@ async def test_a_request_is_refused(cluster: SimCluster) -> None:
         "ClusterRole edit has it: `kubectl create rolebinding ada-edit --clusterrole=edit --user=ada -n default`."
     )
     await cluster.apply(binding | {"metadata": {"name": "ada-edit"}, "roleRef": role | {"name": "edit"}})
-    assert "By now it is allowed (RBAC: allowed by RoleBinding" in said(cluster, "refusal/ada")
+    assert "The request is allowed now (RBAC: allowed by RoleBinding" in said(cluster, "refusal/ada")
 
 
 async def test_a_new_scheduler_waits_for_the_lease_of_the_old_one(cluster: SimCluster) -> None:
@@ -215,11 +217,11 @@ async def test_a_new_scheduler_waits_for_the_lease_of_the_old_one(cluster: SimCl
     cluster.faults.crash("scheduler")
     await cluster.apply(pod())
     await cluster.run_for(2)
-    assert "It has no node because the scheduler crashed 2.0 s ago." in said(cluster, "pod/web")
+    assert "It is not scheduled because the scheduler crashed 2.0 s ago." in said(cluster, "pod/web")
     cluster.faults.restart("scheduler")
     await cluster.run_for(3)
-    until = "waits up to 15 s for the Lease of its predecessor"
-    assert f"It has no node because the scheduler was started 3.0 s ago and {until}." in said(cluster, "pod/web")
+    until = "waits up to 15 s for the previous leader's Lease to expire"
+    assert f"It is not scheduled because the scheduler was started 3.0 s ago and {until}." in said(cluster, "pod/web")
     await cluster.run_for(30)
     assert "Lease" not in said(cluster, "pod/web")
 
@@ -229,7 +231,9 @@ async def test_what_a_stopped_controller_manager_leaves_undone(cluster: SimClust
     await cluster.faults.stop("controller-manager")
     await cluster.kubectl.run("create deployment web --image=nginx")
     await cluster.run_for(1)
-    assert "Nothing is done for it because the controller-manager was stopped 1.0 s ago." in said(cluster, "deploy/web")
+    assert "It is not being reconciled because the controller-manager was stopped 1.0 s ago." in said(
+        cluster, "deploy/web"
+    )
 
 
 async def test_a_node_whose_kubelet_was_stopped_still_looks_well(cluster: SimCluster) -> None:
@@ -246,6 +250,6 @@ async def test_a_container_that_a_probe_has_ended_did_not_exit_by_itself(cluster
     probe = {"exec": {"command": ["false"]}, "periodSeconds": 1, "failureThreshold": 1}
     await cluster.apply(pod(container={"livenessProbe": probe}, terminationGracePeriodSeconds=1))
     await cluster.run_for(60)
-    ended = "its liveness probe failed, so the kubelet ended its container main"
+    ended = "its liveness probe failed, so the kubelet killed container main"
     assert ended in said(cluster, "pod/web")
     assert "137" not in said(cluster, "pod/web")

@@ -109,7 +109,7 @@ def test_a_report_says_what_is_there_instead() -> None:
         (Check(get="pods", where={"a": {"atleast": 1}}), "unknown test 'atleast'; did you mean"),
         (Check(get="pods", where={"a": {"olderThan": "long"}}), "expected a duration"),
         (Check(get="pods", where={"a": {"get": "pods", "field": "b"}}), "name one object"),
-        (Check(get="pods", where={"a": {"get": "pod/a"}}), "named by field"),
+        (Check(get="pods", where={"a": {"get": "pod/a"}}), "takes only field, get and namespace"),
         (Check(get="pods", where={"a": {"some": 1}}), "expected paths"),
         (Check(get="pods", where={"anyOf": {"a": 1}}), "expected a list"),
     ],

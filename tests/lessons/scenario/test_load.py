@@ -123,7 +123,9 @@ def test_steps_stand_in_order_of_time(tmp_path: Path) -> None:
 
 def test_a_step_and_a_fault_and_an_expectation_do_exactly_one_thing(tmp_path: Path) -> None:
     """Teaches: the three places where exactly one key is wanted."""
-    assert "exactly one verb" in refused(tmp_path, "crash: node-2", "crash: node-2\n        stop: node-1")
+    assert "a fault must have exactly one of" in refused(
+        tmp_path, "crash: node-2", "crash: node-2\n        stop: node-1"
+    )
     assert "one of at, after and when" in refused(tmp_path, "at: 1m\n", "at: 1m\n      after: 5s\n")
     assert "exactly one of eventually" in refused(tmp_path, "    - eventually:", "    - by: 1s\n    - eventually:")
 
@@ -138,7 +140,7 @@ def test_a_check_of_an_unknown_kind_or_test_is_refused(tmp_path: Path) -> None:
 
 def test_an_expectation_cannot_be_later_than_the_end(tmp_path: Path) -> None:
     """Teaches: what cannot come true is an error."""
-    assert "the run ends before that" in refused(tmp_path, "      by: 1m\n", "      by: 3m\n")
+    assert "this is after the end of the run" in refused(tmp_path, "      by: 1m\n", "      by: 3m\n")
 
 
 def test_a_file_that_is_no_scenario_is_refused(tmp_path: Path) -> None:
@@ -151,7 +153,7 @@ def test_a_file_that_is_no_scenario_is_refused(tmp_path: Path) -> None:
 
 def test_a_step_cannot_be_later_than_the_end(tmp_path: Path) -> None:
     """Teaches: until is when the run ends, not a wish."""
-    assert "steps.1.at: the run ends before that, at until" in refused(tmp_path, "at: 1m\n", "at: 5m\n")
+    assert "steps.1.at: this is after the end of the run (until)" in refused(tmp_path, "at: 1m\n", "at: 5m\n")
 
 
 @pytest.mark.parametrize(
@@ -159,7 +161,7 @@ def test_a_step_cannot_be_later_than_the_end(tmp_path: Path) -> None:
     [
         ("status.conditions[Available", "expected a path such as status.conditions[Ready].status"),
         ("statuss.readyReplicas", 'unknown field "statuss"; did you mean "status"?'),
-        ("status.conditions.status", "says which element of the list is meant, before .status"),
+        ("status.conditions.status", "select a list element with […] before .status"),
         ("status.readyReplicas.deeper", "there is nothing inside a int32"),
     ],
 )
@@ -179,7 +181,10 @@ def test_a_manifest_without_objects_is_found_before_the_run(tmp_path: Path) -> N
 
 @pytest.mark.parametrize(
     ("members", "words"),
-    [("1", "only an etcd of several members"), ("3", "there is no snapshot to restore; save one in a step before")],
+    [
+        ("1", "this requires several etcd members"),
+        ("3", "there is no snapshot to restore; save one in an earlier step"),
+    ],
 )
 def test_only_a_saved_snapshot_of_several_members_is_restored(tmp_path: Path, members: str, words: str) -> None:
     """Teaches: what cannot work is said before the run."""

@@ -124,14 +124,14 @@ def test_the_timeline_tells_it_in_this_order(played: Any) -> None:
     texts = [f"{line.actor} {line.text} {line.because}" for line in played("node-failure").lines]
     parts = [
         "fault crash node-2",
-        "kubelet/node-2 is silent",
+        "kubelet/node-2 has stopped sending heartbeats",
         "Node node-2 is now Ready=Unknown (NodeStatusUnknown) no heartbeat for 50.9 s",
         f"node-2 gets the taint {UNREACHABLE}:NoSchedule",
         f"node-2 gets the taint {UNREACHABLE}:NoExecute",
-        "are deleted with 30 s to end gracefully 300.0 s after Node node-2 gets the taint",
+        "are deleted with a grace period of 30 s 300.0 s after Node node-2 gets the taint",
         "are created",
         "are bound to node-1 and node-3",
-        "have the image nginx:1.27 already",
+        "use the cached image nginx:1.27",
         "are Running and ready",
         "now has 6 ready endpoints",
     ]

@@ -66,7 +66,7 @@ async def test_pods_are_reached_whatever_their_nodes_are_called(tmp_path: Path, 
 async def test_refused_connections_are_counted(tmp_path: Path) -> None:
     """Teaches: a wrong port is refused by nobody: mode iptables lets such packets get lost."""
     (said,) = await lines_of(scenario(tmp_path, "{from: node-1, to: 'web:81', times: 3, answered: 0}"))
-    assert said.startswith("node-1 → web:81: 3 times no answer: no route leads to 10.")
+    assert said.startswith("node-1 → web:81: 3 times no response: no route leads to 10.")
 
 
 async def test_a_run_fails_if_the_answers_are_not_as_expected(tmp_path: Path) -> None:

@@ -75,15 +75,15 @@ def test_mistakes_in_commands_and_checks_are_reported_at_once(tmp_path: Path) ->
     with pytest.raises(ScenarioError) as refused:
         load_scenario(file)
     told = [line.partition("scenario.yaml, line ")[2] for line in str(refused.value).splitlines()]
-    assert told[0] == "8: steps.0.at: the run ends before that, at until"
+    assert told[0] == "8: steps.0.at: this is after the end of the run (until)"
     assert told[1].startswith('8: steps.0.kubectl: "delte pod a": unknown kubectl verb "delte"; did you mean "delete"?')
     where = "expect.0.eventually.where"
     assert told[2:] == [
         "8: steps.0.fault.crash: unknown node or component 'node-7'; did you mean \"node-3\"?",
-        f"13: {where}: status.conditions[Ready].status: this field holds text, and False without quotes is none; "
+        f"13: {where}: status.conditions[Ready].status: this field is a string, but False without quotes is not; "
         'write "False"',
-        f'14: {where}: spec.unschedulable: this field is true or false, and "true" in quotes is text; '
-        "leave out the quotes",
-        f'16: {where}: metadata.generation: this field holds a number, and "1" in quotes is text',
-        "17: expect.0.by: the run ends before that, at until",
+        f'14: {where}: spec.unschedulable: this field is a boolean, but "true" in quotes is a string; '
+        "remove the quotes",
+        f'16: {where}: metadata.generation: this field is a number, but "1" in quotes is a string',
+        "17: expect.0.by: this is after the end of the run (until)",
     ]

@@ -68,11 +68,11 @@ def test_on_a_terminal_the_run_waits_for_each_answer() -> None:
             return seen.decode()
 
         try:
-            assert "The bug:" not in until("Enter: tell me", "\r")
-            assert "The answer: The endpoints" in until("Any key", " ")
+            assert "The bug:" not in until("Enter: show the answer", "\r")
+            assert "The answer: The endpoints" in until("Press any key", " ")
             until(">  ", "its selector\n")
-            assert "Right." in until("Any key", "q")
-            end = until("expectations hold")
+            assert "Correct." in until("Press any key", "q")
+            end = until("expectations met")
             assert "The bug:" in end
             assert "Right answers: 1 of 1." in end
             assert "How do you fix it" not in end

@@ -82,8 +82,8 @@ def test_a_silent_node_that_speaks_again_is_told(tmp_path: Path) -> None:
     """Teaches: a heartbeat is overdue after 12 s."""
     steps = "  steps: [{at: 3s, fault: {crash: node-1}}, {at: 40s, fault: {restart: node-1}}]\n"
     _, lines = played(tmp_path, steps)
-    assert any("is silent: the last heartbeat of node-1 came at" in line.text for line in lines)
-    assert any(line.text.startswith("speaks again, after") for line in lines)
+    assert any("has stopped sending heartbeats; the last one was at" in line.text for line in lines)
+    assert any(line.text.startswith("sends heartbeats again after") for line in lines)
 
 
 def test_what_happened_last_before_a_failure_is_kept(tmp_path: Path) -> None:
@@ -119,7 +119,7 @@ def test_a_question_comes_after_the_words_and_before_the_deed_or_later(tmp_path:
 def test_a_step_with_a_timeout_is_taken_all_the_same(tmp_path: Path) -> None:
     """Teaches: as soon as it holds, or after that long."""
     _, lines = played(tmp_path, "  steps: [{when: {get: pod/a}, timeout: 20s, say: onwards}]\n")
-    assert times(lines, "warning") == [(20, "goes on after waiting 20 s for pod/a (there is no Pod a)")]
+    assert times(lines, "warning") == [(20, "continuing after waiting 20 s for pod/a (there is no Pod a)")]
     assert times(lines, "say") == [(20, "onwards")]
 
 

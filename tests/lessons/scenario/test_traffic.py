@@ -60,7 +60,7 @@ def test_requests_that_find_nobody_are_counted_by_what_went_wrong(folder: Path) 
     assert not result.ok
     assert [entry.text for entry in result.judged] == ["failed: no request of load"]
     assert told[0].startswith("requests fail: ")
-    assert "all is well" in told[1]
+    assert "requests succeed again" in told[1]
     assert "refused" in told[-1]
 
 
@@ -94,9 +94,9 @@ def test_a_curve_goes_straight_from_point_to_point() -> None:
 @pytest.mark.parametrize(
     ("traffic", "sentence"),
     [
-        ({}, "traffic has a rate or a number of clients"),
-        ({"rate": 1, "clients": 1}, "traffic has a rate or a number of clients"),
-        ({"rate": -1}, "a rate is a number from 0 to 10000"),
+        ({}, "traffic needs either a rate or a number of clients"),
+        ({"rate": 1, "clients": 1}, "traffic needs either a rate or a number of clients"),
+        ({"rate": -1}, "a rate must be a number from 0 to 10000"),
         ({"rate": 1, "until": "5s"}, "until is before at"),
     ],
 )

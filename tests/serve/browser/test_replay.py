@@ -104,7 +104,7 @@ def test_a_class_of_downloads_is_graded_by_the_teachers_goals(tmp_path: Path) ->
     code, said = call("grade", exercise, "--students", students, "-o", "json")
     ana, bo = map(json.loads, said.splitlines())
     assert (code, ana["student"], ana["points"], ana["possible"], ana["problem"]) == (1, "ana", 2, 4, "")
-    assert (bo["points"], 'is not what "Download" saves' in bo["problem"]) == (0, True)
+    assert (bo["points"], 'is not a file saved by "Download"' in bo["problem"]) == (0, True)
 
 
 def test_a_download_must_pass_the_durability_check(visit: Visit, tmp_path: Path) -> None:

@@ -90,14 +90,14 @@ def test_a_link_carries_a_folder_without_its_secrets_and_never_python(tmp_path: 
     assert sorted(path.name for path in main.parent.iterdir()) == ["lesson.md", "manifests", "scenario.yaml"]
     (folder / "plugin.py").write_text("")
     refused = CliRunner().invoke(kubesim, ["share", str(folder)])
-    assert (refused.exit_code, "Python of its own" in refused.stderr) == (2, True)
+    assert (refused.exit_code, "contains Python code" in refused.stderr) == (2, True)
 
 
 @pytest.mark.parametrize(
     ("link", "words"),
     [
-        (link_of({"a/scenario.yaml": "x"})[:-4], "cut off"),
-        ("ü", "cut off"),
+        (link_of({"a/scenario.yaml": "x"})[:-4], "truncated"),
+        ("ü", "truncated"),
         (link_of({"a/../../beside": "x"}), "changed"),
         (link_of({"a/scenario.yaml": " " * 2**21}), "changed"),
         (link_of({"a/b.yaml": ""}), "holds no exercise.yaml"),
@@ -125,5 +125,5 @@ def test_a_package_is_fetched_once_and_only_with_its_hash(tmp_path: Path, monkey
 def test_a_site_is_not_written_over_another_page(tmp_path: Path) -> None:
     """Teaches: a wrong folder loses nothing."""
     (tmp_path / "index.html").write_text("mine")
-    assert "is another page" in CliRunner().invoke(kubesim, ["site", str(tmp_path)]).stderr
+    assert "is not a kubesim site" in CliRunner().invoke(kubesim, ["site", str(tmp_path)]).stderr
     assert [path.read_text() for path in tmp_path.iterdir()] == ["mine"]

@@ -97,7 +97,7 @@ def test_a_shared_exercise_is_graded_on_the_teachers_own_files(visit: Visit, tmp
     assert "--shared FOLDER" in graded(tmp_path, page.ask("journal"))[1]
     forged = json.dumps(json.loads(page.ask("journal")) | {"start": {"shared": "never read"}})
     assert graded(tmp_path, forged, "--shared", str(folder))[0] == 0
-    assert 'is not what "Download" saves' in graded(tmp_path, "[1]")[1]
+    assert 'is not a file saved by "Download"' in graded(tmp_path, "[1]")[1]
 
 
 def test_a_newer_kubesim_that_ends_otherwise_goes_on_from_the_snapshot(visit: Visit) -> None:
@@ -113,7 +113,7 @@ def test_a_newer_kubesim_that_ends_otherwise_goes_on_from_the_snapshot(visit: Vi
     machines = [node["machine"] for node in json.loads(again.type("kubesim node list -o json"))]
     assert machines == ["running", "stopped", "running", "running"]
     assert "paused" in again.type("kubesim clock")
-    with pytest.raises(OpeningError, match="Start again"):
+    with pytest.raises(OpeningError, match="Reset"):
         visit(kept=b"damaged")
 
 

@@ -110,7 +110,7 @@ async def test_what_happens_is_streamed_and_goes_on_after_a_lost_connection(clus
                 place, news = await event(response)
             lines += [line["text"] for line in news["lines"]]
             await asyncio.sleep(0.05)  # Time passes only while the loop waits, and lines are held back for a moment.
-        assert lines[0] == "Deployment web is created with 1 replica wanted"
+        assert lines[0] == "Deployment web is created with 1 replica"
         assert len(lines) == len(set(lines))
 
 
@@ -122,7 +122,7 @@ async def test_the_page_knows_what_happened_before_it_was_opened(cluster: SimClu
     async with opened(cluster) as browser:
         begin = json.loads((await browser.get("cluster"))[1])
         told = [line["text"] for line in begin["lines"]]
-        first = told.index("Deployment web is created with 1 replica wanted")
+        first = told.index("Deployment web is created with 1 replica")
         lost = told.index("Node node-3 is now Ready=Unknown (NodeStatusUnknown)")
         assert told.index("crash node-3") < lost
         assert begin["lines"][lost]["because"].startswith("no heartbeat for 5")

@@ -31,7 +31,7 @@ async def test_the_story_of_a_run_is_kept_with_its_faults(cluster: SimCluster, t
     finally:
         await loop.shutdown_default_executor()
         loop.virtual()
-    assert (told[0]["text"], told[0]["actor"]) == ("Deployment web is created with 1 replica wanted", "kubectl")
+    assert (told[0]["text"], told[0]["actor"]) == ("Deployment web is created with 1 replica", "kubectl")
     assert "crash node-2" in [line["text"] for line in told]
     assert told[0]["date"] == f"{cluster.sim.clock.timestamp()[:17]}10.000Z"
     assert earlier_story(profile) == told[:1] * (LINES_MAX - len(told)) + told

@@ -17,7 +17,7 @@ export function printed({ out, err }) {
 }
 
 export function events({ events: found }) {
-  if (!found.length) return [make("p", {}, "No events are known of it.")];
+  if (!found.length) return [make("p", {}, "No events found.")];
   return [make("ul", { class: "events" }, ...found.map(({ date, type, reason, message, count, by }) => make("li", {},
     make("b", {}, type === "Warning" ? mark("failed") : "", reason, count > 1 ? ` × ${count}` : ""), make("small", {}, `${date.slice(11, 19)} ${by}`), make("p", {}, message))))];
 }
@@ -25,11 +25,11 @@ export function events({ events: found }) {
 // Which nodes the scheduler compared for a Pod. Plugins that think the same of all nodes have no column.
 export function placement({ attempts, node, scheduler }) {
   const last = attempts.at(-1);
-  if (!last) return [make("p", {}, node ? `It is on ${node}, but the scheduler did not put it there.` : `No scheduler has tried it yet; it asks for ${scheduler}.`)];
+  if (!last) return [make("p", {}, node ? `It is on ${node}, but the scheduler did not place it there.` : `It has no scheduling attempt yet; its schedulerName is ${scheduler}.`)];
   const { chosen, table: seen, message, error, forgotten, feasible, nodes, attempt } = last;
-  const result = chosen ? `${chosen} is chosen; ${feasible} of ${nodes} nodes would do.` : `No node will do: ${message ?? error}`;
+  const result = chosen ? `${chosen} is chosen; ${feasible} of ${nodes} nodes are feasible.` : `No node fits: ${message ?? error}`;
   const title = make("p", {}, make("b", {}, result), attempt > 1 ? ` This was attempt ${attempt}.` : "");
-  if (!seen) return [title, forgotten ? make("p", {}, `The table cannot be made: ${forgotten}.`) : ""];
+  if (!seen) return [title, forgotten ? make("p", {}, `The score table is not available: ${forgotten}.`) : ""];
   return [title, ...scores(seen, chosen), ...(seen.rejected ?? []).map(({ nodes: out, count = out.length, plugin, words }) =>
     make("p", {}, `${out.slice(0, 3).join(", ")}${count > 3 ? ` and ${count - 3} more` : ""}: ${words} (${plugin}).`))];
 }
@@ -39,7 +39,7 @@ function scores({ plugins, feasible = [] }, chosen) {
   const names = Object.keys(plugins), columns = names.map((_, place) => place).filter((place) => new Set(feasible.map((entry) => entry.weighted[place])).size > 1);
   const rows = feasible.flatMap(({ nodes, weighted, total }) => nodes.map((node) => ({ cells: [node, ...columns.map((place) => weighted[place]), total], isChosen: node === chosen })));
   const alike = names.filter((_, place) => !columns.includes(place));
-  return [table(["Node", ...columns.map((place) => names[place]), "Total"], rows), alike.length ? make("small", {}, `The same for all: ${alike.join(", ")}.`) : ""];
+  return [table(["Node", ...columns.map((place) => names[place]), "Total"], rows), alike.length ? make("small", {}, `Equal for all nodes: ${alike.join(", ")}.`) : ""];
 }
 
 export function way({ verdict, arrived, hops }) {

@@ -20,13 +20,13 @@ function some(names) {
 function news(rows, url) {
   const present = rows.filter((row) => row.online), struck = rows.filter(isInTrouble), away = rows.length - present.length;
   const working = present.filter((row) => row.goals.length), solved = working.filter((row) => row.solved);
-  const gone = [working.length && `${solved.length} of ${working.length} have solved their exercise.`, away && `${many(away, "cluster")} ${away === 1 ? "is" : "are"} gone.`].filter(Boolean).join(" ");
-  if (!present.length) return ["No cluster is here yet.", `Students join with: kubesim exercise start EXERCISE --classroom ${url} --student NAME`];
-  if (!struck.length && solved.length < working.length) return [`${working.length - solved.length} at work, none stuck.`, gone];
-  if (!struck.length) return [present.length === 1 ? `${present[0].cluster} is well.` : `All ${present.length} clusters are well.`, gone || "Every node is ready, every component runs, and no Pod is in trouble."];
-  if (struck.length > 1) return [`${struck.length} of ${many(present.length, "cluster")} have trouble: ${some(struck.map((row) => row.cluster))}.`, gone];
+  const gone = [working.length && `${solved.length} of ${working.length} have solved their exercise.`, away && `${many(away, "cluster")} ${away === 1 ? "is" : "are"} offline.`].filter(Boolean).join(" ");
+  if (!present.length) return ["No cluster has joined yet.", `Students join with: kubesim exercise start EXERCISE --classroom ${url} --student NAME`];
+  if (!struck.length && solved.length < working.length) return [`${working.length - solved.length} working, none stuck.`, gone];
+  if (!struck.length) return [present.length === 1 ? `${present[0].cluster} is healthy.` : `All ${present.length} clusters are healthy.`, gone || "All nodes are Ready, all components are running, and no Pod is failing."];
+  if (struck.length > 1) return [`${struck.length} of ${many(present.length, "cluster")} have problems: ${some(struck.map((row) => row.cluster))}.`, gone];
   const [{ cluster, lastFault }] = struck;
-  return [`${cluster}: ${some(troubles(struck[0]))}.`, [lastFault && `The last fault there was “${lastFault}”.`, gone].filter(Boolean).join(" ")];
+  return [`${cluster}: ${some(troubles(struck[0]))}.`, [lastFault && `Its last fault was “${lastFault}”.`, gone].filter(Boolean).join(" ")];
 }
 
 function machines({ nodes, nodesReady, nodesDown }) {
@@ -47,7 +47,7 @@ function card(row) {
   const aside = [row.otherSchema && "another version of kubesim", row.dropped && `${many(row.dropped, "message")} dropped`];
   const pods = row.pods ? `${row.podsReady} of ${many(row.pods, "Pod")} ready` : "no Pods";
   const pace = row.mode === "paused" ? "paused" : row.speed && row.speed !== 1 && `speed ${row.speed}`;
-  const told = !row.online ? "gone" : row.solved ? "solved" : some(row.troubles) ?? (missing ? `Not yet: ${missing}` : pods);
+  const told = !row.online ? "offline" : row.solved ? "solved" : some(row.troubles) ?? (missing ? `Not yet: ${missing}` : pods);
   const small = [row.online && row.idleSeconds >= 60 && idle(row), row.hints && many(row.hints, "hint"), pace, row.exercise || (told !== pods && pods), ...aside].filter(Boolean).join(" · ");
   return make("li", { class: `student ${row.online ? "" : "is-off"} ${isInTrouble(row) ? "is-in-trouble" : ""} ${row.stuck ? "is-stuck" : ""}` },
     make("h3", {}, mark(state), make("span", {}, row.cluster), row.goals.length ? goalsOf(row) : machines(row)),
@@ -58,7 +58,7 @@ function card(row) {
 function show({ failure, url, clusters }) {
   $("trouble").textContent = failure;
   const [headline, why] = news(clusters, url), away = clusters.filter((row) => !row.online).length;
-  for (const [id, text] of [["headline", headline], ["why", why], ["tidy", `Remove ${away} gone`]]) if ($(id).textContent !== text) $(id).textContent = text;
+  for (const [id, text] of [["headline", headline], ["why", why], ["tidy", `Remove ${away} offline`]]) if ($(id).textContent !== text) $(id).textContent = text;
   $("tidy").hidden = !away;
   const names = new Set(clusters.map((row) => row.cluster));
   for (const [name, element] of cards) if (!names.has(name)) { element.remove(); cards.delete(name); }
@@ -75,4 +75,4 @@ $("wall").onclick = () => enlarge($("wall"));
 $("theme").onclick = theme;
 const events = new EventSource("events");
 events.onmessage = ({ data }) => show(JSON.parse(data));
-events.onerror = () => { $("trouble").textContent = "kubesim classroom does not answer. When it runs again, this page goes on."; };
+events.onerror = () => { $("trouble").textContent = "kubesim classroom is not responding. This page reconnects automatically."; };

@@ -4,7 +4,7 @@ import { coloursOf, podLabel } from "./apps.js";
 import { isStill, make, mark } from "./dom.js";
 import { nameOf } from "./objects.js";
 import { PARTS, PROCESSES, actorsOf } from "./parts.js";
-import { span } from "./words.js";
+import { span, stateName } from "./words.js";
 
 const DENSE_NODES = 6; // From more than these on, nodes are tiles.
 const SIZES = { roomy: 5, plain: 10, slim: 10, small: 30, marks: Infinity }; // Of a Pod's block, and how many a node may hold of it.
@@ -54,10 +54,10 @@ export class Cluster {
   }
 
   #build() {
-    this.queue = make("div", { class: "queue" }, make("small", {}, "Without a node"));
+    this.queue = make("div", { class: "queue" }, make("small", {}, "Not scheduled"));
     this.more = make("span", { class: "more" });
     const row = make("div", { class: "parts" }, ...PARTS.map((part) => this.#part(...part)), this.#part("etcd", "etcd", ""));
-    const hub = this.#part("apiserver", "apiserver", "all of them talk only to it");
+    const hub = this.#part("apiserver", "apiserver", "all components communicate through it");
     this.wires = make("svg", { class: "wires", "aria-hidden": "true" });
     const nodes = make("div", { class: "nodes" });
     for (const [zone, names] of this.#zones()) {
@@ -161,7 +161,7 @@ export class Cluster {
       pod.entry = entry;
       Object.assign(pod.element.dataset, { state, colour: this.colours.get(app) ?? "" });
       pod.element.replaceChildren(...(this.isDense && home ? [] : podLabel(entry)));
-      entitle(pod.element, `Pod ${nameOf(key)}, ${state}${node ? ` on ${nameOf(node)}` : ", without a node"}`);
+      entitle(pod.element, `Pod ${nameOf(key)}, ${stateName(state)}${node ? ` on ${nameOf(node)}` : ", not scheduled"}`);
     }
     this.queue.hidden = !queued;
     return queued;
@@ -176,7 +176,7 @@ export class Cluster {
         const bar = this.nodes.get(key).bars[place], number = (value) => Number((value / unit).toFixed(value < unit ? 2 : 1));
         bar.querySelector("b").style.inlineSize = `${Math.min(100, (100 * used) / (all || Infinity))}%`;
         bar.lastChild.textContent = `${number(used)} of ${number(all)}${suffix}`;
-        bar.title = `${label} that Pods have requested: ${bar.lastChild.textContent}`;
+        bar.title = `${label} requested by Pods: ${bar.lastChild.textContent}`;
       });
     }
   }
@@ -186,7 +186,7 @@ export class Cluster {
     if (!this.isDense) this.#arrangeBars(picture);
     const scheduler = this.parts.get("scheduler");
     for (const [name, , role] of PARTS) this.#arrangePart(this.parts.get(name), role, !picture.off.has(PROCESSES[name]));
-    if (queued && !picture.off.has(PROCESSES.scheduler)) scheduler.rest = `${queued} Pod${queued === 1 ? " waits" : "s wait"}`;
+    if (queued && !picture.off.has(PROCESSES.scheduler)) scheduler.rest = `${queued} Pod${queued === 1 ? "" : "s"} pending`;
     scheduler.role.textContent = scheduler.rest;
     this.more.textContent = queued > QUEUE_SHOWN_MAX ? `+${queued - QUEUE_SHOWN_MAX}` : "";
     this.queue.append(this.more);
@@ -211,7 +211,7 @@ export class Cluster {
 
   #arrangePart(part, role, isOn) {
     part.element.classList.toggle("has-no-power", !isOn);
-    part.rest = isOn ? role : "does not run";
+    part.rest = isOn ? role : "not running";
     part.role.textContent = part.rest;
     entitle(part.power, isOn ? `Crash the ${part.title}` : `Start the ${part.title}`);
   }
@@ -234,8 +234,8 @@ export class Cluster {
     for (const [name, { wait: box }] of this.nodes) {
       const { hasPower = true, isCut = false, wait: set } = picture.nodes.get(name) ?? {};
       const wait = t < set?.due && set;
-      const trouble = hasPower ? (isCut ? "cut off" : "") : "no power";
-      const label = wait ? (wait.why === "silence" ? `${trouble && `${trouble}, `}silent for ${span(t - wait.begin)}` : `Pods evicted in ${span(wait.due - t)}`) : trouble;
+      const trouble = hasPower ? (isCut ? "partitioned" : "") : "powered off";
+      const label = wait ? (wait.why === "silence" ? `${trouble && `${trouble}, `}no heartbeat for ${span(t - wait.begin)}` : `Pods evicted in ${span(wait.due - t)}`) : trouble;
       if (box.firstChild.textContent !== label) box.firstChild.textContent = label;
       box.classList.toggle("is-on", label !== "");
       box.classList.toggle("has-clock", Boolean(wait));

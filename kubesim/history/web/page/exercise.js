@@ -35,7 +35,7 @@ class Sheet {
     const room = (name, ...parts) => make("div", { class: "room", tabindex: 0, role: "group", "aria-label": name }, ...parts);
     this.next = next;
     this.facts = new Map();
-    place.prepend(make("section", { class: "exercise", "aria-label": "Task" }, part("h3", "title"), room("Text", part("div", "prose")),
+    place.prepend(make("section", { class: "exercise", "aria-label": "Task" }, part("h3", "title"), room("Instructions", part("div", "prose")),
       room("Progress", part("ul", "goals"), part("ol", "hints"), part("div", "ending")), part("p", "acts")));
     new ResizeObserver(() => this.#showNews()).observe(place);
   }
@@ -57,7 +57,7 @@ class Sheet {
 
 const goalItem = ({ say, holds, seen, lost }) => make("li", { "data-holds": String(holds) }, mark(holds ? "met" : lost ? "failed" : "open"),
   make("span", {}, make("span", { class: "heard" }, holds ? "Reached: " : "Not yet: "), ...inline(say), seen ? make("small", {}, seen) : "",
-    lost ? make("small", {}, ...inline("This cannot be undone: `kubesim exercise reset` starts again.")) : ""));
+    lost ? make("small", {}, ...inline("This cannot be undone: `kubesim exercise reset` starts over.")) : ""));
 
 function drawExercise(sheet, { title, question, goals, hints, hintsLeft, because = "", ask: questions = [] }, look) {
   const reached = goals.filter((goal) => goal.holds).length, isSolved = reached === goals.length;

@@ -61,8 +61,8 @@ async function begin() {
   beginDay(data.unixSeconds);
   const heading = (text) => ({ seconds: data.began, text, style: "say" });
   const earlier = data.earlier.map((line) => ({ ...line, seconds: data.began, style: "before" }));
-  if (earlier.length) earlier.unshift(heading("Before the last start"));
-  data.lines.unshift(...earlier, heading("Here begins what the cluster remembers."));
+  if (earlier.length) earlier.unshift(heading("Before the last restart"));
+  data.lines.unshift(...earlier, heading("Start of the recorded history."));
   if (view) view.life.key = undefined;
   rebuild();
   place.film = run.length;
@@ -78,9 +78,9 @@ async function keepTrying() {
       notice();
       return;
     } catch (error) {
-      if (!(error instanceof TypeError)) notice("This page is over.", `${error.message}`); // The cluster is another one.
-      else if (document.querySelector(".next:disabled, #path[open]")) notice("The next step is being prepared.", "It gets a fresh cluster.");
-      else notice("The cluster does not run.", "`kubesim start` starts it, and then this page goes on.");
+      if (!(error instanceof TypeError)) notice("This page has expired.", `${error.message}`); // The cluster is another one.
+      else if (document.querySelector(".next:disabled, #path[open]")) notice("Preparing the next step.", "It starts with a new cluster.");
+      else notice("The cluster is not running.", "Start it with `kubesim start`; this page reconnects automatically.");
       await new Promise((then) => { setTimeout(then, RESET_SECONDS * 1000); });
     }
   }
@@ -179,14 +179,14 @@ function step(direction) {
 // -- buttons -----------------------------------------------------------------------------------------------------
 
 function buttons() {
-  playButton(!clock.isPaused, "Let the cluster's time go on (space)", "Pause the cluster (space)");
+  playButton(!clock.isPaused, "Resume the cluster (space)", "Pause the cluster (space)");
   $("speed").textContent = `${clock.speed}×`;
-  $("speed").title = "How fast the cluster's time passes";
+  $("speed").title = "Simulation speed";
   $("speed").setAttribute("aria-label", `Speed ${clock.speed}`);
-  const what = place.isPast ? "Step to the next line" : "Let one component write one thing";
+  const what = place.isPast ? "Step to the next line" : "Step to the next write";
   for (const name of ["title", "aria-label"]) $("next").setAttribute(name, `${what} (→)`);
   $("next").disabled = !place.isPast && !clock.isPaused;
-  $("pace").textContent = view?.notice ? "" : place.remark ? place.remark : place.isPast ? "This is the past; the cluster goes on." : clock.isPaused ? "The cluster is paused: its components wait." : "";
+  $("pace").textContent = view?.notice ? "" : place.remark ? place.remark : place.isPast ? "Viewing the history; the cluster keeps running." : clock.isPaused ? "The cluster is paused." : "";
 }
 
 const toggle = () => act($("play"), clock.isPaused ? "resume" : "pause");
@@ -203,7 +203,7 @@ function power(key, button = document.createElement("button")) {
   return act(button, "fault", { [off.has(key) ? "restart" : "crash"]: key });
 }
 
-// Cuts the link between a machine and the control plane, or mends it.
+// Cuts the link between a machine and the control plane, or restores it.
 function link(key, button) {
   const { isCut } = run.pictures.at(-1).nodes.get(key);
   return act(button, "fault", { [isCut ? "repair" : "partition"]: [key.split(" ")[1], "control-plane"] });
@@ -215,12 +215,12 @@ const runtimeOf = (node) => `runtime/${node.split(" ")[1]}`;
 function more(key) {
   const [kind] = key.split(" "), node = run.pictures.at(-1).nodes.get(key);
   const button = (does, text) => make("button", { type: "button", class: "act-on", onclick: (event) => does(key, event.currentTarget) }, text);
-  const acts = make("p", { class: "acts" }, button(explain, `Why is this ${kind} so?`), button(report, "Events"));
-  if (kind === "Pod") acts.append(button(decide, "Why on this node?"), button(logs, "Logs"), terminal ? button(enter, "Shell") : "");
-  const workload = workloadOf(key), of = workload === key ? "" : ` of ${nameOf(workload)}`;
-  if (workload) acts.append(button((_, self) => scale(workload, -1, self), `One Pod fewer${of}`), button((_, self) => scale(workload, 1, self), "One more"));
-  if (node) acts.append(button(power, node.hasPower ? "Stop node" : "Start node"), button(link, node.isCut ? "Mend its network" : "Cut its network"),
-    button((_, self) => power(runtimeOf(key), self), run.pictures.at(-1).off.has(runtimeOf(key)) ? "Start its container runtime" : "Crash its container runtime"));
+  const acts = make("p", { class: "acts" }, button(explain, "Explain"), button(report, "Events"));
+  if (kind === "Pod") acts.append(button(decide, "Explain scheduling"), button(logs, "Logs"), terminal ? button(enter, "Shell") : "");
+  const workload = workloadOf(key), of = workload === key ? "" : ` ${nameOf(workload)}`;
+  if (workload) acts.append(button((_, self) => scale(workload, -1, self), `Scale down${of}`), button((_, self) => scale(workload, 1, self), "Scale up"));
+  if (node) acts.append(button(power, node.hasPower ? "Stop node" : "Start node"), button(link, node.isCut ? "Reconnect network" : "Disconnect network"),
+    button((_, self) => power(runtimeOf(key), self), run.pictures.at(-1).off.has(runtimeOf(key)) ? "Start container runtime" : "Crash container runtime"));
   if (node || kind === "Pod") acts.append(receivers(key));
   if (answered.key !== key) Object.assign(answered, { key, box: make("div", { class: "answer", role: "status" }) });
   return { acts, answer: answered.box };
@@ -286,7 +286,7 @@ async function save() {
     const address = URL.createObjectURL(await ask("scenario.zip"));
     make("a", { href: address, download: `${data.title}.zip` }).click();
     URL.revokeObjectURL(address);
-    remark(`Saved. Unpack it, then: kubesim run ${data.title}`);
+    remark(`Saved. Unzip it, then run: kubesim run ${data.title}`);
   } catch (error) {
     say(error.message);
   } finally {
@@ -306,10 +306,10 @@ const KEYS = { " ": toggle, ArrowRight: () => step(1), ArrowLeft: () => step(-1)
 
 document.documentElement.classList.add("live");
 document.body.append(make("p", { id: "trouble", role: "alert", onclick: () => say("") }));
-$("pace").before(make("button", { type: "button", id: "now", hidden: true, onclick: () => seek(run.length) }, "Back to now"));
+$("pace").before(make("button", { type: "button", id: "now", hidden: true, onclick: () => seek(run.length) }, "Back to live"));
 const arrow = make("svg", { viewBox: "0 0 16 16", "aria-hidden": "true" }, make("path", { d: "M8 2v8M4.500 7L8 10.500 11.500 7M3 13.500h10", fill: "none", stroke: "currentColor", "stroke-width": 1.75 }));
-$("wall").before(make("button", { type: "button", id: "save", title: "Save what was done as a scenario", "aria-label": "Save what was done as a scenario", onclick: save }, arrow));
-$("why").textContent = "The cluster tells what it remembers.";
+$("wall").before(make("button", { type: "button", id: "save", title: "Save as scenario", "aria-label": "Save as scenario", onclick: save }, arrow));
+$("why").textContent = "Loading the cluster's history.";
 await keepTrying();
 $("title").textContent = `Cluster ${data.title}`;
 $("seed").textContent = "";

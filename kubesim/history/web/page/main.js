@@ -34,7 +34,7 @@ function show(isMoving = false) {
   const moment = run.at(player.film);
   view.show(moment, { isMoving, isFast: player.isPlaying });
   document.documentElement.dataset.seconds = moment.t; // For a page around this one: a cluster goes on from here.
-  $("pace").textContent = player.isPlaying && moment.isSilent ? "silence passes 30 times as fast" : "";
+  $("pace").textContent = player.isPlaying && moment.isSilent ? "idle time runs at 30× speed" : "";
 }
 
 function frame(now) {

@@ -34,8 +34,8 @@ const VALUE_MAX = 60;
 
 // What a change has written, field by field: `status.phase: Running`, `status.conditions[Ready].status: True`.
 export function writtenFields({ patch, old, object }) {
-  if (!object) return ["it is deleted"];
-  if (!old) return ["it is created"];
+  if (!object) return ["deleted"];
+  if (!old) return ["created"];
   const found = [];
   const walk = (path, value, before) => {
     if (BOOKKEEPING.test(path) || JSON.stringify(value) === JSON.stringify(before)) return;
@@ -45,7 +45,7 @@ export function writtenFields({ patch, old, object }) {
         const name = each.type ?? each.name ?? each.key;
         walk(`${path}[${name}]`, each, (Array.isArray(before) ? before : []).find((other) => (other.type ?? other.name ?? other.key) === name));
       }
-      if (value.length < (before?.length ?? 0)) found.push(`${path}: ${before.length - value.length} fewer`);
+      if (value.length < (before?.length ?? 0)) found.push(`${path}: ${before.length - value.length} removed`);
     } else if (isObject(value) && Object.keys(value).length) for (const [name, inner] of Object.entries(value)) walk(path ? `${path}.${name}` : name, inner, before?.[name]);
     else if (value === null) found.push(`${path} is removed`);
     else found.push(`${path}: ${(typeof value === "string" ? value : JSON.stringify(value)).slice(0, VALUE_MAX)}`);

@@ -1,9 +1,9 @@
 // The parts of a control plane as the page shows them, and whose work a writer's is.
 
 export const PARTS = [
-  ["you", "you", "want something"],
-  ["controllers", "controller manager", "makes it so"],
-  ["scheduler", "scheduler", "picks a node"],
+  ["you", "you", "set desired state"],
+  ["controllers", "controller manager", "reconciles"],
+  ["scheduler", "scheduler", "assigns nodes"],
 ];
 
 // What a fault calls those that can be struck.

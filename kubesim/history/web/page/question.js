@@ -12,16 +12,16 @@ export function questionCard({ question, choices = [], accept = [], answer }, go
   const button = (text, onclick, kind = "act-on") => make("button", { type: "button", class: kind, onclick }, ...inline(text));
   const tell = (isRight, chosen) => {
     const parts = [chosen?.say, ...(best && !isRight ? [`The answer: ${best.text.replace(/\.$/, "")}.`, best.say] : []), answer];
-    reply.replaceChildren(isRight === undefined ? "" : make("b", {}, isRight ? "Right. " : "Not quite. "), ...inline(parts.filter(Boolean).join(" ")));
+    reply.replaceChildren(isRight === undefined ? "" : make("b", {}, isRight ? "Correct. " : "Not quite. "), ...inline(parts.filter(Boolean).join(" ")));
     choices.forEach((choice, place) => { if (choice.right || choice === chosen) options[place].prepend(mark(choice.right || !best ? "met" : "failed")); });
     for (const each of [...options, field]) each.disabled = true;
-    acts.replaceChildren(goOn ? button("Go on", goOn, "act-on is-main") : "");
+    acts.replaceChildren(goOn ? button("Continue", goOn, "act-on is-main") : "");
     acts.querySelector("button")?.focus({ preventScroll: true });
     acts.scrollIntoView({ block: "nearest" });
   };
   const judge = () => tell(accept.length && field.value.trim() ? accept.some((word) => hasWord(field.value, word)) : undefined);
   const field = make("input", { "aria-label": "Your answer", placeholder: "Your answer", onkeydown: (event) => { if (event.key === "Enter") { event.preventDefault(); judge(); } } });
   const options = choices.map((choice) => button(choice.text, () => tell(best && Boolean(choice.right), choice), "choice"));
-  const acts = make("p", { class: "acts" }, options.length ? "" : button("Answer", judge), button("Tell me", () => tell()));
+  const acts = make("p", { class: "acts" }, options.length ? "" : button("Submit", judge), button("Show answer", () => tell()));
   return make("div", { class: "asked", role: "group", "aria-label": question, tabindex: -1 }, make("h4", {}, ...inline(question)), ...(options.length ? options : [field]), reply, acts);
 }

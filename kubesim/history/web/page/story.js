@@ -5,7 +5,7 @@ import { make, mark, whole } from "./dom.js";
 import { keyOf, nameOf, writtenFields } from "./objects.js";
 import { inline } from "./prose.js";
 import { questionCard } from "./question.js";
-import { clock, span, tenths } from "./words.js";
+import { clock, span, stateName, tenths } from "./words.js";
 import { difference, yaml } from "./yaml.js";
 
 const NEW_SECONDS = 0.25; // A time is written where it differs from that above.
@@ -44,7 +44,7 @@ export class Story {
     if (line.due) return make("li", { class: "due" }, line.text);
     if (line.style === "output" && !line.actor) return make("li", { class: "output" }, line.text);
     if (["met", "failed"].includes(line.style)) {
-      const verdict = line.style === "met" ? "holds: " : "does not hold: ";
+      const verdict = line.style === "met" ? "met: " : "not met: ";
       return make("li", { class: `verdict ${line.style}` }, mark(line.style), make("span", {}, make("span", { class: "heard" }, verdict), line.text.slice(2)));
     }
     const beat = this.run.beats[line.beat];
@@ -96,7 +96,7 @@ export class Life {
     const controls = () => [...this.root.querySelectorAll("button, select, summary, pre")], focus = controls().indexOf(document.activeElement);
     this.key = shown;
     this.root.replaceChildren(
-      make("header", {}, make("button", { type: "button", class: "close", onclick: this.close }, "‹ Story"),
+      make("header", {}, make("button", { type: "button", class: "close", onclick: this.close }, "‹ Back"),
         make("h3", {}, make("small", {}, key.split(" ")[0]), " ", nameOf(key)), make("p", { class: "is-state" }, ...this.#state(key, picture)), acts),
       this.#family(key, picture), this.#members(key, picture),
       this.#thread(key, beat.number), answer, this.#history(key, beat.number), this.#manifest(change));
@@ -112,11 +112,11 @@ export class Life {
   }
 
   #state(key, { allPods: pods, nodes, services, objects }) {
-    if (!objects.has(key)) return ["does not exist at this moment"];
+    if (!objects.has(key)) return ["does not exist at this time"];
     const pod = pods.get(key), node = nodes.get(key);
-    if (pod) return [mark(pod.state), pod.state, pod.node ? ` on ${nameOf(pod.node)}` : ", without a node"];
+    if (pod) return [mark(pod.state), stateName(pod.state), pod.node ? ` on ${nameOf(pod.node)}` : ", not scheduled"];
     if (services.has(key)) return [mark(services.get(key).length ? "running" : "failed"), `sends requests to ${services.get(key).length || "no"} Pods`];
-    if (node) return [mark({ True: "running", False: "failed" }[node.ready] ?? "unknown"), node.ready === "True" ? "Ready" : `Ready=${node.ready}`, node.hasPower ? (node.isCut ? ", cut off from the control plane" : "") : ", and in truth without power"];
+    if (node) return [mark({ True: "running", False: "failed" }[node.ready] ?? "unknown"), node.ready === "True" ? "Ready" : `Ready=${node.ready}`, node.hasPower ? (node.isCut ? ", partitioned from the control plane" : "") : ", but actually powered off"];
     const { spec, status } = objects.get(key).object;
     if (spec?.replicas === undefined) return [];
     const ready = status?.readyReplicas ?? 0;
@@ -140,14 +140,14 @@ export class Life {
     const here = [...pods].filter(([name, pod]) => pod.node === key || services.get(key)?.includes(name) || owns(name)).slice(0, PODS_MAX);
     if (!here.length) return "";
     return make("p", { class: "members" }, ...here.map(([key, { state }]) =>
-      make("button", { type: "button", class: "pod", "data-state": state, "aria-label": `Pod ${nameOf(key)}, ${state}`, onclick: () => this.choose(key) }, ...podLabel(pods.get(key)))));
+      make("button", { type: "button", class: "pod", "data-state": state, "aria-label": `Pod ${nameOf(key)}, ${stateName(state)}`, onclick: () => this.choose(key) }, ...podLabel(pods.get(key)))));
   }
 
   // What happened to the object, each with what led to it, as one thread from the first cause on.
   #thread(key, until) {
     const own = new Set(this.run.lifeOf(key, until));
     const beats = new Set([...own].flatMap((line) => [...this.run.causesOf(line), this.run.beats[line.beat]]));
-    const thread = make("ol", { class: "thread", "aria-label": "What happened to it, and what led to that" });
+    const thread = make("ol", { class: "thread", "aria-label": "History and causes" });
     let before;
     for (const beat of [...beats].sort((a, b) => a.number - b.number)) {
       const line = beat.lines.find((each) => own.has(each)) ?? beat.line;
@@ -171,7 +171,7 @@ export class Life {
       if (target.open && !list.children.length) list.append(...changes.slice(-WRITES_MAX).map((change) => this.#write(change)));
       if (isNew) this.scroll(target);
     };
-    const box = make("details", { class: "history", ontoggle: open }, make("summary", { class: "fields" }, "Who wrote which field"), list);
+    const box = make("details", { class: "history", ontoggle: open }, make("summary", { class: "fields" }, "Field changes"), list);
     box.open = this.hasHistory;
     return box;
   }
@@ -194,7 +194,7 @@ export class Life {
     const lines = old ? difference(old, yaml(now)) : yaml(now).map((line) => ["", line]);
     const rows = lines.map(([sign, line]) => make({ "+": "ins", "-": "del" }[sign] ?? "span", {}, `${sign || " "} ${line}\n`));
     const count = lines.filter(([sign]) => sign).length;
-    const by = `revision ${change.rev ?? "unknown"}${change.by ? `, written by ${change.by}` : ""}${count ? `, ${count} lines differ from the one before` : ""}`;
+    const by = `revision ${change.rev ?? "unknown"}${change.by ? `, written by ${change.by}` : ""}${count ? `, ${count} lines changed since the previous revision` : ""}`;
     const box = make("details", { class: "manifest", ontoggle: (event) => this.#toggle(event.target.open) },
       make("summary", { class: "summary" }, `Manifest at ${clock(change.t)}`), make("p", {}, make("small", {}, by)), make("pre", { tabindex: 0, "aria-label": "Manifest" }, ...rows));
     box.open = this.isOpen;

@@ -12,9 +12,9 @@ export class Terminal {
     [this.past, this.before, this.behind] = [make("div"), make("span"), make("span")];
     // The field is the cursor: a phone opens its keyboard for it, and what is pasted lands in it.
     const typed = (event) => { if (!event.isComposing) { this.type(this.field.value); this.field.value = ""; } };
-    this.field = make("textarea", { rows: 1, "aria-label": "Terminal; Escape leaves it", autocapitalize: "off", autocomplete: "off", spellcheck: "false", oninput: typed, oncompositionend: typed, onkeydown: (event) => this.#key(event) });
+    this.field = make("textarea", { rows: 1, "aria-label": "Terminal; press Escape to leave", autocapitalize: "off", autocomplete: "off", spellcheck: "false", oninput: typed, oncompositionend: typed, onkeydown: (event) => this.#key(event) });
     this.screen = make("div", { class: "screen", role: "log", onclick: () => getSelection().isCollapsed && this.field.focus() }, this.past, make("div", {}, this.before, this.field, this.behind));
-    this.stop = make("button", { type: "button", class: "act-on stop", title: "End the running command", onclick: () => { this.type("\x03"); this.field.focus(); } }, "Ctrl-C");
+    this.stop = make("button", { type: "button", class: "act-on stop", title: "Interrupt the running command", onclick: () => { this.type("\x03"); this.field.focus(); } }, "Ctrl-C");
     root.append(this.screen, this.stop);
     new ResizeObserver(() => { this.screen.scrollTop = this.screen.scrollHeight; }).observe(root);
   }
@@ -62,7 +62,7 @@ export class Terminal {
       if (this.waiting.length && /[$#>] $/.test(this.line)) this.keys += `${this.waiting.shift()}\r`;
     } catch (error) {
       this.wait = SLOW_MS;
-      if (keys) this.#print(`\r\nNot sent: ${error instanceof TypeError ? "the cluster does not run" : error.message}\r\n`);
+      if (keys) this.#print(`\r\nNot sent: ${error instanceof TypeError ? "the cluster is not running" : error.message}\r\n`);
     }
     this.isAsking = false;
     this.timer = setTimeout(() => this.#exchange(), this.keys ? 0 : this.wait);

@@ -3,7 +3,7 @@
 import { make, mark } from "./dom.js";
 import { nameOf } from "./objects.js";
 import { actorsOf } from "./parts.js";
-import { clock, span } from "./words.js";
+import { clock, span, stateName } from "./words.js";
 
 const LANES_MAX = 8; // More nodes are drawn by zone, and only a few of those that a fault struck by themselves.
 const STRUCK_MAX = 3;
@@ -180,7 +180,7 @@ export class Timeline {
     for (const bar of bars) {
       const x = bar.from * this.width;
       const inset = bar.isArea ? 0 : bar.state.startsWith("end") ? bar.height / 3 : 0;
-      lane.append(make("rect", { x, y: bar.y + inset, width: Math.max(1.5, bar.to * this.width - x - (bar.isArea ? 0 : 1)), height: Math.max(1, bar.height - 2 * inset), rx: bar.isArea ? 0 : 2, class: `bar is-${bar.state}${bar.isArea ? " is-area" : ""}` }, make("title", {}, `${bar.label ?? nameOf(bar.name)}, ${bar.state}`)));
+      lane.append(make("rect", { x, y: bar.y + inset, width: Math.max(1.5, bar.to * this.width - x - (bar.isArea ? 0 : 1)), height: Math.max(1, bar.height - 2 * inset), rx: bar.isArea ? 0 : 2, class: `bar is-${bar.state}${bar.isArea ? " is-area" : ""}` }, make("title", {}, `${bar.label ?? nameOf(bar.name)}, ${stateName(bar.state)}`)));
     }
     this.drawing.append(lane);
   }
@@ -203,7 +203,7 @@ export class Timeline {
   }
 
   #silence(seconds, from, to) {
-    const text = `${span(seconds)} of silence`;
+    const text = `idle for ${span(seconds)}`;
     if (seconds >= SILENCE_SECONDS_MIN && to - from > 8 * text.length) this.drawing.append(make("text", { x: (from + to) / 2, y: 12, class: "hour is-silence" }, text));
   }
 

@@ -105,7 +105,7 @@ export class View {
 
   #score({ ready, wanted }) {
     $("score").hidden = wanted === 0;
-    put("score", `${ready}`, `of ${wanted}`, "Pods count as ready");
+    put("score", `${ready}`, `of ${wanted}`, "Pods Ready");
     $("score").classList.toggle("is-short", ready < wanted);
   }
 

@@ -14,6 +14,9 @@ export function span(seconds) {
   return [minutes && `${minutes} min`, (rest || !minutes) && `${rest} s`].filter(Boolean).join(" ").replaceAll(" ", "\u00a0");
 }
 
+// The label of a Pod's state. The states themselves are identifiers in data and CSS classes.
+export const stateName = (state) => ({ ending: "terminating", ended: "completed" })[state] ?? state;
+
 const many = (number, word) => `${number} ${word}${number === 1 ? "" : "s"}`;
 
 // One sentence for what is happening now, and one for why.
@@ -44,18 +47,18 @@ function told(run, { line, lines }) {
 function ending(run, { ready, wanted }) {
   const verdicts = run.lines.filter((line) => ["met", "failed"].includes(line.style));
   const failed = verdicts.filter((line) => line.style === "failed");
-  const held = verdicts.length ? `${verdicts.length - failed.length} of ${many(verdicts.length, "expectation")} hold.` : "";
-  if (failed.length) return { what: `${failed.length} of ${many(verdicts.length, "expectation")} ${failed.length === 1 ? "does" : "do"} not hold.`, why: failed[0].text.slice(2) };
-  if (!wanted) return { what: "The run is over.", why: held };
+  const held = verdicts.length ? `${verdicts.length - failed.length} of ${many(verdicts.length, "expectation")} met.` : "";
+  if (failed.length) return { what: `${failed.length} of ${many(verdicts.length, "expectation")} not met.`, why: failed[0].text.slice(2) };
+  if (!wanted) return { what: "The run has finished.", why: held };
   const fault = run.beats.find((beat) => beat.line.style === "fault");
   const after = (beat) => run.pictures[beat.number + 1];
   const before = fault && run.pictures[fault.number].ready; // Who asks for more Pods has not lost any.
   const noticed = fault && run.beats.find((beat) => beat.number >= fault.number && after(beat).ready < before && after(beat).ready < after(beat).wanted);
   const again = noticed && run.beats.find((beat) => beat.number > noticed.number && after(beat).ready >= after(beat).wanted);
-  if (!again || ready < wanted) return { what: `The run is over: ${ready} of ${many(wanted, "Pod")} ${ready === 1 ? "is" : "are"} ready.`, why: held };
+  if (!again || ready < wanted) return { what: `The run has finished: ${ready} of ${many(wanted, "Pod")} ${ready === 1 ? "is" : "are"} ready.`, why: held };
   const struck = fault.lines.length > 1 ? `${fault.lines.length} faults` : `“${fault.line.text}”`;
   return {
     what: `${span(again.t - fault.t)} after ${struck}, ${wanted === 1 ? "the Pod is" : `all ${wanted} Pods are`} ready again.`,
-    why: noticed.t - fault.t < 1 ? held : `For ${span(noticed.t - fault.t)} no count showed that anything was wrong. ${held}`,
+    why: noticed.t - fault.t < 1 ? held : `For ${span(noticed.t - fault.t)} the ready count did not show the failure. ${held}`,
   };
 }

@@ -19,7 +19,7 @@ export const hearers = {
 // Python loads while the page is put together.
 export function prepare() {
   worker = new Worker(fileOf("tab/worker.js"), { type: "module", name: SITE });
-  worker.onerror = (event) => tell(`The cluster cannot run: ${event.message ?? "a part of it did not load, or this browser is older than 2025"}.`);
+  worker.onerror = (event) => tell(`The cluster cannot run: ${event.message ?? "a file did not load, or this browser is older than 2025"}.`);
   worker.onmessage = ({ data: messages }) => messages.forEach(hear);
   Object.assign($("again"), { hidden: false, onclick: startAgain });
   document.addEventListener("visibilitychange", () => document.hidden && ask("keep")); // It may be discarded now.
@@ -44,7 +44,7 @@ export async function open(start) {
   const key = link.embed === null ? KEY : undefined;
   keeps = Boolean(key) && await isOnlyTab();
   await ask("open", { start, key, keeps });
-  tell(key && !keeps ? "This cluster is open in another tab, too. What you do in this copy is not kept." : "");
+  tell(key && !keeps ? "This cluster is also open in another tab. Changes in this tab are not saved." : "");
 }
 
 function isOnlyTab() {
@@ -57,7 +57,7 @@ function isOnlyTab() {
 
 // It asks nothing of the worker, which may be stuck.
 async function startAgain() {
-  if (!confirm("Throw this cluster and your files away, and start again?")) return;
+  if (!confirm("Delete this cluster and your files, and start over?")) return;
   worker.terminate();
   if (keeps) {
     note("kept", KEY, false);

@@ -9,14 +9,14 @@ import { SITE, fetched, fileOf, link, note } from "./link.js";
 import { entitle, frame, offer, read, reveal, tell } from "./panels.js";
 import { showTerminal } from "./terminal.js";
 
-const WELCOME = `This cluster runs in your browser, and nothing leaves it. Type in the terminal, or click a command.
+const WELCOME = `This cluster runs in your browser, and sends no data anywhere. Type in the terminal, or click a command.
 
 \`\`\`sh
 kubectl create deployment web --image=nginx --replicas=4
 kubectl rollout status deployment/web
 \`\`\`
 
-Switch a machine off, let minutes pass in seconds, and ask why things are as they are:
+Stop a node, speed up the simulation, and let kubesim explain what happened:
 
 \`\`\`sh
 kubesim node stop node-2; kubesim speed 60
@@ -64,7 +64,7 @@ export async function furnish(opening) {
     if (command) terminal.run(command);
   });
   await Promise.all([terminal.begin(), editor.begin(), read(about.text ?? WELCOME, !about.title), showExercise($("sheet"), ask)]);
-  if (about.needs?.length) tell(`This needs ${about.needs.join(" and ")}, which a tab lacks. On your own machine: kubesim exercise start ${about.name}`);
+  if (about.needs?.length) tell(`This needs ${about.needs.join(" and ")}, which the browser version does not have. With kubesim installed, run: kubesim exercise start ${about.name}`);
   document.documentElement.classList.add("is-ready");
 }
 
@@ -72,7 +72,7 @@ async function download(name) {
   const file = `${name}.tab.json`, address = URL.createObjectURL(new Blob([await ask("journal")]));
   make("a", { href: address, download: file }).click();
   URL.revokeObjectURL(address);
-  tell(`Saved. "kubesim run ${file}" plays all that you did again.`);
+  tell(`Saved. "kubesim run ${file}" replays everything that you did.`);
 }
 
 // Gives the service worker this build's small files, then the page, and only then takes an older build's away.

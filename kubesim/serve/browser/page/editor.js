@@ -25,7 +25,7 @@ export class Editor {
     this.waiting = make("p", { class: "file-bar", hidden: true }, make("code"), button("Cancel", () => ask("edited", { text: null })), button("Save and close", () => this.finish()));
     this.numbers = make("div", { id: "numbers", "aria-hidden": "true" });
     this.area = make("textarea", {
-      id: "source", "aria-label": "Text of the file. Escape, then Tab, leaves it.", wrap: "off", spellcheck: "false", autocapitalize: "off", autocorrect: "off",
+      id: "source", "aria-label": "File contents. Press Escape, then Tab, to leave.", wrap: "off", spellcheck: "false", autocapitalize: "off", autocorrect: "off",
       placeholder: "Write or paste a manifest.", oninput: () => this.changed(), onkeydown: (event) => this.press(event), onblur: () => this.save(),
       onscroll: () => { this.numbers.scrollTop = this.area.scrollTop; },
     });
@@ -76,7 +76,7 @@ export class Editor {
   async save() {
     if (this.awaited || this.text === this.saved) return;
     const { path, text } = this;
-    await ask("write", { path, text }).then(() => { this.saved = text; }, (error) => tell(`${path} is not saved: ${error.message}`));
+    await ask("write", { path, text }).then(() => { this.saved = text; }, (error) => tell(`${path} could not be saved: ${error.message}`));
   }
 
   async apply() {

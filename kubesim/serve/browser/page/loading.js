@@ -16,7 +16,7 @@ export async function loadKubesim(store, progress) {
   if (wasm) answerOnce(`${indexURL}pyodide.asm.wasm`, new Response(wasm, { headers: { "Content-Type": "application/wasm" } }));
   progress("Starting Python …");
   const python = await startPython({ loadPyodide, createModule, bundle, memory, indexURL, stdLibURL: fileOf("others/empty.zip") });
-  progress("Reading kubesim …");
+  progress("Importing kubesim …");
   python.runPython("import gc; gc.disable(); from kubesim.serve.browser.tab import open_tab");
   const snapshot = memory ?? python.makeMemorySnapshot();
   let record = !memory && { build: BUILD, wasm, bundle: new Blob([bundle]), memory: new Blob([snapshot]) };
@@ -41,13 +41,13 @@ async function downloaded(files, progress) {
   let arrived = 0;
   const [bundle, wasm] = await Promise.all(files.map(({ name, length }) => new Promise((resolve, reject) => {
     const worker = new Worker(fileOf("tab/unpacking.js"));
-    const fail = (why) => reject(new Error(`${name} did not arrive (${why}); a reload tries again`));
+    const fail = (why) => reject(new Error(`${name} could not be downloaded (${why}); reload the page to retry`));
     worker.onerror = () => fail("no network");
     worker.onmessage = ({ data: { bytes, content, error } }) => {
       if (content) return resolve(content);
       if (error) return fail(error);
       arrived += bytes;
-      return progress(`Loading Python and kubesim, only this once: ${megabytes(arrived)} of ${megabytes(total)} MB`, arrived / total);
+      return progress(`Downloading Python and kubesim (first visit only): ${megabytes(arrived)} of ${megabytes(total)} MB`, arrived / total);
     };
     worker.postMessage({ address: fileOf(name), length });
   })));

@@ -4,7 +4,7 @@
 import { $, make } from "../dom.js";
 import { link } from "./link.js";
 
-const NAMES = { cluster: "Cluster", text: "Text", editor: "Editor", terminal: "Terminal" };
+const NAMES = { cluster: "Cluster", text: "Instructions", editor: "Editor", terminal: "Terminal" };
 const ALWAYS = { wide: ["cluster", "terminal"], stacked: ["terminal"], single: [] };
 const WIDE = matchMedia("(min-width: 70rem)"), NARROW = matchMedia("(max-width: 40rem)");
 const root = document.documentElement;
@@ -31,7 +31,7 @@ function arrange() {
     $(`choose-${name}`).setAttribute("aria-pressed", name === shown);
   }
   $("stack").hidden = root.dataset.layout === "single" || !WIDE.matches;
-  $("stack").textContent = isStacked ? "Cluster beside" : "Wide terminal";
+  $("stack").textContent = isStacked ? "Side by side" : "Wide terminal";
   $("choice").hidden = others.length < 2;
 }
 

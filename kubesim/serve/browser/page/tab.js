@@ -14,14 +14,14 @@ async function goLive(seconds) {
       import("./cluster.js").then((cluster) => { cluster.prepare(); return cluster; }), import("./desk.js")]);
     await furnish(open({ step: link.step, shared: link.shared, seconds }));
   } catch (error) {
-    tell(`No cluster can be started: ${error.message}`);
+    tell(`The cluster could not be started: ${error.message}`);
   }
 }
 
 function showFilm({ title, text }) {
   entitle(title);
   offer(isEmbedded ? ["cluster"] : ["cluster", "text"], "cluster");
-  const film = frame(fileOf(`film-${link.name}.html#${link.seconds ? `t=${link.seconds}` : "at=0"}&play${isEmbedded ? "&embed" : ""}`), "Film of the lesson");
+  const film = frame(fileOf(`film-${link.name}.html#${link.seconds ? `t=${link.seconds}` : "at=0"}&play${isEmbedded ? "&embed" : ""}`), "Recording of the lesson");
   $("take").hidden = false;
   $("take").onclick = () => {
     film.contentWindow.dispatchEvent(new Event("pause"));
@@ -38,20 +38,20 @@ async function begin() {
   if (lesson) showFilm(lesson);
   if (lesson && isEmbedded) return;
   const library = await import("./library.js");
-  if (link.step && !library.item) tell(`There is no ${link.kind} "${link.name}" here; this is what there is.`);
+  if (link.step && !library.item) tell(`There is no ${link.kind} "${link.name}" on this site. Choose one from the library.`);
   if (link.step ? !library.item : link.course !== null && !link.shared) return library.showLibrary();
   if (lesson) return library.leadOn();
   entitle(library.item?.title ?? (link.shared ? "A shared cluster" : "Three nodes"));
   if (!isEmbedded) return goLive(link.seconds);
   offer(["text"]);
-  read("A whole Kubernetes cluster runs here, in your browser. Starting it loads about 9 MB, once.");
+  read("A whole Kubernetes cluster runs here, in your browser. The first start downloads about 9 MB.");
   Object.assign($("take"), { hidden: false, title: "", textContent: "Start the cluster", onclick: () => goLive(link.seconds) });
 }
 
 if (isEmbedded) {
   const whole = new URL(location);
   whole.searchParams.delete("embed");
-  Object.assign($("home"), { href: whole, target: "_blank", title: "Open this in a tab of its own" });
+  Object.assign($("home"), { href: whole, target: "_blank", title: "Open in a new tab" });
   $("library").hidden = true;
 }
 addEventListener("hashchange", () => location.reload()); // Another shared link.

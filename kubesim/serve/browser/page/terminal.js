@@ -19,7 +19,7 @@ export function showTerminal(place) {
   const fit = new FitAddon(), screen = make("div", { id: "screen" });
   const send = (text) => ask("keys", { text: text.toWellFormed() });
   const key = ([name, text]) => make("button", { type: "button", onpointerdown: (event) => event.preventDefault(), onclick: () => terminal.input(text) }, name);
-  const reader = make("button", { type: "button", id: "reader", onclick() { terminal.options.screenReaderMode = true; terminal.focus(); } }, "Let a screen reader read the terminal. Shift-Tab leaves it.");
+  const reader = make("button", { type: "button", id: "reader", onclick() { terminal.options.screenReaderMode = true; terminal.focus(); } }, "Enable screen reader mode for the terminal. Press Shift-Tab to leave it.");
   const styled = new Promise((onload) => { document.head.append(make("link", { rel: "stylesheet", href: fileOf("others/xterm.css"), onload, onerror: onload })); });
   place.append(reader, screen, make("div", { id: "soft-keys" }, ...Object.entries(KEYS).map(key)));
   terminal.loadAddon(fit);

@@ -16,7 +16,7 @@ let tab, key, before;
 async function open(wanted) {
   const { openTab, remember } = await loading;
   const kept = wanted.key && await clusters.get(wanted.key).catch(() => undefined);
-  say({ progress: { text: kept ? "Bringing your cluster back …" : "Booting the cluster …" } });
+  say({ progress: { text: kept ? "Restoring your cluster …" : "Booting the cluster …" } });
   const opened = openTab(JSON.stringify(wanted.start), kept ?? new Uint8Array());
   remember().then(() => say({ remembered: true }), () => {}); // Without room it is loaded again next time.
   if (typeof opened === "string") throw new Error(opened);
@@ -34,7 +34,7 @@ function turn() {
     timers.turn = setTimeout(turn, wait && Math.max(wait, REST_SECONDS_MIN) * 1000);
   } catch (error) {
     tab = undefined; // What was kept before stays.
-    say({ trouble: `The cluster has stopped at a bug in kubesim (${lastWords(error)}). A reload brings it back as it was a moment before.` });
+    say({ trouble: `The cluster has stopped because of a bug in kubesim (${lastWords(error)}). Reload the page to restore its last saved state.` });
   }
   before = now;
 }
@@ -53,7 +53,7 @@ async function keep() {
     await clusters.put(key, bytes);
     say({ kept: true });
   } catch (error) {
-    if (!keep.hasFailed) say({ trouble: `This browser does not keep your cluster (${error?.name}), so a reload would lose it. "Download" saves your work.` });
+    if (!keep.hasFailed) say({ trouble: `This browser cannot store your cluster (${error?.name}), so a reload would lose it. Use "Download" to save your work.` });
     keep.hasFailed = true;
   }
 }

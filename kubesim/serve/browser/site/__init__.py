@@ -1,1 +1,1 @@
-"""`kubesim site`: fetches Pyodide and the libraries, packs them with kubesim, and films the lessons."""
+"""`kubesim site`: fetches Pyodide and the libraries, packs them with kubesim, and records the lessons."""

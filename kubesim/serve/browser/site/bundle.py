@@ -1,8 +1,8 @@
-"""All Python of a tab as one file: the standard library, the dependencies, kubesim, and its lessons and exercises.
+"""Bundles all Python for the browser into one file: the standard library, dependencies, kubesim and its lessons.
 
-Byte code loads several times as fast as source, and compresses to twice the size. So a tab is tried once, in Node;
-what it imports goes in as byte code, the rest as source. The file is a line of JSON with the path and length of each
-part, and then the parts (page/python.js reads it).
+Bytecode loads several times faster than source but compresses to twice the size. The build therefore runs kubesim once
+in Node.js and ships the modules that it imports as bytecode, the rest as source. The file is one line of JSON with each
+part's path and length, followed by the parts (page/python.js reads it).
 """
 
 from __future__ import annotations

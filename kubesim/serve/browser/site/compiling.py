@@ -1,4 +1,4 @@
-"""A program for Pyodide: tries a tab as a student would, and writes the byte code of all that it imported to /out."""
+"""Runs in Pyodide: simulates a student's visit, and writes the bytecode of every imported module to /out."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""What a site has from others: fetched once by the user's own npm and pip, checked by hash, and kept in the cache.
+"""Fetches the site's third-party files with the user's npm and pip, verifies their hashes and caches them.
 
-A wheel with compiled code fits one ABI of Pyodide, so PYODIDE, PLATFORMS and those wheels change together.
+A wheel with compiled code matches one Pyodide ABI, so PYODIDE, PLATFORMS and those wheels change together.
 """
 
 from __future__ import annotations
@@ -86,14 +86,16 @@ def fetched(what: str, digest: str, command: Sequence[str], progress: Progress) 
         for path in Path(folder).iterdir():
             if sha256(path.read_bytes()).hexdigest() == digest:
                 return path.replace(kept)
-    raise SiteError(f"the registry sent another {what} than the one with the SHA-256 {digest}; it is not used")
+    raise SiteError(f"the downloaded {what} does not have the expected SHA-256 {digest}; it was discarded")
 
 
 def call(command: Sequence[str], folder: Path, failure: str) -> None:
     """Runs a program in a folder; SiteError begins with `failure` and ends with the program's last words."""
     program = shutil.which(command[0])
     if program is None:
-        raise SiteError(f"{failure}: {command[0]} is missing; a site is built with Node.js 18 or later, npm and pip")
+        raise SiteError(
+            f"{failure}: {command[0]} is missing; building a site requires Node.js 18 or later, npm and pip"
+        )
     done = subprocess.run([program, *command[1:]], cwd=folder, capture_output=True, text=True, check=False)
     if done.returncode:
-        raise SiteError("\n".join([f"{failure}; {Path(program).name} says:", *done.stderr.splitlines()[-8:]]))
+        raise SiteError("\n".join([f"{failure}; {Path(program).name} reported:", *done.stderr.splitlines()[-8:]]))

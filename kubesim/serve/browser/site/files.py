@@ -1,7 +1,7 @@
 """The static files of a site, and a server to try them with.
 
-    index.html, offline.js      the only names that links and browsers know
-    kubesim-HASH/               all else; another content is another name, so a browser keeps these for good
+    index.html, offline.js      the only stable file names
+    kubesim-HASH/               everything else; the name is a content hash, so browsers cache it forever
         *.js, dashboard.html    the dashboard, as `kubesim dashboard` serves it but for server.js
         film-NAME.html          a recorded lesson
         lesson-NAME.json        its title and text
@@ -78,7 +78,7 @@ def build_site(folder: Path, progress: Progress = lambda _: None, cdn: str = "")
     index = folder / "index.html"
     try:
         if index.exists() and not FOLDER.search(index.read_text("utf-8", "replace")):
-            raise SiteError(f"{index} is another page, and stays as it is; name a new folder")
+            raise SiteError(f"{index} is not a kubesim site and was not overwritten; choose another directory")
         folder.mkdir(parents=True, exist_ok=True)
         site = site_files(made(progress), cdn)
         write(folder, site)
@@ -105,7 +105,7 @@ def made(progress: Progress = lambda _: None) -> Made:
         progress("compressing")
         for name, film in zip(lessons, pool.map(filmed, lessons.values()), strict=True):
             found.films[name], found.recordings[name] = film
-            progress(f"filming the lessons: {len(found.films)} of {len(lessons)}")
+            progress(f"recording the lessons: {len(found.films)} of {len(lessons)}")
         found.packed.update({name: (each.result(), len(large[name])) for name, each in packing.items()})
     kept.write_bytes(msgspec.msgpack.encode(found))
     for old in sorted(kept.parent.glob("made-*"), key=os.path.getmtime)[:-BUILDS_KEPT]:

@@ -70,7 +70,9 @@ def test_the_object_itself_knows_better_than_the_timer_that_woke_its_kubelet() -
     """Teaches: a status says why a container waits."""
     effect = Fact(What.POD_WAITS, why=quoted("no such Secret"), kind="Pod", name="a")
     assert reason(Memory(), effect, "timer kubelet/pod default/a") == "no such Secret"
-    assert reason(Memory(), effect, "timer kubelet/eviction node-1") == "the kubelet's look at memory and disk"
+    assert (
+        reason(Memory(), effect, "timer kubelet/eviction node-1") == "the kubelet's check for memory and disk pressure"
+    )
 
 
 def test_a_command_has_been_told_already() -> None:

@@ -47,7 +47,7 @@ def told(found: Change) -> list[str]:
             "Pod",
             {"status": {"phase": "Running", "conditions": READY}},
             {"status": {"phase": "Succeeded", "conditions": NOT_READY}},
-            "has ended: Succeeded",
+            "has terminated: Succeeded",
         ),
         ("Deployment", {"spec": {"replicas": 3}}, {"spec": {"replicas": 10}}, "is scaled from 3 to 10"),
         ("Node", {}, {"spec": {"unschedulable": True}}, "is cordoned"),
@@ -72,7 +72,7 @@ def test_a_deletion_says_how_long_there_is_to_end_gracefully() -> None:
     marked = {
         "metadata": {"name": "a", "namespace": "default", "deletionTimestamp": "t", "deletionGracePeriodSeconds": 30}
     }
-    assert told(change("Pod", {}, marked)) == ["is deleted with 30 s to end gracefully"]
+    assert told(change("Pod", {}, marked)) == ["is deleted with a grace period of 30 s"]
     assert told(change("Pod", marked, marked, "DELETED")) == ["is gone"]
 
 
@@ -91,9 +91,9 @@ def test_a_restart_says_how_the_container_ended() -> None:
     assert whys(change("Pod", {}, app(restartCount=1, lastState=end))) == [("has restarted 1 time", why)]
     back_off = {"reason": "CrashLoopBackOff", "message": "back-off 2m40s restarting failed container=app"}
     waiting = app(restartCount=1, lastState=end, state={"waiting": back_off})
-    assert whys(change("Pod", {}, waiting))[-1] == ("waits: CrashLoopBackOff of 2 m 40 s", why)
+    assert whys(change("Pod", {}, waiting))[-1] == ("is waiting: CrashLoopBackOff for 2 m 40 s", why)
     again = app(restartCount=2, lastState=end, state={"running": {}})
-    assert whys(change("Pod", waiting, again)) == [("has restarted 2 times", "its back-off of 2 m 40 s is over")]
+    assert whys(change("Pod", waiting, again)) == [("has restarted 2 times", "its back-off of 2 m 40 s has expired")]
 
 
 def test_a_kill_for_lack_of_memory_is_called_so() -> None:
@@ -107,7 +107,7 @@ def test_a_kill_for_lack_of_memory_is_called_so() -> None:
 def test_a_new_template_names_its_new_images() -> None:
     """Teaches: a new template is what starts a roll-out."""
     old, new = ({"spec": {"template": {"spec": {"containers": [{"image": image}]}}}} for image in ("a:1", "a:2"))
-    assert told(change("Deployment", old, new)) == ["has a new template with a:2"]
+    assert told(change("Deployment", old, new)) == ["has a new Pod template with a:2"]
 
 
 def event(reason: str, message: str, count: int = 1, type_: str = "Normal") -> list[Fact]:
@@ -141,7 +141,7 @@ def test_pulls_are_told_short() -> None:
     long = 'Successfully pulled image "nginx:1.27" in 1.05s (1.05s including waiting). Image size: 72000000 bytes.'
     assert text_of(event("Pulled", long)[0]) == "pulled the image nginx:1.27 in 1.05s"
     present = 'Container image "nginx:1.27" already present on machine and can be accessed by the pod'
-    assert text_of(event("Pulled", present)[0]) == "has the image nginx:1.27 already"
+    assert text_of(event("Pulled", present)[0]) == "uses the cached image nginx:1.27"
 
 
 def test_bookkeeping_is_quiet() -> None:
@@ -149,7 +149,7 @@ def test_bookkeeping_is_quiet() -> None:
     assert told(change("Lease", None, {})) == []
     assert told(change("Pod", None, {"metadata": {"name": "a", "namespace": "kube-system"}})) == []
     assert told(change("Pod", None, {})) == ["is created"]
-    assert told(change("Deployment", None, {"spec": {"replicas": 1}})) == ["is created with 1 replica wanted"]
+    assert told(change("Deployment", None, {"spec": {"replicas": 1}})) == ["is created with 1 replica"]
 
 
 def test_conditions_are_told_when_they_turn() -> None:
@@ -166,8 +166,8 @@ def test_conditions_are_told_when_they_turn() -> None:
     ("new", "text"),
     [
         ({"spec": {"selector": {"app": "a"}}}, "has a new selector"),
-        ({"spec": {"volumeName": "a"}}, "has got its volume"),
-        ({"metadata": {"name": "a", "namespace": "default", "labels": {"a": "b"}}}, "has other labels"),
+        ({"spec": {"volumeName": "a"}}, "is assigned a volume"),
+        ({"metadata": {"name": "a", "namespace": "default", "labels": {"a": "b"}}}, "has changed labels"),
         ({}, "has a new status"),
     ],
 )

@@ -57,7 +57,7 @@ async def test_a_registry_can_be_down_and_up(cluster: SimCluster) -> None:
         ({"up": "a", "down": "b"}, "a change to a registry is exactly one of"),
         ({"publish": "Not An Image"}, '"Not An Image" is not a valid image name'),
         ({"private": "r.example.com"}, "private needs a username and a password"),
-        ({"slow": "docker.io", "speed": "0"}, "speed is more than 0"),
+        ({"slow": "docker.io", "speed": "0"}, "speed must be greater than 0"),
         ({"publish": "a:1", "behavior": {"exitCode": 300}}, "behavior.exitCode: "),
         ({"nonsense": 1}, "nonsense: there is no such field"),
     ],

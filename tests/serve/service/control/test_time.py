@@ -132,10 +132,10 @@ async def test_a_class_walks_from_a_deployment_to_a_running_pod(cluster: SimClus
     name, node = pod.name, pod.object["spec"]["nodeName"]
     replica_set = name.rpartition("-")[0]
     story = [
-        f"deployment-controller: ReplicaSet {replica_set} is created with 1 replica wanted",
+        f"deployment-controller: ReplicaSet {replica_set} is created with 1 replica",
         f"replicaset-controller: Pod {name} is created",
         f"scheduler: Pod {name} is bound to {node}",
-        f"kubelet/{node}: Pod {name} waits: ContainerCreating",
+        f"kubelet/{node}: Pod {name} is waiting: ContainerCreating",
         f"kubelet/{node}: Pod {name} is Running and ready",
     ]
     written = [answer["written"] for answer in told]

@@ -36,9 +36,9 @@ async def test_lines_come_once_and_say_what_is_due(cluster: SimCluster) -> None:
     await cluster.run_for(80)
     told = [line["text"] for line in (await ask(control, after=first["next"]))["lines"]]
     assert told[0] == "crash node-2"
-    assert told[1].startswith("is silent: the last heartbeat of node-2 came at 09:00:")
-    assert told[2] == "in 41 s node-2 counts as lost if it stays silent"
-    assert any(re.fullmatch("in 300 s Pod web-.* is evicted if the taint stays", text) for text in told)
+    assert told[1].startswith("has stopped sending heartbeats; the last one was at 09:00:")
+    assert told[2] == "in 41 s node-2 is marked Ready=Unknown if no heartbeat arrives"
+    assert any(re.fullmatch("in 300 s Pod web-.* is evicted if the taint remains", text) for text in told)
 
 
 async def test_more_can_be_told(cluster: SimCluster) -> None:

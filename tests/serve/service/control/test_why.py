@@ -36,12 +36,14 @@ async def test_a_replacement_is_explained_back_to_the_machine_that_was_stopped(c
     answer = await ask(cluster, f"pod/{new}")
     assert answer["now"].startswith(f"Pod {new} is Running and ready on node-")
     said = "\n".join(answer["said"])
-    assert f"wanted 3 Pods and saw 2.\nIt saw 2 because Pod {lost} was deleted, 300.0 s after Node node-2" in said
+    assert f"needed 3 Pods and had 2.\nIt had 2 because Pod {lost} was deleted, 300.0 s after Node node-2" in said
     assert "node-2 was stopped 45.0 s before that." in said
     assert "(it tolerates the taint for 300 s)" in said
     assert [line["actor"] for line in answer["lines"]][:3] == ["kubectl", "deployment-controller", "fault"]
     old = await ask(cluster, lost)
-    assert old["said"][0].startswith("It is not gone because only its kubelet can confirm its end, and node-2 has been")
+    assert old["said"][0].startswith(
+        "It still exists because only its kubelet can confirm that it has terminated, and node-2 has sent no"
+    )
 
 
 async def test_a_past_moment_can_be_asked_about(cluster: SimCluster) -> None:
@@ -52,7 +54,7 @@ async def test_a_past_moment_can_be_asked_about(cluster: SimCluster) -> None:
     await cluster.run_for(400)
     early = await ask(cluster, "node/node-2", at="385s")
     assert early["now"].startswith("Node node-2 is Ready")
-    assert early["awaited"][0]["text"] == "node-2 counts as lost if it stays silent"
+    assert early["awaited"][0]["text"] == "node-2 is marked Ready=Unknown if no heartbeat arrives"
     assert (await ask(cluster, "node/node-2", at="09:00:45"))["seconds"] == 45.0
     assert (await ask(cluster, "node/node-2", at="2024-01-13T09:02:00Z"))["now"].startswith("Node node-2 is not Ready")
 
@@ -68,7 +70,7 @@ async def test_where_the_known_past_begins_is_said(cluster: SimCluster) -> None:
     (pod,) = cluster.all(PODS)
     answer = await ask(cluster, pod.name)
     assert answer["knownSince"].startswith("2024-01-13T09:00:")
-    assert answer["said"] == [f"Pod {pod.name} was there already when the known past begins."]
+    assert answer["said"] == [f"Pod {pod.name} already existed at the start of the recorded history."]
 
 
 @pytest.mark.parametrize(
@@ -98,7 +100,7 @@ async def test_what_is_due_is_data(cluster: SimCluster) -> None:
     await cluster.run_for(20)
     told = await Control(cluster).handle(ADMIN, "GET", f"{PREFIX}deadlines", {})
     (lost,) = told["awaited"]
-    assert (lost["object"], lost["text"]) == ("Node node-2", "node-2 counts as lost if it stays silent")
+    assert (lost["object"], lost["text"]) == ("Node node-2", "node-2 is marked Ready=Unknown if no heartbeat arrives")
     assert told["heartbeats"]["node-2"]["seconds"] < told["seconds"] - 12 < told["heartbeats"]["node-1"]["seconds"]
     await cluster.run_for(lost["seconds"] - told["seconds"] - 0.01)
     assert condition(cluster.get(NODES, "node-2").object, "Ready")["status"] == "True"  # type: ignore[union-attr]
