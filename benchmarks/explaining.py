@@ -11,7 +11,7 @@ import orjson
 from benchmarks.measure import Figure
 from benchmarks.user import DEPLOYMENTS, ROOT, User, deployment, new_user
 from kubesim.cluster import SimCluster
-from kubesim.history.why import PastOfCluster
+from kubesim.history.why import ClusterHistory
 from kubesim.serve.service.control.watch import Telling
 from kubesim.serve.service.control.why import answered
 from kubesim.serve.service.dashboard_feed import Feed
@@ -81,7 +81,7 @@ async def asked(cluster: SimCluster, size: str) -> list[Figure]:
     seconds, on_loop = {}, []
     for wanted in ("web", "node/node-2", "deployment/web", "cronjob/tick"):
         began = process_time()
-        past = PastOfCluster(cluster)
+        past = ClusterHistory(cluster)
         on_loop.append(process_time() - began)
         answered(past, wanted, "default")
         seconds[f"why {wanted}"] = process_time() - began

@@ -31,7 +31,7 @@ from kubesim.lessons.scenario import (
 )
 from kubesim.lessons.scenario.chapters import QUICK_SECONDS, Chapters
 from kubesim.lessons.scenario.questions import Question
-from kubesim.lessons.scenario.runner import WaitedInVainError
+from kubesim.lessons.scenario.runner import StepTimeoutError
 from kubesim.serve.service.home import home_of_environment, tick
 from kubesim.sim import Mode, SimLoop, SimulationError
 from kubesim.sim import run as run_on_virtual_time
@@ -342,7 +342,7 @@ def play(loaded: Loaded, telling: Telling, options: RunOptions, outlets: Outlets
     except ScenarioError as error:
         raise click.UsageError(str(error)) from None
     except (SimulationError, NotReachedError) as error:
-        return error.result if isinstance(error, WaitedInVainError) else None, f"Error: {error}\n"
+        return error.result if isinstance(error, StepTimeoutError) else None, f"Error: {error}\n"
     finally:
         telling.end()
 

@@ -98,7 +98,7 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
     from kubesim.lessons.exercise import load_exercise
     from kubesim.lessons.scenario import ScenarioError, load_scenario
     from kubesim.serve.browser.journal import OpeningError
-    from kubesim.serve.browser.links import MAIN_FILES, packed, unpack
+    from kubesim.serve.browser.links import MAIN_FILES, pack_directory, unpack
 
     folder = folder.parent if folder.name in MAIN_FILES else folder
     if not any((folder / name).is_file() for name in MAIN_FILES):
@@ -107,7 +107,7 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
         )
     with TemporaryDirectory() as place:  # What the link carries is checked, not what lies here.
         try:
-            main = unpack(text := packed(folder), Path(place))
+            main = unpack(text := pack_directory(folder), Path(place))
             (load_scenario if main.name == "scenario.yaml" else load_exercise)(main)
         except (OpeningError, ScenarioError) as error:
             raise click.UsageError(str(error).replace(f"{place}/", "")) from None

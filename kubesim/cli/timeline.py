@@ -17,7 +17,7 @@ from kubesim.sim import Clock
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:  # `why` and `watch` print lines without a simulator.
-    from kubesim.lessons.scenario import Counted, Judged, RunResult, Scenario
+    from kubesim.lessons.scenario import RunResult, Scenario, TrackedExpectation, TrafficExpectation
     from kubesim.lessons.scenario.questions import Question
 
 STYLES = {
@@ -97,7 +97,7 @@ class Timeline:
         self._console.print()
         self._console.print(Text(told, style=style), Text(f"({time})", style="dim"))
 
-    def failures(self, failed: Sequence[Judged | Counted], last_lines: list[Line]) -> None:
+    def failures(self, failed: Sequence[TrackedExpectation | TrafficExpectation], last_lines: list[Line]) -> None:
         """For each failed expectation: what was expected, what was observed, and the last related events."""
         for entry in failed:
             self._console.print()
@@ -123,7 +123,7 @@ class Timeline:
         below = f"\n{' ' * ACTOR_COLUMN}"
         if line.style in ("say", "chapter"):
             return text.append(below.join(wrapped(line.text, self._width - ACTOR_COLUMN)), style=STYLES[line.style])
-        actor, told, cause = laid_out(line, self._width)
+        actor, told, cause = lay_out_line(line, self._width)
         text.append(actor, style="blue" if line.style == "change" else STYLES[line.style])
         text.append(told, style=STYLES.get(line.style, ""))
         return text.append(cause, style="dim")
@@ -198,7 +198,7 @@ class Quiz:
             signal.signal(signal.SIGINT, handler)
 
 
-def laid_out(line: Line, width: int) -> tuple[str, str, str]:
+def lay_out_line(line: Line, width: int) -> tuple[str, str, str]:
     """Who, what and why, from the actor's column on. What does not fit goes on below itself.
 
     The cause stands behind the text, or below it if it does not fit there.

@@ -78,12 +78,12 @@ def of_cluster(home: Path, profile_name: str, body: dict[str, object]) -> dict[s
 def of_lines(lines: list[dict[str, Any]], wanted: str, namespace: str, at: str | None) -> dict[str, Any]:
     """Asks a recording."""
     from kubesim.api.errors import ApiError
-    from kubesim.history.why import PastOfRecording
+    from kubesim.history.why import RecordingHistory
     from kubesim.lessons.scenario.values import parse_duration
     from kubesim.serve.service.control.why import answered
 
     try:
-        return answered(PastOfRecording(lines, parse_duration(at) if at else None), wanted, namespace)
+        return answered(RecordingHistory(lines, parse_duration(at) if at else None), wanted, namespace)
     except ValueError as error:
         raise click.UsageError(f"--at: {error}") from None
     except ApiError as error:

@@ -104,7 +104,7 @@ async def trace_packet(cluster: ObservedCluster, source: str, target: str, names
     reply = await _send(cluster, sender, connection)
     hops = (*hops, *(_with_age(cluster, hop) for hop in reply.hops[:-1]), *_certificate(cluster, reply, wanted.host),
             *(_with_age(cluster, hop) for hop in reply.hops[-1:]))  # fmt: skip
-    why = "" if reply.outcome in (ANSWERED, CONNECTED) else await story_of(cluster, reply)
+    why = "" if reply.outcome in (ANSWERED, CONNECTED) else await explain_failure(cluster, reply)
     if why:
         hops = (*hops, Hop("why", reply.node, why))
     return PacketTrace(source, target, reply.outcome, _verdict(reply, why), hops, reply.code)
@@ -252,7 +252,7 @@ def _addresses(service: Object) -> list[str]:
 # -- why there is no answer -------------------------------------------------------------------------------
 
 
-async def story_of(cluster: ObservedCluster, reply: Reply) -> str:
+async def explain_failure(cluster: ObservedCluster, reply: Reply) -> str:
     """Why a connection to `reply.address` failed, in a sentence; "" if there is no more to say than its reason."""
     present = next((pod for pod in cluster.all(PODS) if _ip(pod) == reply.address and not _is_host(pod)), None)
     if present is not None:

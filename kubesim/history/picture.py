@@ -22,7 +22,7 @@ from kubesim.api.quantity import milli
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import What, name_of
-from kubesim.history.narration.narrator import SILENT_AFTER_SECONDS
+from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS
 from kubesim.history.narration.words import number, span
 from kubesim.history.recording import Change, condition
 
@@ -46,7 +46,7 @@ class Part(msgspec.Struct, frozen=True, rename="camel", tag=True):
     """An entry of a picture."""
 
 
-class Wait(msgspec.Struct, frozen=True):
+class Countdown(msgspec.Struct, frozen=True):
     """A countdown: until a node without heartbeats is marked Ready=Unknown, or until its Pods are evicted."""
 
     why: str  # silence or toleration
@@ -79,7 +79,7 @@ class Node(Part, frozen=True):
     memory: int
     zone: str
     taints: list[str]
-    wait: Wait | None = None
+    wait: Countdown | None = None
 
     @property
     def evicts(self) -> bool:
@@ -114,7 +114,7 @@ class Headline(msgspec.Struct, frozen=True):
     what: str = ""
     why: str = ""
     counting: str = ""
-    wait: Wait | None = None
+    wait: Countdown | None = None
 
     def at(self, seconds: float | None, last: Object) -> Headline:
         """With the numbers of a moment (None: without), and with the last line where it has no words of its own."""
@@ -125,7 +125,7 @@ class Headline(msgspec.Struct, frozen=True):
         return Headline(what, self.why or " ← ".join(filter(None, (last["text"], last.get("because")))))
 
 
-class Whole(Part, frozen=True):
+class ClusterSummary(Part, frozen=True, tag="Whole"):
     """The Pods of Deployments and StatefulSets and those without a controller; what is off; what to say of it all."""
 
     ready: int = 0
@@ -134,11 +134,11 @@ class Whole(Part, frozen=True):
     headline: Headline = Headline()
 
 
-Entry = Pod | Node | Workload | Service | Slice | Whole
+Entry = Pod | Node | Workload | Service | Slice | ClusterSummary
 Sort = TypeVar("Sort", bound=Part)
 
 
-class Painter:
+class PictureBuilder:
     """Keeps the picture of the present. `off`: the machines and processes that do not run at the beginning."""
 
     def __init__(self, off: Iterable[str] = ()) -> None:
@@ -147,7 +147,7 @@ class Painter:
         self._turn = 0
         self._objects: dict[str, Object] = {}  # Nodes and Pods: how they look depends on more than themselves.
         self._off, self._cut = set(off), set[str]()
-        self._waits: dict[str, Wait] = {}
+        self._waits: dict[str, Countdown] = {}
         self._beat: Object | None = None  # The last line that was news.
         # Kept up with the entries, so that a change costs the same however large the cluster is.
         self._on: dict[str, dict[str, Pod]] = {}
@@ -196,9 +196,9 @@ class Painter:
             if verb in LINK and "control-plane" in ends:
                 (self._cut.discard if LINK[verb] else self._cut.add)(key)
             elif what == What.LOSS_DUE:
-                self._waits[key] = Wait("silence", seconds - SILENT_AFTER_SECONDS, line["due"])
+                self._waits[key] = Countdown("silence", seconds - HEARTBEAT_OVERDUE_SECONDS, line["due"])
             elif what == What.EVICTION_DUE and (key not in self._waits or line["due"] < self._waits[key].due):
-                self._waits[key] = Wait("toleration", seconds, line["due"])
+                self._waits[key] = Countdown("toleration", seconds, line["due"])
             elif what == What.HEARTBEAT_RESUMED:
                 self._waits.pop(key, None)
             self._node(key)
@@ -267,7 +267,7 @@ class Painter:
 
     def _shown(self) -> Object:
         off = [f"Node {name}" if f"Node {name}" in self._objects else name for name in sorted(self._off)]
-        self._put(WHOLE, Whole(self._ready, self._wanted, off, self._waiting() or self._resting(off)))
+        self._put(WHOLE, ClusterSummary(self._ready, self._wanted, off, self._waiting() or self._resting(off)))
         new, self._new = self._new, {}
         self._turn += 1
         return {"shows": msgspec.to_builtins(new), "turn": self._turn} if new else {}
@@ -278,11 +278,11 @@ class Painter:
             if waits := {key: wait for key, wait in self._waits.items() if wait.why == why}:
                 return words(list(waits), min(waits.values(), key=lambda wait: wait.due))
         if dead := [key for key, node in self._troubled.items() if node.sign == "believed"]:
-            what = f"{some(dead, 'is', 'are')} powered off, and the control plane has not noticed yet."
+            what = f"{name_nodes(dead, 'is', 'are')} powered off, and the control plane has not noticed yet."
             return Headline(what, "The next heartbeat is not due yet, so the Node still shows as Ready.")
         return None
 
-    def _silence(self, nodes: list[str], wait: Wait) -> Headline:
+    def _silence(self, nodes: list[str], wait: Countdown) -> Headline:
         whom = "it" if len(nodes) == 1 else "the first"
         counting = f"sent no heartbeat for {{since}}; in {{left}} {whom} is marked Ready=Unknown."
         why = "A failed node cannot report its failure. The control plane only sees missing heartbeats."
@@ -290,16 +290,16 @@ class Painter:
             shows, receives = ("shows", "receives") if len(dead) == 1 else ("show", "receive")
             sent = f" and {receives} requests" * all(self._served[key] for key in dead)
             why = f"Until then {number(len(dead), 'failed Pod')} still {shows} as Ready{sent}."
-        what = f"{some(nodes, 'has', 'have')} stopped sending heartbeats, and the control plane is waiting."
-        return Headline(what, why, f"{some(nodes, 'has', 'have')} {counting}", wait)
+        what = f"{name_nodes(nodes, 'has', 'have')} stopped sending heartbeats, and the control plane is waiting."
+        return Headline(what, why, f"{name_nodes(nodes, 'has', 'have')} {counting}", wait)
 
-    def _toleration(self, nodes: list[str], wait: Wait) -> Headline:
+    def _toleration(self, nodes: list[str], wait: Countdown) -> Headline:
         pods, limit = len(self._users_pods(nodes[0])), span(wait.due - wait.begin)
         whose = f"its {number(pods, 'Pod')} {'is' if pods == 1 else 'are'}" if len(nodes) == 1 else "the first Pods are"
         state, why = "unreachable", f"Pods tolerate an unreachable node for {limit}, in case it recovers."
         if self._troubled[nodes[0]].ready != "Unknown":
             state, why = "tainted", f"Pods tolerate the taint for {limit}."
-        lost = f"{some(nodes, 'is', 'are')} {state}"
+        lost = f"{name_nodes(nodes, 'is', 'are')} {state}"
         return Headline(f"{lost}; after {limit} {whose} evicted.", why, f"{lost}; in {{left}} {whose} evicted.", wait)
 
     def _resting(self, off: list[str]) -> Headline:
@@ -336,7 +336,7 @@ class Picture:
         for row in sorted((row for row in rows if "shows" in row), key=lambda row: row["turn"]):
             show(self.shown, row["shows"])
         self._entries = msgspec.convert(self.shown, dict[str, Entry])
-        self.whole = self._all(Whole).get(WHOLE, Whole())
+        self.whole = self._all(ClusterSummary).get(WHOLE, ClusterSummary())
         self.nodes = dict(sorted(self._all(Node).items(), key=lambda item: by_number(item[0])))
         self.pods = {key: pod for key, pod in self._all(Pod).items() if not is_of_system(key)}
         self.workloads = self._all(Workload)
@@ -389,7 +389,7 @@ def pod_of(obj: Object, troubled: Mapping[str, Node]) -> Pod:
     else:
         state = "unknown" if phase == "Running" and not waiting and node and node.ready == "Unknown" else "waiting"
     sign = "believed" if state == "running" and node and not node.has_power else state
-    cpu, memory = (0 if phase in TERMINAL_PHASES else requested(spec, name) for name in ("cpu", "memory"))
+    cpu, memory = (0 if phase in TERMINAL_PHASES else total_requests(spec, name) for name in ("cpu", "memory"))
     image = next((each.get("image", "") for each in spec.get("containers") or ()), "").rpartition("/")[2]
     detail = trouble_of(status) if state in ("waiting", "failed") else DETAILS.get(state, image)
     return Pod(home, state, sign, *app_of(obj), min(cpu, AMOUNT_MAX), min(memory // 1000, AMOUNT_MAX), detail)
@@ -404,7 +404,7 @@ def app_of(pod: Object) -> tuple[str, str]:
     return re.sub(r"-\d{8}$", "", app) if owner["kind"] == "Job" else app, name.rpartition("-")[2]
 
 
-def requested(spec: Object, resource: str) -> int:
+def total_requests(spec: Object, resource: str) -> int:
     """In thousandths: containers and sidecars together, or an init container or the Pod if that asks for more."""
 
     def of(part: Object) -> int:
@@ -476,7 +476,7 @@ def headline_of(line: Object) -> Headline:
     return Headline(line["headline"], " ← ".join(filter(None, (news.what, line.get("because")))))
 
 
-def some(nodes: list[str], one: str, many: str) -> str:
+def name_nodes(nodes: list[str], one: str, many: str) -> str:
     """`node-1 is`, `3 nodes are`."""
     return f"{short(nodes[0])} {one}" if len(nodes) == 1 else f"{len(nodes)} nodes {many}"
 

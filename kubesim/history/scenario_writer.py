@@ -32,7 +32,7 @@ CASCADES = {"orphan": " --cascade=orphan", "foregroundDeletion": " --cascade=for
 Files = dict[str, str]  # Texts by their paths in the scenario's folder.
 
 
-class Deed(msgspec.Struct, frozen=True):
+class UserAction(msgspec.Struct, frozen=True):
     """One action of a user: a command, an object to apply, or anything else that a step can do."""
 
     seconds: float
@@ -45,7 +45,7 @@ class ScenarioWriter:
     """Collects what users did. Without `keeps_namespaces` it all happens in the scenario's own."""
 
     def __init__(self, *, keeps_namespaces: bool = True) -> None:
-        self.deeds: list[Deed] = []
+        self.deeds: list[UserAction] = []
         self.manifests: dict[str, list[Object]] = {}  # By path.
         self._initial: list[Object] = []
         self._keeps_namespaces = keeps_namespaces
@@ -55,9 +55,9 @@ class ScenarioWriter:
         if change.initial:
             self._initial.append(self._manifest(change.new))
         elif (commands := commands_for(change, self._namespace(change.new))) is None:
-            self.deeds.append(Deed(seconds, applied=self._manifest(change.new)))
+            self.deeds.append(UserAction(seconds, applied=self._manifest(change.new)))
         else:
-            self.deeds += [Deed(seconds, command) for command in commands]
+            self.deeds += [UserAction(seconds, command) for command in commands]
 
     def at(self, seconds: float) -> str:
         """`72.3s`: the time in the scenario, where what was there at the beginning comes first."""
@@ -127,9 +127,9 @@ def write_files(files: Files, folder: Path) -> Path:
     return folder / "scenario.yaml"
 
 
-def together(deeds: list[Deed], seconds: float) -> list[list[Deed]]:
+def together(deeds: list[UserAction], seconds: float) -> list[list[UserAction]]:
     """Objects and commands that came right after each other are one step; anything else is one of its own."""
-    groups: list[list[Deed]] = []
+    groups: list[list[UserAction]] = []
     for deed in sorted(deeds, key=lambda deed: deed.seconds):
         last = groups[-1][-1] if groups else None
         if last and not last.other and not deed.other and deed.seconds - last.seconds <= seconds:

@@ -4,7 +4,7 @@ etcd keeps every revision of every key and the trace records each writer, so exp
 runs. A served cluster compacts its oldest revisions (`service.history_limit`) and loses its trace on restart. Older
 objects are marked `initial`, and `begins_ns` is the start of the recorded history.
 
-A `StoredPast` is created on the event loop in a few milliseconds, and can then be read in a thread while the cluster
+A `StoredHistory` is created on the event loop in a few milliseconds, and can then be read in a thread while the cluster
 runs.
 """
 
@@ -24,7 +24,7 @@ from kubesim.apiserver.storage import at_revision, decode, etcd_prefix
 from kubesim.etcd.messages import KeyValue
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording import Change
-from kubesim.history.recording.moments import Heartbeat, Moment, Written, resource_made_up
+from kubesim.history.recording.moments import Heartbeat, Moment, Write, resource_made_up
 from kubesim.sim import Origin
 
 REGISTRY = b"/registry/"
@@ -36,7 +36,7 @@ revision_of = attrgetter("mod_revision")
 time_of = attrgetter("time_ns")
 
 
-class StoredPast:
+class StoredHistory:
     """What is known up to `until_ns` (None: now). `changes_max`: of more changes only the newest are known."""
 
     def __init__(self, cluster: ObservedCluster, until_ns: int | None = None, changes_max: int | None = None) -> None:
@@ -76,7 +76,7 @@ class StoredPast:
         known = self._traced[bisect_right(self._traced, self.begin) :]
         return {kv.key: None for each in known for kv in self.view.at(each) if kv.key.startswith(ALL_EVENTS)}
 
-    def _changes(self, kvs: list[KeyValue]) -> Iterator[Written]:
+    def _changes(self, kvs: list[KeyValue]) -> Iterator[Write]:
         latest: dict[bytes, Stored] = {}
         for kv in kvs:
             found = self.written(kv, latest.pop(kv.key, None), self.decoded(kv))
@@ -109,7 +109,7 @@ class StoredPast:
         before = self._origins.get(self._traced[place - 1]) if place else None
         return Origin(max(self.begins_ns, before.time_ns if before else 0), "", ())
 
-    def written(self, kv: KeyValue, old: Stored | None, new: Stored | None) -> Written | None:
+    def written(self, kv: KeyValue, old: Stored | None, new: Stored | None) -> Write | None:
         """A revision as a change, from the objects before and after it; None if it is about no object."""
         if not kv.version and old is not None:
             new = at_revision(old, kv.mod_revision)
@@ -118,7 +118,7 @@ class StoredPast:
             return None
         verb = DELETED if not kv.version else ADDED if old is None else MODIFIED
         origin, initial = self.origin(kv.mod_revision), kv.mod_revision <= self.begin or (not old and kv.version > 1)
-        return Written(origin.time_ns, Change(origin.time_ns, verb, resource, old, new, initial), origin)
+        return Write(origin.time_ns, Change(origin.time_ns, verb, resource, old, new, initial), origin)
 
     def heartbeats(self, node: str) -> list[Heartbeat]:
         """Of a node, in order: both ends of each run of them that the store has forgotten, and those that it has."""

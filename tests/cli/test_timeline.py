@@ -8,7 +8,7 @@ import re
 import pytest
 
 from kubesim.cli.terminal import wrapped
-from kubesim.cli.timeline import ACTOR_COLUMN, ACTOR_WIDTH, Timeline, laid_out
+from kubesim.cli.timeline import ACTOR_COLUMN, ACTOR_WIDTH, Timeline, lay_out_line
 from kubesim.cli.visible import visible
 from kubesim.lessons.scenario import Line
 
@@ -81,16 +81,17 @@ def test_lines_have_a_comfortable_width(monkeypatch: pytest.MonkeyPatch, columns
 def test_a_cause_that_fits_stays_on_its_line() -> None:
     """Teaches: lines are broken only if they must be."""
     actor = f"{'a':<{ACTOR_WIDTH}} "
-    assert laid_out(Line(0, "a", "text", "cause"), 120) == (actor, "text", "  ← cause")
-    assert laid_out(Line(0, "a", "text"), 120) == (actor, "text", "")
-    assert laid_out(Line(0, "a", "t" * 70, "c" * 20), 120)[2].startswith("\n")
-    assert laid_out(Line(0, "a", "text", "cause"), 80) == ("a: ", "text", "  ← cause")
+    assert lay_out_line(Line(0, "a", "text", "cause"), 120) == (actor, "text", "  ← cause")
+    assert lay_out_line(Line(0, "a", "text"), 120) == (actor, "text", "")
+    assert lay_out_line(Line(0, "a", "t" * 70, "c" * 20), 120)[2].startswith("\n")
+    assert lay_out_line(Line(0, "a", "text", "cause"), 80) == ("a: ", "text", "  ← cause")
 
 
 def test_what_took_a_while_says_how_long() -> None:
     """Teaches: a line has the time of the first of what it tells."""
     assert (
-        laid_out(Line(0, "a", "6 Pods are Running", lasted=0.31), 100)[1] == "6 Pods are Running, the last 0.3 s later"
+        lay_out_line(Line(0, "a", "6 Pods are Running", lasted=0.31), 100)[1]
+        == "6 Pods are Running, the last 0.3 s later"
     )
 
 

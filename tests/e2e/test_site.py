@@ -17,7 +17,7 @@ from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.course import file_of, files, read_course, title_in
 from kubesim.serve.browser.site.bundle import in_node, write
 from kubesim.serve.browser.site.fetching import npm_package
-from kubesim.serve.browser.site.files import SiteHandler, build_site, made
+from kubesim.serve.browser.site.files import SiteHandler, build_artifacts, build_site
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served, without
 from tests.e2e.programs import recording_hashes
@@ -55,10 +55,13 @@ def student(browser: Browser) -> Iterator[Student]:
 
 def test_pyodide_records_every_lesson_and_every_start_as_this_python_does(site: Path) -> None:
     """Teaches: the same seed is the same run, also with 32 bits, another Python and no orjson."""
-    bundle, program = lzma.decompress(made().packed["kubesim.xz"][0]), Path(recording_hashes.__file__).read_text()
+    bundle, program = (
+        lzma.decompress(build_artifacts().packed["kubesim.xz"][0]),
+        Path(recording_hashes.__file__).read_text(),
+    )
     with ThreadPoolExecutor() as beside:
         theirs = beside.submit(in_node, bundle, program)
-        ours = {f"lesson/{name}": digest for name, digest in made().recordings.items()}
+        ours = {f"lesson/{name}": digest for name, digest in build_artifacts().recordings.items()}
         ours |= {step: recording_hashes.hash_of(path) for step, path in files().items() if step not in ours}
     assert {len(digest) for digest in ours.values()} == {64}
     assert json.loads(theirs.result()["hashes"]) == ours

@@ -47,7 +47,7 @@ class Tolerance(msgspec.Struct, frozen=True):
 FIDELITY = "docs/fidelity.md"
 
 
-class Known(msgspec.Struct, frozen=True):
+class KnownDifference(msgspec.Struct, frozen=True):
     """Why a difference is there, and where to read of it. Patterns may match anywhere in scenario, object and words."""
 
     why: str
@@ -82,27 +82,27 @@ REFUSED_PROBE = r'^event Unhealthy \(Warning\) "Readiness probe failed: .*(conne
 UNREADY_BEFORE_END = r"^condition (Containers)?Ready (True/|False/ContainersNotReady) → .*False/Pod(Completed|Failed)"
 OF_KUBELET_START = r"^event (Starting|NodeAllocatableEnforced|NodeHas(Sufficient\w+|NoDiskPressure)) .* from kubelet"
 SIDES = (("A", "missing"), ("B", "extra"))
-KNOWN: tuple[Known, ...] = (
-    Known(
+KNOWN: tuple[KnownDifference, ...] = (
+    KnownDifference(
         "the Kubernetes versions differ in this message or field", REAL, only_if="releases",
         words=r"^event (Created|Started) |^event Pulled (?!.*Successfully pulled)|^terminatingReplicas ",
         aspects=("event", "state"), verdicts=("different",),
     ),
-    Known(
+    KnownDifference(
         "the kubelet versions restart a crashing container at different times", REAL, only_if="releases",
         words=r'^event BackOff .*"Back-off restarting|^restarts |^waiting\..*CrashLoopBackOff',
         object="^Pod/", aspects=("event", "time"),
     ),
     *(
-        Known(
+        KnownDifference(
             "start and stop times of real containers depend on the machine", REAL, only_if=f"containers in {side}",
             object="^(Pod|Deployment)/", words=OF_CONTAINERS, verdicts=(verdict,),
         )
         for side, verdict in (("A", "earlier"), ("B", "later"))
     ),
-    Known("one cluster has more nodes", REAL, object="^Pod/", aspects=("placement",), only_if="sizes"),
+    KnownDifference("one cluster has more nodes", REAL, object="^Pod/", aspects=("placement",), only_if="sizes"),
     *(
-        Known(
+        KnownDifference(
             "readiness probes fail while a real container starts or stops, more often on a slow machine", REAL,
             only_if=f"containers in {side}", object="^Pod/", words=f"{REFUSED_PROBE}|{UNREADY_BEFORE_END}",
             aspects=("event", "change"), verdicts=(verdict, "different"),
@@ -110,64 +110,64 @@ KNOWN: tuple[Known, ...] = (
         for side, verdict in SIDES
     ),
     *(
-        Known(
+        KnownDifference(
             "a real kubelet restarted, although no step restarts it", REAL, only_if=f"restart in {side}",
             object="^Node/", words=OF_KUBELET_START, verdicts=(verdict,),
         )
         for side, verdict in SIDES
     ),
     *(
-        Known(
+        KnownDifference(
             "a real scheduler also counts the Pods of other namespaces, which are not recorded", REAL,
             only_if=f"containers in {side}", object="^Pod/", aspects=("placement",),
         )
         for side, _ in SIDES
     ),
-    Known("the real machine has cgroup v1", REAL, words="^event CgroupV1 "),
-    Known(
+    KnownDifference("the real machine has cgroup v1", REAL, words="^event CgroupV1 "),
+    KnownDifference(
         "whether a node has cached an image depends on what ran there before",
         RECORDINGS, words="^event Pull(ing|ed) .* from kubelet", aspects=("event", "time"),
     ),
-    Known(
+    KnownDifference(
         "hollow nodes (kubemark) emit no kubelet events; real and simulated nodes do", RECORDINGS,
         words=r'^event .* from kubelet( |$)', aspects=("event",),
         verdicts=("missing", "extra"), only_if="hollow",
     ),
-    Known(
+    KnownDifference(
         "containers of hollow nodes (kubemark) terminate without a reason; kubesim reports Completed or Error",
         RECORDINGS, object="^Pod/", words=r"^ended\.", aspects=("change",), only_if="hollow",
     ),
-    Known(
+    KnownDifference(
         "an artefact of the build that was recorded: no such event upstream", RECORDINGS, words="^event KubeAPIReadyz ",
     ),
-    Known(
+    KnownDifference(
         "the real controller emitted SawCompletedJob twice for one Job", RECORDINGS,
         scenario="^cronjob-history$", words="^event SawCompletedJob ",
     ),
-    Known(
+    KnownDifference(
         "a PodDisruptionBudget gets a NoPods event, because `apply` takes no time in simulation", RECORDINGS,
         object="^PodDisruptionBudget/", words="^event NoPods ",
     ),
-    Known(
+    KnownDifference(
         "kubesim's back-off is one doubling behind, because its syncs never fail on a stale read", RECORDINGS,
         scenario="^resource-quota$", aspects=("time",),
     ),
-    Known(
+    KnownDifference(
         "no scheduling attempt falls between two victims' terminations: simulated decisions take no time", RECORDINGS,
         scenario="^preemption$", words="Unschedulable|FailedScheduling",
     ),
-    Known(
+    KnownDifference(
         "one more Pod is reported in a state that lasted milliseconds: simulated decisions take no time", RECORDINGS,
         scenario="^(topology-spread|anti-affinity)$", words="Unschedulable|FailedScheduling",
     ),
-    Known(
+    KnownDifference(
         "readiness changes during termination, and where replacement Pods run, are random here", RECORDINGS,
         scenario="^node-crash-return-400$",
     ),
 )  # fmt: skip
 
 
-def known_for(finding: Finding, scenario: str, circumstances: Collection[str]) -> Known | None:
+def known_for(finding: Finding, scenario: str, circumstances: Collection[str]) -> KnownDifference | None:
     """What explains a difference, if anything does."""
     possible = (known for known in KNOWN if known.only_if in ("", *circumstances))
     return next((known for known in possible if known.explains(finding, scenario)), None)

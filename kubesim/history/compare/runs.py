@@ -15,7 +15,7 @@ from statistics import median
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.history.compare.findings import Finding, Known, Tolerance, known_for
+from kubesim.history.compare.findings import Finding, KnownDifference, Tolerance, known_for
 from kubesim.history.compare.object_histories import change_in_words, object_of
 from kubesim.history.compare.pair import Rules, compare_pair
 from kubesim.history.compare.recorded_run import RecordedRun, RecordingError
@@ -33,7 +33,7 @@ class Item(msgspec.Struct, frozen=True):
 
     finding: Finding
     pairs: int  # How many pairs of runs show it.
-    known: Known | None = None
+    known: KnownDifference | None = None
     times_a: Times = ()
     times_b: Times = ()
 
@@ -55,7 +55,7 @@ class Report(msgspec.Struct, frozen=True, dict=True):
         return len(self.a) * len(self.b)
 
     @cached_property
-    def known(self) -> list[Known]:
+    def known(self) -> list[KnownDifference]:
         """The explanations of its differences, each once."""
         return list(dict.fromkeys(item.known for item in (*self.differences, *self.varying) if item.known is not None))
 

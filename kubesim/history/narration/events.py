@@ -161,7 +161,7 @@ class Fact(msgspec.Struct, frozen=True):
         return name_of(self.kind, self.name, self.namespace)
 
 
-class Like:
+class FactPattern:
     """A pattern of facts: one of some types, about one of some kinds (any, if none is named), with these values."""
 
     def __init__(self, kinds: str, *whats: What, **wanted: Any) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubesim.history.narration.events import COUNTS, Event, Line
-from kubesim.history.narration.words import headline, told
+from kubesim.history.narration.words import describe_events, headline
 
 MOMENT_NS = 500_000_000
 
@@ -47,7 +47,7 @@ class Group:
         begin = last if first.fact.what in COUNTS else first
         return Line(
             (begin.time_ns - origin_ns) / 1e9,
-            *told(self.events),
+            *describe_events(self.events),
             style="warning" if first.fact.warning else "change",
             lasted=(last.time_ns - begin.time_ns) / 1e9,
             objects=tuple(dict.fromkeys(each.fact.object for each in self.events)),

@@ -23,7 +23,7 @@ from kubesim.sim import Cause
 
 QUIET_KINDS = {"Lease", "ConfigMap", "ServiceAccount", "ControllerRevision"}
 # Whose conditions all say something that nothing else tells.
-TELLING_KINDS = {"Pod", "Job", "HorizontalPodAutoscaler"}
+NARRATED_CONDITION_KINDS = {"Pod", "Job", "HorizontalPodAutoscaler"}
 # Steps of a Deployment's progress, and an autoscaler's conditions when all is well: other lines tell them better.
 QUIET_REASONS = {
     "NewReplicaSetCreated", "ReplicaSetUpdated", "FoundNewReplicaSet",
@@ -33,7 +33,7 @@ QUIET_REASONS = {
 POD_FACTS = ("phase", "podready", "restarts", "condition:PodScheduled", "status.reason")
 
 
-TOLD_EVENTS = {"Pulled", "ProgressDeadlineExceeded", "SuccessfulRescale", "TriggeredScaleUp"}
+NARRATED_EVENTS = {"Pulled", "ProgressDeadlineExceeded", "SuccessfulRescale", "TriggeredScaleUp"}
 # Warnings that only repeat what a Node's or a Pod's status says.
 REPEATING_EVENTS = {"NodeNotReady", "BackOff"}
 REPEATING_MESSAGES = {"Error: ErrImagePull", "Error: ImagePullBackOff"}
@@ -54,7 +54,7 @@ PROBED = re.compile(r"timer kubelet/(liveness|startup)-probe ")
 BACK_OFF = re.compile(r"back-off (\S+) restarting")
 
 
-class Killed(msgspec.Struct, frozen=True):
+class ProbeKill(msgspec.Struct, frozen=True):
     """The kubelet ended a container since a probe had failed, at `date`."""
 
     probe: str
@@ -65,11 +65,11 @@ class Killed(msgspec.Struct, frozen=True):
         return str(end.get("startedAt") or "") <= self.date <= str(end.get("finishedAt") or "")
 
 
-Kills = Mapping[str, Killed]  # By container.
-NO_KILLS: Kills = MappingProxyType({})
+ProbeKills = Mapping[str, ProbeKill]  # By container.
+NO_KILLS: ProbeKills = MappingProxyType({})
 
 
-def meaning(change: Change, *, is_asked: bool = False, kills: Kills = NO_KILLS) -> list[Fact]:
+def facts_of_change(change: Change, *, is_asked: bool = False, kills: ProbeKills = NO_KILLS) -> list[Fact]:
     """Everything that a change says. The system's own objects are quiet, unless a user has asked for what happens.
 
     `kills`: which containers of the Pod the kubelet has ended because of a probe.
@@ -89,7 +89,7 @@ def meaning(change: Change, *, is_asked: bool = False, kills: Kills = NO_KILLS) 
     ]
 
 
-def anything(change: Change) -> Fact:
+def fallback_fact(change: Change) -> Fact:
     """What a change that says nothing worth a line is called when it is the cause of another."""
     about = Fact(What.STATUS_CHANGED, (), (), change.kind, change.new.name, change.new.namespace, quiet=True)
     if change.old is None:
@@ -119,7 +119,7 @@ def _created(kind: str, obj: Object) -> Fact:
     return Fact(What.CREATED, details=size if is_number else (), quiet=kind == "EndpointSlice")
 
 
-def _differences(kind: str, old: Object, new: Object, kills: Kills) -> Iterator[Fact]:
+def _differences(kind: str, old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
     """Facts whose subject is filled in by the caller."""
     if kind == "Pod":
         yield from _of_pod(old, new, kills)
@@ -171,7 +171,7 @@ def _condition(
     if kind == "Node":  # Of a node that falls silent all conditions become Unknown: one of them will do.
         quiet = type_ != "Ready" and {status, (old or ("",))[0].partition("/")[0]} != {"True", "False"}
     else:
-        quiet = type_ != "Progressing" and kind not in TELLING_KINDS
+        quiet = type_ != "Progressing" and kind not in NARRATED_CONDITION_KINDS
     why = condition(obj, type_).get("message", "") if kind in ("Node", "HorizontalPodAutoscaler") else ""
     return Fact(
         What.CONDITION_CHANGED,
@@ -219,7 +219,7 @@ def _reported(event: Object, *, quiet: bool) -> Fact:
     count = event.get("count") or (event.get("series") or {}).get("count") or 1
     warning = event.get("type") == "Warning"
     is_repeating = given in REPEATING_EVENTS or message in REPEATING_MESSAGES
-    is_news = (warning or given in TOLD_EVENTS) and not is_repeating and count == 1
+    is_news = (warning or given in NARRATED_EVENTS) and not is_repeating and count == 1
     if found := PULLED.match(message):
         fact = Fact(What.IMAGE_PULLED, values(image=found[1]), values(duration=found[2]), once=f"image {found[1]}")
     elif found := PRESENT.match(message):
@@ -239,20 +239,20 @@ def is_refused_probe(change: Change) -> bool:
     return message.startswith("Readiness probe failed: ") and message.endswith("connection refused")
 
 
-def killed(change: Change, causes: Iterable[Cause]) -> Kills:
+def find_probe_kills(change: Change, causes: Iterable[Cause]) -> ProbeKills:
     """The containers of a Pod that were ended because of a probe: the causes say it, and on real nodes the event."""
     obj = change.object
     if change.kind == "Event":
         found = FAILED_PROBE.match(str(obj.get("message"))) if obj.get("reason") == "Killing" else None
-        return {found[1]: Killed(found[2], str(obj.get("lastTimestamp") or ""))} if found else NO_KILLS
+        return {found[1]: ProbeKill(found[2], str(obj.get("lastTimestamp") or ""))} if found else NO_KILLS
     probe = next((found[1] for each in causes if isinstance(each, str) and (found := PROBED.match(each))), None)
     if probe is None or change.kind != "Pod" or change.old is None:
         return NO_KILLS
     known = [end for _, end in _ends(change.old.object)]
-    return {name: Killed(probe, str(end.get("finishedAt"))) for name, end in _ends(obj) if end not in known}
+    return {name: ProbeKill(probe, str(end.get("finishedAt"))) for name, end in _ends(obj) if end not in known}
 
 
-def has_ends(change: Change) -> bool:
+def has_terminated_container(change: Change) -> bool:
     """Whether it is of a Pod with a container that has ended, now or before a restart."""
     return change.kind == "Pod" and any(_ends(change.object))
 
@@ -272,9 +272,9 @@ def _ends(obj: Object) -> Iterator[tuple[str, Object]]:
                 yield entry["name"], end
 
 
-def _of_pod(old: Object, new: Object, kills: Kills = NO_KILLS) -> Iterator[Fact]:
+def _of_pod(old: Object, new: Object, kills: ProbeKills = NO_KILLS) -> Iterator[Fact]:
     """Facts whose subject is filled in by the caller."""
-    ended = tuple(why for entry, end in _new_ends(old, new) for why in how_it_ended(entry["name"], end, kills))
+    ended = tuple(why for entry, end in _new_ends(old, new) for why in termination_reasons(entry["name"], end, kills))
     restarts = list(_restarts(old, new, kills))
     yield from _phase_and_readiness(old, new, ended, has_restarted=bool(restarts))
     yield from restarts
@@ -301,7 +301,7 @@ def _phase_and_readiness(old: Object, new: Object, ended: tuple[Reason, ...], *,
         yield Fact(What.POD_READY if is_ready else What.POD_UNREADY, why=ended)
 
 
-def _restarts(old: Object, new: Object, kills: Kills) -> Iterator[Fact]:
+def _restarts(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
     """One fact, however many of its containers have restarted together."""
     before = {entry["name"]: entry for entry in _containers(old)}
     is_ready = condition(new, "Ready").get("status") == "True" != condition(old, "Ready").get("status")
@@ -316,12 +316,12 @@ def _restarts(old: Object, new: Object, kills: Kills) -> Iterator[Fact]:
         if back_off:
             whys += reason(Why.BACK_OFF_OVER, back_off=back_off[1])
         elif end:
-            whys += how_it_ended(entry["name"], end, kills)
+            whys += termination_reasons(entry["name"], end, kills)
     if restarts:
         yield Fact(What.POD_RESTARTED, values(count=restarts, is_ready=is_ready), why=tuple(whys))
 
 
-def _waits(old: Object, new: Object, kills: Kills) -> Iterator[Fact]:
+def _waits(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
     """The reasons to wait that a student looks for: CrashLoopBackOff, ErrImagePull, ImagePullBackOff."""
     before = {entry["name"]: entry for entry in _containers(old)}
     for entry in _containers(new):
@@ -335,10 +335,10 @@ def _waits(old: Object, new: Object, kills: Kills) -> Iterator[Fact]:
             yield Fact(What.POD_WAITS, values(reason=now), details, quiet=now in STARTING, why=why, once=once)
 
 
-def _why_it_waits(entry: Object, kills: Kills) -> tuple[Reason, ...]:
+def _why_it_waits(entry: Object, kills: ProbeKills) -> tuple[Reason, ...]:
     waiting, end = _waiting(entry), (entry.get("lastState") or {}).get("terminated")
     if waiting.get("reason") == "CrashLoopBackOff" and end:
-        return how_it_ended(entry["name"], end, kills)
+        return termination_reasons(entry["name"], end, kills)
     if waiting.get("reason") in ("ErrImagePull", "ImagePullBackOff"):
         return reason(Why.PULL_FAILED)
     return quoted(str(waiting.get("message", "")))
@@ -353,7 +353,7 @@ def _new_ends(old: Object, new: Object) -> Iterator[tuple[Object, Object]]:
             yield entry, end
 
 
-def how_it_ended(name: str, end: Object, kills: Kills) -> tuple[Reason, ...]:
+def termination_reasons(name: str, end: Object, kills: ProbeKills) -> tuple[Reason, ...]:
     """Why a container has ended: a probe, the kernel, or its own program."""
     if name in kills and kills[name].explains(end):
         return reason(Why.PROBE_FAILED, name=name, probe=kills[name].probe)

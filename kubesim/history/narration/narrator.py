@@ -17,21 +17,21 @@ from kubesim.api.resources import LEASES, NODES, PODS
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object, Stored
 from kubesim.client.balanced import MOVED
-from kubesim.history.narration.causes import EVICTING, MEMORY_MAX, MONITOR, Memory, is_command
+from kubesim.history.narration.causes import EVICTING, MEMORY_MAX, MONITOR, RecentChanges, is_command
 from kubesim.history.narration.events import TYPE_OF_STYLE, Fact, Line, What, values
 from kubesim.history.narration.line_grouping import Group, LineGrouping
-from kubesim.history.narration.words import clock, headline, said, subject
+from kubesim.history.narration.words import clock, format_line, headline, subject
 from kubesim.history.recording import Change
-from kubesim.history.recording.moments import FAULT, STEP, Heartbeat, Moment, Row, Written, recorded
+from kubesim.history.recording.moments import FAULT, STEP, Heartbeat, Moment, Row, Write, recorded
 from kubesim.sim import NANOSECONDS_PER_SECOND, Origin, Record, Simulation, Trace
 
-SILENT_AFTER_SECONDS = 12  # A kubelet renews its lease every 10 s.
+HEARTBEAT_OVERDUE_SECONDS = 12  # A kubelet renews its lease every 10 s.
 
 
 GRACE_NS = 50 * NANOSECONDS_PER_SECOND
-LOOK_NS = 5 * NANOSECONDS_PER_SECOND
+MONITOR_PERIOD_NS = 5 * NANOSECONDS_PER_SECOND
 # Levels of detail: "components" tells bookkeeping, too, and "everything" gives each change a line of its own.
-TELLING = ("story", "components", "everything")
+DETAIL_LEVELS = ("story", "components", "everything")
 # Events in the trace; `kubesim.etcd.cluster` writes them.
 LEADER, ALARM, SAVED, RESTORED = "etcd_leader", "etcd_alarm", "etcd_saved", "etcd_restored"
 
@@ -39,8 +39,8 @@ LEADER, ALARM, SAVED, RESTORED = "etcd_leader", "etcd_alarm", "etcd_saved", "etc
 class Narrator:
     """Turns moments into lines and hands them to `tell`. Pure: time passes when it is told so, until `go_live`.
 
-    `how_much` is one of TELLING; `time_of` writes the seconds of a line inside a text. Causes are looked for among the
-    last `remembered` changes.
+    `how_much` is one of DETAIL_LEVELS; `time_of` formats a time inside a sentence. Causes are searched in
+    the last `remembered` changes.
     """
 
     def __init__(
@@ -54,7 +54,7 @@ class Narrator:
         self._gathering = LineGrouping(0) if how_much == "everything" else LineGrouping()
         self._sim: Simulation | None = None
         self._origin_ns = self._now_ns = 0
-        self._memory = Memory(remembered)
+        self._memory = RecentChanges(remembered)
         self._pods: dict[str, dict[str, Stored]] = {}  # Node -> key -> a user's Pod that a taint would evict.
         self._overdue_ns: dict[str, int] = {}  # Node -> when its next heartbeat is overdue. Invariant: ascending.
         self._silent: set[str] = set()  # Nodes whose silence was told.
@@ -63,7 +63,7 @@ class Narrator:
 
     def go_live(self, sim: Simulation) -> None:
         """From here on its time is that of a running simulation, whose loop wakes it when something is due."""
-        self._sim, self.looked_ns = sim, looked_ns(sim.trace)
+        self._sim, self.looked_ns = sim, last_monitor_run_ns(sim.trace)
         for due_ns in (*self._overdue_ns.values(), *([self._gathering.due_ns()] if self._gathering else ())):
             self._wake_at(max(due_ns, self.now_ns))
 
@@ -99,7 +99,7 @@ class Narrator:
         """The next thing that happened."""
         if self._sim is None:
             self.advance(moment.time_ns)
-        if isinstance(moment, Written):
+        if isinstance(moment, Write):
             self._change(moment.change, moment.origin)
         elif isinstance(moment, Heartbeat):
             self._heartbeat(moment)
@@ -112,7 +112,9 @@ class Narrator:
                 self._writable[moment.event] = now
             what, given = found
             style = "change" if all(self._writable.values()) else "warning"
-            self._tell_now(Line(0, moment.fields.get("client", "etcd"), said(what, **given), style=style, type=what))
+            self._tell_now(
+                Line(0, moment.fields.get("client", "etcd"), format_line(what, **given), style=style, type=what)
+            )
 
     def know(self, pod: Stored, *, is_gone: bool = False) -> None:
         """Takes note of where a Pod is."""
@@ -208,7 +210,7 @@ class Narrator:
             self._tell_of(node, What.HEARTBEAT_RESUMED, "fault", seconds=(beat.time_ns - renewed_ns[node]) / 1e9)
         renewed_ns[node] = beat.time_ns
         if not beat.goes_on:
-            self._overdue_ns[node] = self.now_ns + SILENT_AFTER_SECONDS * NANOSECONDS_PER_SECOND
+            self._overdue_ns[node] = self.now_ns + HEARTBEAT_OVERDUE_SECONDS * NANOSECONDS_PER_SECOND
             self._wake_at(self._overdue_ns[node])
 
     def _overdue(self, node: str) -> None:
@@ -217,11 +219,11 @@ class Narrator:
         self._silent.add(node)
         renewed_ns = self._memory.renewed_ns[node]
         self._tell_of(node, What.HEARTBEAT_MISSED, "warning", time=self._time_of(self._seconds(renewed_ns)).strip())
-        if (due_ns := lost_ns(renewed_ns, self.looked_ns)) > self.now_ns:
+        if (due_ns := grace_period_end_ns(renewed_ns, self.looked_ns)) > self.now_ns:
             self._announce(What.LOSS_DUE, self.now_ns, due_ns, (node,), node=node)
 
     def _tell_of(self, node: str, what: What, style: str, **given: Any) -> None:
-        text, above = said(what, node=node, **given), headline(Fact(what, values(node=node)))
+        text, above = format_line(what, node=node, **given), headline(Fact(what, values(node=node)))
         self._tell_now(Line(0, f"kubelet/{node}", text, style=style, type=what, nodes=(node,), headline=above))
 
     def _announce_evictions(self, taints: Group) -> None:
@@ -237,14 +239,16 @@ class Narrator:
 
     def _announce(self, what: What, time_ns: int, due_ns: int, nodes: tuple[str, ...], **given: Any) -> None:
         """Says what is due, below the line that it follows from."""
-        text, due = said(what, seconds=(due_ns - time_ns) / 1e9, **given), self._seconds(due_ns)
+        text, due = format_line(what, seconds=(due_ns - time_ns) / 1e9, **given), self._seconds(due_ns)
         self._tell(Line(self._seconds(time_ns), "", text, style="output", due=due, type=what, nodes=nodes))
 
     def _seconds(self, time_ns: int) -> float:
         return (time_ns - self._origin_ns) / 1e9
 
 
-def narrated(moments: Iterable[Moment], time_of: Callable[[float], str] = clock, origin_ns: int = 0) -> list[Line]:
+def narrate_moments(
+    moments: Iterable[Moment], time_of: Callable[[float], str] = clock, origin_ns: int = 0
+) -> list[Line]:
     """The story of what has happened; its seconds count from `origin_ns`."""
     lines: list[Line] = []
     narrator = Narrator(lines.append, time_of=time_of)
@@ -253,7 +257,7 @@ def narrated(moments: Iterable[Moment], time_of: Callable[[float], str] = clock,
     return lines
 
 
-def retell(rows: Iterable[Row], tell: Callable[[Line], None], how_much: str = "story") -> None:
+def narrate_recording(rows: Iterable[Row], tell: Callable[[Line], None], how_much: str = "story") -> None:
     """Narrates a recording in the words of `kubesim run`, without kubectl's answers and expectations."""
     Narrator(tell, how_much).end(recorded(rows))
 
@@ -264,7 +268,7 @@ def fault_line(fault: Record) -> Line:
     verb, target, peer = fields.pop("verb"), fields.pop("name"), fields.pop("target", "")
     link = {"to" if fields.pop("one_way", False) else "peer": peer}
     how = ", ".join(f"{key.replace('_', ' ')}: {value}" for key, value in fields.items() if value)
-    text = said(What.FAULT, verb=verb, target=target, how=how, **link)
+    text = format_line(What.FAULT, verb=verb, target=target, how=how, **link)
     line = Line(fault.time_ns / 1e9, FAULT, text, style="fault", type=What.FAULT, verb=verb, target=target, peer=peer)
     return line._replace(headline=headline(Fact(What.FAULT, values(verb=verb, target=target, peer=peer))))
 
@@ -292,14 +296,14 @@ def is_writable(event: str, fields: Mapping[str, Any]) -> bool | None:
     return {LEADER: bool(fields.get("name")), ALARM: fields.get("is_writable"), RESTORED: False}.get(event)
 
 
-def lost_ns(renewed_ns: int, looked_ns: int) -> int:
+def grace_period_end_ns(renewed_ns: int, looked_ns: int) -> int:
     """When a node is marked Ready=Unknown. `looked_ns` is the time of any run of the node monitor."""
-    return look_after(look_after(renewed_ns, looked_ns) + GRACE_NS, looked_ns)
+    return next_monitor_run_ns(next_monitor_run_ns(renewed_ns, looked_ns) + GRACE_NS, looked_ns)
 
 
-def look_after(time_ns: int, looked_ns: int) -> int:
+def next_monitor_run_ns(time_ns: int, looked_ns: int) -> int:
     """The first run of the node monitor at or after `time_ns`."""
-    return time_ns + (looked_ns - time_ns) % LOOK_NS
+    return time_ns + (looked_ns - time_ns) % MONITOR_PERIOD_NS
 
 
 def tolerated_seconds(pod: Object, key: str) -> int | None:
@@ -311,6 +315,6 @@ def tolerated_seconds(pod: Object, key: str) -> int | None:
     return None
 
 
-def looked_ns(trace: Trace) -> int:
+def last_monitor_run_ns(trace: Trace) -> int:
     """When the node controller looked, as far as something was written then."""
     return next((origin.time_ns for origin in reversed(trace.origins.values()) if MONITOR in origin.causes), 0)

@@ -21,7 +21,7 @@ from kubesim.history.narration.events import (
     Because,
     Event,
     Fact,
-    Like,
+    FactPattern,
     Reason,
     Values,
     What,
@@ -128,8 +128,8 @@ FAULTS = {
     "hold": "had its messages held back", "drop": "lost messages", "slow": "was slow",
 }  # fmt: skip
 # Page headlines. They replace a raw condition, taint or fault verb with a full sentence.
-_turn = partial(Like, "", What.CONDITION_CHANGED)
-HEADLINES: dict[Like, str] = {
+_turn = partial(FactPattern, "", What.CONDITION_CHANGED)
+HEADLINES: dict[FactPattern, str] = {
     _turn(reason="NewReplicaSetAvailable"): "{who} [is|are] rolled out.",
     _turn(reason="ProgressDeadlineExceeded"): "The rollout of {who} is stuck.",
     _turn(reason="DeploymentPaused"): "The rollout of {who} is paused.",
@@ -149,21 +149,21 @@ HEADLINES: dict[Like, str] = {
     _turn(type="ScalingLimited", status="True"): "{who} [is|are] at a scaling limit.",
     _turn(type="ScalingActive", status="False"): "{who} cannot scale.",
     _turn(reason="ScaleDownStabilized"): "{who} [waits|wait] before scaling down.",
-    Like("", What.NODE_TAINTED, effect="NoSchedule"): "A NoSchedule taint keeps new Pods off {who}.",
-    Like("", What.NODE_TAINTED, effect="NoExecute"): "A NoExecute taint evicts Pods from {who}.",
-    Like("", What.REPORTED, reason="FailedScheduling"): "{who} cannot be scheduled.",
-    Like("", What.REPORTED, reason="FailedCreate"): "{who} cannot create Pods.",
-    Like("", What.REPORTED, reason="FailedMount"): "A volume of {who} cannot be mounted.",
-    Like("", What.REPORTED, reason="Unhealthy"): "A probe of {who} fails.",
-    Like("", What.HEARTBEAT_MISSED): "{node} has stopped sending heartbeats.",
-    Like("", What.HEARTBEAT_RESUMED): "{node} sends heartbeats again.",
-    Like("", What.FAULT, verb="crash"): "{target} crashes.",
-    Like("", What.FAULT, verb="stop"): "{target} is stopped.",
-    Like("", What.FAULT, verb="restart"): "{target} restarts.",
-    Like("", What.FAULT, verb="pause"): "{target} is paused.",
-    Like("", What.FAULT, verb="resume"): "{target} resumes.",
-    Like("", What.FAULT, verb="partition"): "{target} is partitioned< from {peer}>.",
-    Like("", What.FAULT, verb="repair"): "{target} is reconnected< to {peer}>.",
+    FactPattern("", What.NODE_TAINTED, effect="NoSchedule"): "A NoSchedule taint keeps new Pods off {who}.",
+    FactPattern("", What.NODE_TAINTED, effect="NoExecute"): "A NoExecute taint evicts Pods from {who}.",
+    FactPattern("", What.REPORTED, reason="FailedScheduling"): "{who} cannot be scheduled.",
+    FactPattern("", What.REPORTED, reason="FailedCreate"): "{who} cannot create Pods.",
+    FactPattern("", What.REPORTED, reason="FailedMount"): "A volume of {who} cannot be mounted.",
+    FactPattern("", What.REPORTED, reason="Unhealthy"): "A probe of {who} fails.",
+    FactPattern("", What.HEARTBEAT_MISSED): "{node} has stopped sending heartbeats.",
+    FactPattern("", What.HEARTBEAT_RESUMED): "{node} sends heartbeats again.",
+    FactPattern("", What.FAULT, verb="crash"): "{target} crashes.",
+    FactPattern("", What.FAULT, verb="stop"): "{target} is stopped.",
+    FactPattern("", What.FAULT, verb="restart"): "{target} restarts.",
+    FactPattern("", What.FAULT, verb="pause"): "{target} is paused.",
+    FactPattern("", What.FAULT, verb="resume"): "{target} resumes.",
+    FactPattern("", What.FAULT, verb="partition"): "{target} is partitioned< from {peer}>.",
+    FactPattern("", What.FAULT, verb="repair"): "{target} is reconnected< to {peer}>.",
 }
 
 NAMES_SHOWN_MAX = 3
@@ -171,7 +171,7 @@ AFFIX_LENGTH_MIN = 8
 FORMS, OPTIONAL, VALUE = re.compile(r"\[(.*?)\]"), re.compile(r"<(.*?)>"), re.compile(r"\{(\w+):?(.*?)\}")
 
 
-def told(events: Sequence[Event]) -> tuple[str, str, str]:
+def describe_events(events: Sequence[Event]) -> tuple[str, str, str]:
     """Actor, text and cause of the one line for events of one shape."""
     facts, actors = [event.fact for event in events], distinct(event.actor for event in events)
     actor = actors[0] if len(actors) == 1 else f"{len(actors)} {actors[0].partition('/')[0]}s"
@@ -182,22 +182,22 @@ def headline(*facts: Fact) -> str:
     """Equal facts in a sentence for people; "" if their line is one already."""
     template = next((text for like, text in HEADLINES.items() if like.matches(facts[0])), "")
     names = distinct(fact.name for fact in facts)
-    return template and filled(
+    return template and fill_template(
         template, (*facts[0].values, ("who", subject(facts[0].kind, names))), is_many=len(names) > 1
     )
 
 
 def text_of(fact: Fact) -> str:
     """`is bound to node-1`: one fact without its subject."""
-    return f"{filled(PREDICATES[fact.what], fact.values)} {_merged_details([fact])}".rstrip()
+    return f"{fill_template(PREDICATES[fact.what], fact.values)} {_merged_details([fact])}".rstrip()
 
 
-def said(what: What, /, *, is_many: bool = False, **given: Any) -> str:
+def format_line(what: What, /, *, is_many: bool = False, **given: Any) -> str:
     """The text of a line that is about no object."""
-    return filled(PREDICATES[what], values(**given), is_many=is_many)
+    return fill_template(PREDICATES[what], values(**given), is_many=is_many)
 
 
-def happened(facts: Sequence[Fact], *, as_it: bool = False) -> str:
+def describe_in_past_tense(facts: Sequence[Fact], *, as_it: bool = False) -> str:
     """`Pods web-1 and web-2 were deleted`: equal facts in the past tense, without a full stop."""
     return _sentence(facts, "" if facts[0].what in INCIDENTAL else _merged_details(facts), as_it=as_it, is_past=True)
 
@@ -207,19 +207,23 @@ def with_reason(facts: Sequence[Fact], because: Because) -> str:
     if because.facts:
         joint = f", {_after(because)}" if because.delay else " because "
         same = {each.object for each in facts} == {each.object for each in because.facts}
-        return f"{happened(facts)}{joint}{happened(because.facts, as_it=same)}."
-    return f"{happened(facts)}: {reason_words(because.reasons)}." if because.reasons else f"{happened(facts)}."
+        return f"{describe_in_past_tense(facts)}{joint}{describe_in_past_tense(because.facts, as_it=same)}."
+    return (
+        f"{describe_in_past_tense(facts)}: {describe_reasons(because.reasons)}."
+        if because.reasons
+        else f"{describe_in_past_tense(facts)}."
+    )
 
 
-def reason_words(reasons: Iterable[Reason], *, is_many: bool = False) -> str:
+def describe_reasons(reasons: Iterable[Reason], *, is_many: bool = False) -> str:
     """`its container app exited with code 1`."""
     return " and ".join(
-        filled(TIMERS.get(dict(each.values).get("timer", ""), REASONS[each.why]), each.values, is_many=is_many)
+        fill_template(TIMERS.get(dict(each.values).get("timer", ""), REASONS[each.why]), each.values, is_many=is_many)
         for each in reasons
     )
 
 
-def fault_words(verb: str) -> str:
+def describe_fault(verb: str) -> str:
     """`was stopped`."""
     return FAULTS.get(verb, f"had the fault {verb}")
 
@@ -227,7 +231,7 @@ def fault_words(verb: str) -> str:
 def _sentence(facts: Sequence[Fact], details: str, *, as_it: bool = False, is_past: bool = False) -> str:
     first, names = facts[0], distinct(fact.name for fact in facts)
     who = ("it" if len(names) == 1 else "they") if as_it else subject(first.kind, names)
-    predicate = filled(PREDICATES[first.what], first.values, is_many=len(names) > 1, is_past=is_past)
+    predicate = fill_template(PREDICATES[first.what], first.values, is_many=len(names) > 1, is_past=is_past)
     return f"{who} {predicate} {details}".rstrip()
 
 
@@ -236,8 +240,8 @@ def _merged_details(facts: Sequence[Fact]) -> str:
     details = facts[-1].details if len(counts) == 1 or what in COUNTS else ()
     if len(counts) > 1 and what in TALLIED:
         tally = [f"{each[0][1]}{f' ({count})' * (len(counts) < len(facts))}" for each, count in sorted(counts.items())]
-        details = ((facts[0].details[0][0], listed(tally)),)
-    return filled(DETAILS[what], details) if details else ""
+        details = ((facts[0].details[0][0], join_with_and(tally)),)
+    return fill_template(DETAILS[what], details) if details else ""
 
 
 def _cause(events: Sequence[Event]) -> str:
@@ -245,7 +249,7 @@ def _cause(events: Sequence[Event]) -> str:
     first, names = events[0], distinct(event.fact.name for event in events)
     facts = distinct(fact for event in events for fact in event.because.facts)
     if not facts:
-        return reason_words(first.because.reasons, is_many=len(names) > 1)
+        return describe_reasons(first.because.reasons, is_many=len(names) > 1)
     is_its_own = facts[0].kind == first.fact.kind and names == distinct(fact.name for fact in facts)
     unlike = list({fact.details: fact for fact in facts}.values())
     is_short = facts[0].what in INCIDENTAL or (facts[0].what in TALLIED and len(unlike) > 1)
@@ -256,7 +260,7 @@ def _after(because: Because) -> str:
     return f"{because.delay:.1f} s after " if because.delay else ""
 
 
-def filled(template: str, given: Values, *, is_many: bool = False, is_past: bool = False) -> str:
+def fill_template(template: str, given: Values, *, is_many: bool = False, is_past: bool = False) -> str:
     """A template with its values. They are put in last, so that nothing in a user's text is taken for markup."""
     known = dict(given)
     chosen = _chosen(template, tuple(known), 2 * is_past + is_many)
@@ -287,7 +291,8 @@ def subject(kind: str, names: list[str]) -> str:
     prefix = names[0].rpartition("-")[0] + "-"
     is_common = len(prefix) >= AFFIX_LENGTH_MIN and all(name.startswith(prefix) for name in names)
     if len(names) <= NAMES_SHOWN_MAX:
-        return f"{kinds} {listed([names[0], *(f'…-{n.removeprefix(prefix)}' if is_common else n for n in names[1:])])}"
+        others = [f"…-{name.removeprefix(prefix)}" if is_common else name for name in names[1:]]
+        return f"{kinds} {join_with_and([names[0], *others])}"
     if is_common:
         return f"{len(names)} {kinds} {prefix}…"
     return f"{len(names)} {kinds}"
@@ -300,7 +305,7 @@ def plural_of(kind: str) -> str:
     return f"{kind[:-1]}ies" if kind.endswith("y") else f"{kind}es" if kind.endswith("s") else f"{kind}s"
 
 
-def listed(words: list[str]) -> str:
+def join_with_and(words: list[str]) -> str:
     """`a`, `a and b`, `a, b and c`."""
     return words[0] if len(words) == 1 else f"{', '.join(words[:-1])} and {words[-1]}"
 
@@ -315,7 +320,7 @@ def number(count: int, noun: str) -> str:
     return f"{count} {noun}{'' if count == 1 else 's'}"
 
 
-def lasting(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     """`45.0 s`, `5 min 20 s`, `3 h 5 min`: how long something takes."""
     if seconds < 600:
         return f"{seconds:.1f} s"

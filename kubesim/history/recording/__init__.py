@@ -10,9 +10,9 @@ from kubesim.history.recording.writer import (
     Lines,
     RecordingWriter,
     decode_lines,
-    latest_stories,
+    latest_scheduling_results,
     read_recording,
-    story_of,
+    scheduling_history_of,
 )
 
 __all__ = [
@@ -34,9 +34,9 @@ __all__ = [
     "counters",
     "decode_lines",
     "facts",
-    "latest_stories",
+    "latest_scheduling_results",
     "ordered_outcome",
     "pod_state",
     "read_recording",
-    "story_of",
+    "scheduling_history_of",
 ]

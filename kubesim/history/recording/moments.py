@@ -2,7 +2,7 @@
 
     follow(observer, hear)      a running cluster, simulated or real
     recorded(rows)              a recording
-    StoredPast(cluster)         the etcd history and trace of a simulated cluster (`kubesim.history.stored_past`)
+    StoredHistory(cluster)       the etcd history and trace of a simulated cluster (`kubesim.history.stored_past`)
 
 Recordings of real clusters have no revisions, writers or causes (docs/reference/recordings.md), so their changes are
 numbered in order. Heartbeats are recorded as gaps; reading a gap yields the Lease renewals at both ends.
@@ -30,7 +30,7 @@ FAULT_DETAILS = ("one_way", "oneWay", "seconds", "latency", "probability")
 Row = Mapping[str, Any]
 
 
-class Written(msgspec.Struct, frozen=True):
+class Write(msgspec.Struct, frozen=True):
     """A change, with its writer and causes."""
 
     time_ns: int
@@ -46,7 +46,7 @@ class Heartbeat(msgspec.Struct, frozen=True):
     goes_on: bool = False
 
 
-Moment = Written | Heartbeat | Record
+Moment = Write | Heartbeat | Record
 
 
 def follow(observer: Observer, hear: Callable[[Moment], None]) -> Callable[[], None]:
@@ -61,9 +61,9 @@ def follow(observer: Observer, hear: Callable[[Moment], None]) -> Callable[[], N
     return end
 
 
-def with_origin(change: Change, trace: Trace) -> Written:
+def with_origin(change: Change, trace: Trace) -> Write:
     """A change with what the trace knows of it."""
-    return Written(change.time_ns, change, trace.origins.get(change.revision) or Origin(change.time_ns, "", ()))
+    return Write(change.time_ns, change, trace.origins.get(change.revision) or Origin(change.time_ns, "", ()))
 
 
 def recorded(rows: Iterable[Row]) -> list[Moment]:
@@ -95,7 +95,7 @@ def beginning(rows: Iterable[Row]) -> int:
     return parse_timestamp_ns(start) if start else 0
 
 
-def _written(row: Row, time_ns: int, revision: int, latest: dict[tuple[str, str, str], Stored]) -> Written:
+def _written(row: Row, time_ns: int, revision: int, latest: dict[tuple[str, str, str], Stored]) -> Write:
     obj: Object = row["object"]
     resource = BY_KIND.get((obj.get("apiVersion", ""), row["kind"])) or resource_made_up(obj, row["kind"])
     key = (row["kind"], row["namespace"], row["name"])
@@ -104,7 +104,7 @@ def _written(row: Row, time_ns: int, revision: int, latest: dict[tuple[str, str,
         latest[key] = new
     initial = bool(row.get("initial")) or (row["verb"] == MODIFIED and old is None)
     change = Change(time_ns, ADDED if initial else row["verb"], resource, None if initial else old, new, initial)
-    return Written(time_ns, change, Origin(time_ns, row.get("by", ""), tuple(row.get("cause", ()))))
+    return Write(time_ns, change, Origin(time_ns, row.get("by", ""), tuple(row.get("cause", ()))))
 
 
 def _faults(time_ns: int, faults: Row | list[Row]) -> Iterator[Record]:

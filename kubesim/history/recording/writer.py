@@ -129,7 +129,7 @@ class AttemptsOfRecording:
 
     def pods(self) -> list[Story]:
         """Every Pod that was tried, with how often and what came of it."""
-        return latest_stories(self._attempts)
+        return latest_scheduling_results(self._attempts)
 
     def knows(self, key: str) -> bool:
         """Whether the recording shows the Pod."""
@@ -144,10 +144,10 @@ class AttemptsOfRecording:
         attempts = [attempt for attempt in self._attempts if attempt["pod"] == key]
         attempts = [attempt for attempt in attempts if attempt["uid"] == attempts[-1]["uid"]]
         chosen = [attempt for attempt in attempts if number in (None, attempt["attempt"])]
-        return story_of(key, self._pods.get(key), chosen)
+        return scheduling_history_of(key, self._pods.get(key), chosen)
 
 
-def story_of(key: str, pod: Mapping[str, Any] | None, attempts: list[Story]) -> Story:
+def scheduling_history_of(key: str, pod: Mapping[str, Any] | None, attempts: list[Story]) -> Story:
     """The story of one Pod; `pod` is its last known state."""
     spec = pod["spec"] if pod is not None else {}
     story: Story = {"pod": key, "node": spec.get("nodeName", "")}
@@ -157,7 +157,7 @@ def story_of(key: str, pod: Mapping[str, Any] | None, attempts: list[Story]) -> 
     return story | {"attempts": attempts}
 
 
-def latest_stories(attempts: Iterable[Mapping[str, Any]]) -> list[Story]:
+def latest_scheduling_results(attempts: Iterable[Mapping[str, Any]]) -> list[Story]:
     """Pods in the order of their first attempts: how often each was tried, and what the last attempt came to."""
     pods: dict[str, Story] = {}
     for attempt in attempts:

@@ -13,7 +13,7 @@ from html import escape
 from typing import NamedTuple
 
 from kubesim.api.stored import Object
-from kubesim.history.compare.findings import Known
+from kubesim.history.compare.findings import KnownDifference
 from kubesim.history.compare.runs import Item, Report
 from kubesim.history.narration.events import What
 from kubesim.history.narration.words import number
@@ -33,8 +33,8 @@ def compared_page(report: Report) -> str:
     datas = [data_of(run.rows if are_told else anonymous(run.rows)) for run in first]
     story = side_by_side(datas[0]["lines"], datas[1]["lines"], [*first[0].nodes, *first[1].nodes])
     title = datas[0]["title"] or report.name or "Two recordings"
-    parts = [*head(report, title), *timelines(report), *differences(report), *told(story)]
-    parts.append(folded("History of each object", "\n".join(object_part(report))))
+    parts = [*head(report, title), *timelines(report), *differences(report), *render_line(story)]
+    parts.append(render_details("History of each object", "\n".join(object_part(report))))
     drawn = [data if data["lines"] else None for data in datas]
     return file_of("compare.html", "compare.js", drawn, title=title, body="\n".join(parts))
 
@@ -89,19 +89,19 @@ def differences(report: Report) -> Iterator[str]:
     new = [item for item in report.differences if item.known is None]
     if new:
         yield f'<section id="differences"><h2>Differences</h2>{items(new)}</section>'
-    by_reason: dict[Known, list[Item]] = {}
+    by_reason: dict[KnownDifference, list[Item]] = {}
     for item in report.differences:
         if item.known is not None:
             by_reason.setdefault(item.known, []).append(item)
     for known, found in by_reason.items():
         why = f"{number(len(found), 'difference')}: {known.why}"
-        yield folded(why, f"<p><small>{escape(known.link)}</small></p>{items(found)}")
+        yield render_details(why, f"<p><small>{escape(known.link)}</small></p>{items(found)}")
     if report.varying:
         why = f"{number(len(report.varying), 'detail')} vary: not all {report.pairs} pairs of runs show them"
-        yield folded(why, items(report.varying))
+        yield render_details(why, items(report.varying))
 
 
-def folded(title: str, content: str) -> str:
+def render_details(title: str, content: str) -> str:
     """What is read on demand."""
     return f"<details><summary>{escape(title)}</summary>{content}</details>"
 
@@ -125,7 +125,7 @@ def finding(item: Item) -> str:
     )
 
 
-def told(story: Iterable[Passage]) -> Iterator[str]:
+def render_line(story: Iterable[Passage]) -> Iterator[str]:
     """Both stories beside each other; what B tells in the same words is not written twice."""
     yield '<section class="story-of-both"><h2>Narration</h2>'
     yield '<table><caption class="heard">The narration of both runs, side by side</caption><thead><tr>'

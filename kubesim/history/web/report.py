@@ -40,13 +40,13 @@ def report_of(rows: Iterable[Object]) -> str:
 
 def file_of(page: str, module: str, data: object, *, title: str, **parts: str) -> str:
     """A page as one file: with its script, its style and its data."""
-    script, style = joined(module), text_of("style.css")
-    return filled(
+    script, style = bundle_modules(module), text_of("style.css")
+    return fill_template(
         page,
         policy=f"default-src 'none'; script-src '{digest(script)}'; style-src '{digest(style)}'; {ALWAYS}",
         title=escape(f"{title} · kubesim"),
         style=f"<style>{style}</style>",
-        data=packed(data),
+        data=pack_data(data),
         script=f'<script type="module">{script}</script>',
         **parts,
     )
@@ -54,17 +54,17 @@ def file_of(page: str, module: str, data: object, *, title: str, **parts: str) -
 
 def live_page(title: str, page: str = "index.html", module: str = "live.js", data: object = None) -> str:
     """A page that asks its server for scripts, style (`part_of`) and news; by default that of a running cluster."""
-    return filled(
+    return fill_template(
         page,
         policy=f"default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; {ALWAYS}",
         title=escape(f"{title} · kubesim"),
         style='<link rel="stylesheet" href="style.css">',
-        data="" if data is None else packed(data),
+        data="" if data is None else pack_data(data),
         script=f'<script type="module" src="{module}"></script>',
     )
 
 
-def packed(data: object) -> str:
+def pack_data(data: object) -> str:
     """Data as they stand in a page."""
     return b64encode(gzip.compress(orjson.dumps(data), mtime=0)).decode()
 
@@ -77,12 +77,12 @@ def part_of(name: str) -> tuple[str, str] | None:
     return text_of(name), kind
 
 
-def filled(page: str, **parts: str) -> str:
+def fill_template(page: str, **parts: str) -> str:
     """A page with its parts in their places."""
     return re.sub(r"\{\{(\w+)\}\}", lambda found: parts[found[1]], text_of(page))
 
 
-def joined(name: str) -> str:
+def bundle_modules(name: str) -> str:
     """A module and those that it imports as one script, each after what it needs."""
     order: list[str] = []
 

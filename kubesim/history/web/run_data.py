@@ -14,9 +14,9 @@ from typing import Any
 from kubesim.api.manifest import without
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import TYPE_OF_STYLE, What
-from kubesim.history.narration.narrator import narrated
-from kubesim.history.picture import Painter, show
-from kubesim.history.recording.moments import Written, recorded
+from kubesim.history.narration.narrator import narrate_moments
+from kubesim.history.picture import PictureBuilder, show
+from kubesim.history.recording.moments import Write, recorded
 
 LEFT_OUT = ("Event",)  # The lines tell what they say.
 OLD_FAULT = re.compile(r"(?P<verb>\S+) (?P<target>\S+)(?: [↔→] (?P<peer>\S+))?")
@@ -28,13 +28,15 @@ def data_of(rows: Iterable[Object]) -> Object:
     rows = list(rows)
     meta: Object = next((row["meta"] for row in rows if "meta" in row), {})
     moments, scenario = recorded(rows), meta.get("scenario") or {}
-    told = list(typed(row["line"] for row in rows if "line" in row)) or [line.as_row() for line in narrated(moments)]
-    written = (each for each in moments if isinstance(each, Written) and each.change.kind not in LEFT_OUT)
-    painter, known, shown = Painter(), dict[Key, Object](), dict[str, Object]()
+    told = list(add_line_types(row["line"] for row in rows if "line" in row)) or [
+        line.as_row() for line in narrate_moments(moments)
+    ]
+    written = (each for each in moments if isinstance(each, Write) and each.change.kind not in LEFT_OUT)
+    painter, known, shown = PictureBuilder(), dict[Key, Object](), dict[str, Object]()
     lines, changes = [], []
-    both: Iterable[Written | Object] = merge(written, told, key=place_of)
+    both: Iterable[Write | Object] = merge(written, told, key=place_of)
     for each in both:
-        if isinstance(each, Written):
+        if isinstance(each, Write):
             changes.append(change_of(each, known) | painter.change(each.change))
             if each.change.initial:
                 show(shown, changes[-1].pop("shows", {}))
@@ -51,14 +53,14 @@ def data_of(rows: Iterable[Object]) -> Object:
     }
 
 
-def place_of(each: Written | Object) -> tuple[float, int]:
+def place_of(each: Write | Object) -> tuple[float, int]:
     """The order of changes and lines. Within one instant a fault comes before the changes, a deadline after them."""
-    if isinstance(each, Written):
+    if isinstance(each, Write):
         return round(each.time_ns / 1e9, 6), 0 if each.change.initial else 2
     return round(each.get("seconds", 0), 6), 3 if each.get("revisions") or each.get("due") else 1
 
 
-def typed(lines: Iterable[Object]) -> Iterator[Object]:
+def add_line_types(lines: Iterable[Object]) -> Iterator[Object]:
     """Lines that were recorded before they had types get what the picture needs. Only here is a text read."""
     nodes: list[str] = []  # Of the last line,
     due = What.LOSS_DUE  # and what a deadline below it is about.
@@ -78,7 +80,7 @@ def typed(lines: Iterable[Object]) -> Iterator[Object]:
             yield line | found
 
 
-def change_of(written: Written, known: dict[Key, Object]) -> Object:
+def change_of(written: Write, known: dict[Key, Object]) -> Object:
     """One change. `known` has the objects as they were before it, and then as they are."""
     change = written.change
     key = kind, namespace, name = change.kind, change.new.namespace, change.new.name
@@ -88,11 +90,11 @@ def change_of(written: Written, known: dict[Key, Object]) -> Object:
     old = known.pop(key, {})
     if change.verb != "DELETED":
         known[key] = change.object | {"metadata": without(change.object["metadata"], ("managedFields",))}
-        row["patch"] = difference(old, known[key])
+        row["patch"] = merge_patch(old, known[key])
     return row
 
 
-def difference(old: Object, new: Object) -> Object:
+def merge_patch(old: Object, new: Object) -> Object:
     """The merge patch that makes `new` of `old`. A field that is null counts as absent, as in such a patch."""
     patch: Object = {name: None for name, value in old.items() if value is not None and new.get(name) is None}
     for name, value in new.items():
@@ -100,5 +102,5 @@ def difference(old: Object, new: Object) -> Object:
         if value is None or value == before:
             continue
         is_object = isinstance(value, dict) and isinstance(before, dict)
-        patch[name] = difference(before, value) if is_object else value
+        patch[name] = merge_patch(before, value) if is_object else value
     return patch

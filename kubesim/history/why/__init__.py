@@ -1,6 +1,6 @@
 """Explains the state of an object, or what it is waiting for, from the trace of a cluster or a recording."""
 
 from kubesim.history.why.answer import Answer, why
-from kubesim.history.why.past import Past, PastOfCluster, PastOfRecording
+from kubesim.history.why.past import ClusterHistory, History, RecordingHistory
 
-__all__ = ["Answer", "Past", "PastOfCluster", "PastOfRecording", "why"]
+__all__ = ["Answer", "History", "ClusterHistory", "RecordingHistory", "why"]

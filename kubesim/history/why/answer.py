@@ -17,36 +17,36 @@ from kubesim.api.meta import controller_of
 from kubesim.api.resources import Resource
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
-from kubesim.history.narration.causes import DISRUPTED, LOSSES, WISHES, Meant
-from kubesim.history.narration.events import Because, Event, Fact, Like, Line, What, name_of
+from kubesim.history.narration.causes import DISRUPTED, POD_LOSSES, SPEC_CHANGES, InterpretedChange
+from kubesim.history.narration.events import Because, Event, Fact, FactPattern, Line, What, name_of
 from kubesim.history.narration.line_grouping import Group, LineGrouping
 from kubesim.history.narration.narrator import fault_line
 from kubesim.history.narration.words import (
     date,
-    fault_words,
-    happened,
-    lasting,
+    describe_fault,
+    describe_in_past_tense,
+    format_duration,
     number,
     with_reason,
 )
 from kubesim.history.recording import Change
-from kubesim.history.recording.moments import Written
-from kubesim.history.why.kinds import ANYTHING, KINDS
-from kubesim.history.why.past import Past
+from kubesim.history.recording.moments import Write
+from kubesim.history.why.kinds import GENERIC, KINDS
+from kubesim.history.why.past import History
 from kubesim.history.why.pod import pod_scheduled
-from kubesim.history.why.upcoming import Awaited, awaited
+from kubesim.history.why.upcoming import Deadline, deadlines_of
 from kubesim.sim import Record
 
 LONG_SECONDS = 5.0
 STEPS_TOLD_MAX = 8
-STEPS = (*WISHES, What.DELETED, What.POD_BOUND, What.NODE_CORDONED)
+STEPS = (*SPEC_CHANGES, What.DELETED, What.POD_BOUND, What.NODE_CORDONED)
 # Left out, since the sentence about the present says the same.
 OBVIOUS = (
-    Like("", What.POD_READY, What.GONE, What.NODE_UNTAINTED, What.POD_WAITS),
-    Like("", What.PHASE_CHANGED, phase="Running"),
-    Like("", What.CONDITION_CHANGED, type="Progressing"),
-    Like("", What.CONDITION_CHANGED, type="Ready", status="True"),
-    Like("", What.CONDITION_CHANGED, type="AbleToScale", status="True"),
+    FactPattern("", What.POD_READY, What.GONE, What.NODE_UNTAINTED, What.POD_WAITS),
+    FactPattern("", What.PHASE_CHANGED, phase="Running"),
+    FactPattern("", What.CONDITION_CHANGED, type="Progressing"),
+    FactPattern("", What.CONDITION_CHANGED, type="Ready", status="True"),
+    FactPattern("", What.CONDITION_CHANGED, type="AbleToScale", status="True"),
 )
 
 
@@ -56,13 +56,13 @@ class Answer(msgspec.Struct):
     object: str  # `Pod default/web-1`
     now: str
     said: list[str]
-    awaited: list[Awaited]
+    awaited: list[Deadline]
     lines: list[Line]
     seconds: float  # The moment that the answer is about.
     begins: float  # Where the known past begins; 0: nothing is forgotten.
 
 
-def why(past: Past, resource: Resource, key: str) -> Answer | None:
+def why(past: History, resource: Resource, key: str) -> Answer | None:
     """The answer for one object; None if there never was one of that name."""
     stored = past.last_state(resource.kind, key)
     if stored is None:
@@ -70,49 +70,49 @@ def why(past: Past, resource: Resource, key: str) -> Answer | None:
     name = name_of(resource.kind, stored.name, stored.namespace)
     chain = Chain(past)
     is_gone = past.get(resource.kind, key) is None
-    about = KINDS.get(resource.kind, ANYTHING)
+    about = KINDS.get(resource.kind, GENERIC)
     now = "is gone" if is_gone else about.now(past, stored.object)
     said = [] if is_gone else list(about.troubles(past, stored.object))
-    said += explained(past, chain, name, stored.object, is_gone=is_gone)
+    said += explain_changes(past, chain, name, stored.object, is_gone=is_gone)
     return Answer(
         object=name,
         now=f"{resource.kind} {stored.name} {now}.",
         said=list(dict.fromkeys(said)),
-        awaited=[] if is_gone else awaited(past, stored.object),
+        awaited=[] if is_gone else deadlines_of(past, stored.object),
         lines=chain.lines(),
         seconds=past.now_ns / 1e9,
         begins=past.begins_ns / 1e9,
     )
 
 
-def explained(past: Past, chain: Chain, name: str, obj: Object, *, is_gone: bool) -> Iterator[str]:
+def explain_changes(past: History, chain: Chain, name: str, obj: Object, *, is_gone: bool) -> Iterator[str]:
     """The reasons for what happened to an object, the last first, each back to its beginning."""
-    for link in life_of(past, chain, name):
+    for link in own_changes(past, chain, name):
         if link.fact.what is What.POD_BOUND:
             yield pod_scheduled(past, obj, is_gone=is_gone)
         elif link.fact.what is What.CREATED and obj["kind"] == "Pod":
-            yield from made(past, link)
+            yield from explain_pod_creation(past, link)
         elif not any(like.matches(link.fact) for like in OBVIOUS):
             yield from cause_sentences(link)
 
 
-def made(past: Past, link: Link) -> Iterator[str]:
+def explain_pod_creation(past: History, link: Link) -> Iterator[str]:
     """Why a Pod exists."""
-    found = wanted_and_seen(past, link)
+    found = replica_shortfall(past, link)
     if link.cause is None:
         yield from cause_sentences(link)
         return
     yield f"It exists because {found[0]}." if found else with_reason([link.fact], link.event.because)
     if link.cause.fact.kind != "Pod":
         yield from cause_sentences(link.cause)
-    elif found and link.cause.fact.what in LOSSES:
+    elif found and link.cause.fact.what in POD_LOSSES:
         yield from cause_sentences(link.cause, f"It had {found[1] or 'none'}", link.event.because.facts)
     else:
         yield from cause_sentences(link)
-    yield from took(link)
+    yield from explain_delay(link)
 
 
-def life_of(past: Past, chain: Chain, name: str) -> list[Link]:
+def own_changes(past: History, chain: Chain, name: str) -> list[Link]:
     """What happened to an object itself, the last first: its last news, and how it was changed, bound and made."""
     found: dict[object, Link] = {}
     has_news = False
@@ -132,27 +132,27 @@ def cause_sentences(link: Link, saw: str = "", alike: Sequence[Fact] = ()) -> It
             return
         because = step.event.because
         if step.change.initial:
-            yield f"{happened([step.fact])} at the start of the recorded history."
+            yield f"{describe_in_past_tense([step.fact])} at the start of the recorded history."
         elif step_number == 0 and saw and because.facts and not because.delay:
-            yield f"{saw} because {happened(alike)}."
+            yield f"{saw} because {describe_in_past_tense(alike)}."
             yield with_reason(alike, because)
         elif step_number == 0 and saw:
             yield f"{saw} because {with_reason(alike, because)}"
         elif because.facts or because.reasons:
             yield with_reason([step.fact], because)
         else:
-            yield f"{happened([step.fact])}{by_whom(step.event.actor)}."
+            yield f"{describe_in_past_tense([step.fact])}{describe_actor(step.event.actor)}."
         if step.fault is not None:
-            gap = lasting((step.event.time_ns - step.fault.time_ns) / 1e9)
-            yield f"{step.fault.fields['name']} {fault_words(step.fault.fields['verb'])} {gap} before that."
+            gap = format_duration((step.event.time_ns - step.fault.time_ns) / 1e9)
+            yield f"{step.fault.fields['name']} {describe_fault(step.fault.fields['verb'])} {gap} before that."
 
 
-def by_whom(actor: str) -> str:
+def describe_actor(actor: str) -> str:
     """The actor of a change without a cause: mostly the user."""
     return " because you requested it with kubectl" if actor == "kubectl" else f" by {actor}" if actor else ""
 
 
-def took(link: Link) -> Iterator[str]:
+def explain_delay(link: Link) -> Iterator[str]:
     """Explains a long time between the first cause and the last effect."""
     path = list(link.path())[::-1]
     fault = path[0].fault
@@ -160,17 +160,19 @@ def took(link: Link) -> Iterator[str]:
     parts = []
     for step in path:
         if (gap := (step.event.time_ns - before_ns) / 1e9) >= LONG_SECONDS:
-            parts.append(f"{lasting(gap)} until {happened([step.fact])}{limit(step)}")
+            parts.append(f"{format_duration(gap)} until {describe_in_past_tense([step.fact])}{describe_timeout(step)}")
         before_ns = step.event.time_ns
     if parts:
-        total = lasting((link.event.time_ns - begin_ns) / 1e9)
+        total = format_duration((link.event.time_ns - begin_ns) / 1e9)
         first = (
-            happened([path[0].fact]) if fault is None else f"{fault.fields['name']} {fault_words(fault.fields['verb'])}"
+            describe_in_past_tense([path[0].fact])
+            if fault is None
+            else f"{fault.fields['name']} {describe_fault(fault.fields['verb'])}"
         )
         yield f"That took {total} after {first}: {', and '.join(parts)}."
 
 
-def limit(step: Link) -> str:
+def describe_timeout(step: Link) -> str:
     """The setting that makes something take so long."""
     if step.meant.silence:
         return " (50 s after its last heartbeat, and the node-controller checks every 5 s)"
@@ -182,7 +184,7 @@ def limit(step: Link) -> str:
     return ""
 
 
-def wanted_and_seen(past: Past, link: Link) -> tuple[str, int] | None:
+def replica_shortfall(past: History, link: Link) -> tuple[str, int] | None:
     """Of a Pod's creation: `ReplicaSet web needed 6 Pods and had 4`, and the 4; None if its owner counts otherwise."""
     pod = link.change.new
     owner = controller_of(pod.object)
@@ -195,11 +197,11 @@ def wanted_and_seen(past: Past, link: Link) -> tuple[str, int] | None:
             if (
                 revision <= before
                 and past.causes_of(revision) == link.meant.causes
-                and is_made_with(past, revision, link)
+                and is_same_batch(past, revision, link)
             ):
                 before = revision - 1
     found = past.get(owner["kind"], f"{pod.namespace}/{owner['name']}", before)
-    wanted = None if found is None else wish_of(found.object)
+    wanted = None if found is None else desired_replicas(found.object)
     if wanted is None:
         return None
     seen = sum(is_counted(each, owner["uid"]) for each in past.living("Pod", before, naming=owner["uid"]))
@@ -208,7 +210,7 @@ def wanted_and_seen(past: Past, link: Link) -> tuple[str, int] | None:
     return f"{owner['kind']} {owner['name']} needed {number(wanted, 'Pod')} and had {seen or 'none'}", seen
 
 
-def is_made_with(past: Past, revision: int, link: Link) -> bool:
+def is_same_batch(past: History, revision: int, link: Link) -> bool:
     """Whether a revision created a Pod of the same owner, by the same writer."""
     found = past.written(revision)
     if found is None or found.change.verb != "ADDED" or found.origin.by != link.meant.by:
@@ -216,7 +218,7 @@ def is_made_with(past: Past, revision: int, link: Link) -> bool:
     return controller_of(found.change.object) == controller_of(link.change.object)
 
 
-def wish_of(obj: Object) -> int | None:
+def desired_replicas(obj: Object) -> int | None:
     """How many Pods a workload wants at once."""
     spec = obj.get("spec") or {}
     wanted = spec.get("parallelism") if obj.get("kind") == "Job" else spec.get("replicas")
@@ -245,7 +247,7 @@ def as_data(answer: Answer, began_ns: int) -> Object:
     return told | {"lines": [line_as_data(line, began_ns) for line in answer.lines]}
 
 
-def awaited_as_data(awaited: Awaited, began_ns: int) -> Object:
+def awaited_as_data(awaited: Deadline, began_ns: int) -> Object:
     """One deadline, with its date."""
     return {"date": date(began_ns, awaited.seconds), **awaited._asdict()}
 
@@ -265,7 +267,7 @@ class Link(msgspec.Struct, frozen=True):
 
     event: Event
     change: Change
-    meant: Meant
+    meant: InterpretedChange
     cause: Link | None = None
     fault: Record | None = None
 
@@ -285,11 +287,11 @@ class Link(msgspec.Struct, frozen=True):
 class Chain:
     """Gathers links. Every one is older than what it explains, so no chain is a circle."""
 
-    def __init__(self, past: Past) -> None:
+    def __init__(self, past: History) -> None:
         self._past = past
         self._links: dict[tuple[object, ...], Link] = {}
 
-    def follow(self, written: Written, fact: Fact) -> Link:
+    def follow(self, written: Write, fact: Fact) -> Link:
         """Adds something that happened, and what led to it."""
         change, meant = written.change, self._past.meaning_of(written)
         key = (change.revision, fact.object, fact.gist)
@@ -339,7 +341,7 @@ class Chain:
             replace(because, facts=tuple(dict.fromkeys(found.values())), revisions=tuple(found)) if found else because
         )
 
-    def _causes(self, event: Event) -> Iterator[tuple[Written, Fact]]:
+    def _causes(self, event: Event) -> Iterator[tuple[Write, Fact]]:
         """What the narrator names as the reason."""
         because = event.because
         for revision in because.revisions[:ALIKE_MAX]:
@@ -347,12 +349,14 @@ class Chain:
                 meant = self._past.meaning_of(written)
                 yield from ((written, fact) for fact in meant.facts or meant.news if fact.gist == because.facts[0].gist)
 
-    def _wishes(self, change: Change, fact: Fact) -> Iterator[tuple[Written, Fact]]:
+    def _wishes(self, change: Change, fact: Fact) -> Iterator[tuple[Write, Fact]]:
         """Why an object was made at all: what its owner wanted then, and before."""
         if fact.what is What.CREATED and (owner := controller_of(change.object)):
             name = name_of(owner["kind"], owner["name"], change.new.namespace)
             for written in self._past.life(name, change.revision):
-                yield from ((written, wish) for wish in self._past.meaning_of(written).facts if wish.what in WISHES)
+                yield from (
+                    (written, wish) for wish in self._past.meaning_of(written).facts if wish.what in SPEC_CHANGES
+                )
 
     def _fault_of(self, change: Change) -> Record | None:
         """The fault that made a node silent."""

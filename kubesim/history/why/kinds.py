@@ -13,33 +13,33 @@ from kubesim.history.narration.words import (
     number,
 )
 from kubesim.history.recording import condition
-from kubesim.history.why.past import Past
+from kubesim.history.why.past import History
 from kubesim.history.why.pod import last_warning, node_now, node_troubles, pod_now, pod_troubles
 from kubesim.history.why.workload import (
     autoscaler_now,
     autoscaler_troubles,
     job_now,
     job_troubles,
-    unready,
+    unready_pods,
     workload_now,
     workload_troubles,
 )
 
 
-class Explained(NamedTuple):
+class KindExplainer(NamedTuple):
     """The two functions of a kind: its state in words, and its troubles."""
 
-    now: Callable[[Past, Object], str]
-    troubles: Callable[[Past, Object], Iterator[str]]
+    now: Callable[[History, Object], str]
+    troubles: Callable[[History, Object], Iterator[str]]
 
 
-def anything_now(_: Past, obj: Object) -> str:
+def generic_now(_: History, obj: Object) -> str:
     """The phase, or just that it is there."""
     phase = (obj.get("status") or {}).get("phase")
     return f"is {phase}" if phase else "is being deleted" if "deletionTimestamp" in obj["metadata"] else "exists"
 
 
-def anything_troubles(past: Past, obj: Object) -> Iterator[str]:
+def generic_troubles(past: History, obj: Object) -> Iterator[str]:
     """What conditions and events say."""
     for entry in (obj.get("status") or {}).get("conditions") or ():
         is_telling = entry["status"] == "False" or obj["kind"] == "Namespace"
@@ -51,7 +51,7 @@ def anything_troubles(past: Past, obj: Object) -> Iterator[str]:
         yield f"It still exists because it has finalizers: {', '.join(finalizers)}."
 
 
-def staying(past: Past, pod: Object) -> Iterator[str]:
+def eviction_blockers(past: History, pod: Object) -> Iterator[str]:
     """What keeps a Pod where it is; what only takes time is among the deadlines."""
     node = past.get("Node", (pod.get("spec") or {}).get("nodeName", ""))
     if node is not None and condition(node.object, "Ready").get("status") != "True":
@@ -64,7 +64,7 @@ def staying(past: Past, pod: Object) -> Iterator[str]:
                 "It is not evicted because no node is Ready: the node controller then assumes a network problem "
                 "and does not add NoExecute taints."
             )
-    yield from budgets(past, pod)
+    yield from blocking_budgets(past, pod)
 
 
 def is_tolerated_for_ever(pod: Object, taint: Object) -> bool:
@@ -78,7 +78,7 @@ def is_tolerated_for_ever(pod: Object, taint: Object) -> bool:
     )
 
 
-def budgets(past: Past, pod: Object) -> Iterator[str]:
+def blocking_budgets(past: History, pod: Object) -> Iterator[str]:
     """The disruption budgets that refuse an eviction now."""
     metadata = pod["metadata"]
     for budget in past.living("PodDisruptionBudget"):
@@ -99,7 +99,7 @@ def budget_now(budget: Object) -> str:
 NEAR_MAX = 3
 
 
-def service_now(past: Past, service: Object) -> str:
+def service_now(past: History, service: Object) -> str:
     """`has 2 ready endpoints`."""
     if (service.get("spec") or {}).get("type") == "ExternalName":
         return f"is a DNS alias for {service['spec'].get('externalName')}"
@@ -120,7 +120,7 @@ def service_now(past: Past, service: Object) -> str:
     return f"has {number(len(ready), 'ready endpoint')}"
 
 
-def service_troubles(past: Past, service: Object) -> Iterator[str]:
+def service_troubles(past: History, service: Object) -> Iterator[str]:
     """What keeps Pods from becoming its endpoints."""
     spec, namespace = service.get("spec") or {}, service["metadata"]["namespace"]
     selector = spec.get("selector")
@@ -132,22 +132,23 @@ def service_troubles(past: Past, service: Object) -> Iterator[str]:
     there = [pod for pod in past.living("Pod") if pod.namespace == namespace]
     chosen = [pod for pod in there if equality_selector(selector).matches(labels(pod))]
     if not chosen:
-        yield f"No Pod in {namespace} matches its selector: {written(selector)}.{near(there, selector)}"
+        hint = similar_labels(there, selector)
+        yield f"No Pod in {namespace} matches its selector: {format_selector(selector)}.{hint}"
         return
     if all(condition(pod.object, "Ready").get("status") != "True" for pod in chosen):
         yield f"It selects {number(len(chosen), 'Pod')}, and none of them is ready."
-    yield from unready(past, chosen)
+    yield from unready_pods(past, chosen)
     yield from missing_ports(spec, chosen)
 
 
-def near(pods: list[Stored], selector: dict[str, str]) -> str:
+def similar_labels(pods: list[Stored], selector: dict[str, str]) -> str:
     """What Pods have under the keys that are selected: a typing error shows there."""
     found = dict.fromkeys(
-        written({key: labels(pod)[key] for key in selector if key in labels(pod)})
+        format_selector({key: labels(pod)[key] for key in selector if key in labels(pod)})
         for pod in pods
         if any(key in labels(pod) for key in selector)
     )
-    alike = sorted(found, key=lambda text: -SequenceMatcher(None, text, written(selector)).ratio())
+    alike = sorted(found, key=lambda text: -SequenceMatcher(None, text, format_selector(selector)).ratio())
     return f" There are Pods with {', with '.join(alike[:NEAR_MAX])}." if found else ""
 
 
@@ -166,20 +167,22 @@ def labels(pod: Stored) -> dict[str, str]:
     return pod.object["metadata"].get("labels") or {}
 
 
-def written(selected: dict[str, str]) -> str:
+def format_selector(selected: dict[str, str]) -> str:
     """`app=web,tier=front`."""
     return ",".join(f"{key}={value}" for key, value in selected.items())
 
 
-WORKLOAD = Explained(lambda _, obj: workload_now(obj), workload_troubles)
-ANYTHING = Explained(anything_now, anything_troubles)
-KINDS: Mapping[str, Explained] = {
-    "Pod": Explained(lambda _, obj: pod_now(obj), lambda past, obj: chain(pod_troubles(past, obj), staying(past, obj))),
-    "Node": Explained(node_now, node_troubles),
-    "Service": Explained(service_now, service_troubles),
-    "PodDisruptionBudget": Explained(lambda _, obj: budget_now(obj), anything_troubles),
-    "HorizontalPodAutoscaler": Explained(lambda _, obj: autoscaler_now(obj), autoscaler_troubles),
-    "Job": Explained(lambda _, obj: job_now(obj), job_troubles),
+WORKLOAD = KindExplainer(lambda _, obj: workload_now(obj), workload_troubles)
+GENERIC = KindExplainer(generic_now, generic_troubles)
+KINDS: Mapping[str, KindExplainer] = {
+    "Pod": KindExplainer(
+        lambda _, obj: pod_now(obj), lambda past, obj: chain(pod_troubles(past, obj), eviction_blockers(past, obj))
+    ),
+    "Node": KindExplainer(node_now, node_troubles),
+    "Service": KindExplainer(service_now, service_troubles),
+    "PodDisruptionBudget": KindExplainer(lambda _, obj: budget_now(obj), generic_troubles),
+    "HorizontalPodAutoscaler": KindExplainer(lambda _, obj: autoscaler_now(obj), autoscaler_troubles),
+    "Job": KindExplainer(lambda _, obj: job_now(obj), job_troubles),
     "Deployment": WORKLOAD,
     "ReplicaSet": WORKLOAD,
     "ReplicationController": WORKLOAD,

@@ -22,19 +22,26 @@ from kubesim.api.wire import ADDED, DELETED
 from kubesim.apiserver.storage import etcd_prefix
 from kubesim.client.informer import MISSED
 from kubesim.etcd.messages import KeyValue
-from kubesim.history.narration.causes import MONITOR, Interpreter, Meant, is_command, is_of_system, is_turned
+from kubesim.history.narration.causes import (
+    MONITOR,
+    InterpretedChange,
+    Interpreter,
+    is_command,
+    is_ready_transition,
+    is_system_object,
+)
 from kubesim.history.narration.events import Fact
-from kubesim.history.narration.meaning import Killed, Kills, killed, meaning, subject_of
-from kubesim.history.narration.narrator import looked_ns
+from kubesim.history.narration.meaning import ProbeKill, ProbeKills, facts_of_change, find_probe_kills, subject_of
+from kubesim.history.narration.narrator import last_monitor_run_ns
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording import ATTEMPT
-from kubesim.history.recording.moments import FAULT, Heartbeat, Row, Written, beginning, recorded
+from kubesim.history.recording.moments import FAULT, Heartbeat, Row, Write, beginning, recorded
 from kubesim.history.recording.observer import kind_name
 from kubesim.history.stored_past import (
     ALL_EVENTS,
     ALL_LEASES,
     REGISTRY,
-    StoredPast,
+    StoredHistory,
     resource_of_key,
     revision_of,
     time_of,
@@ -47,7 +54,7 @@ TURNS_MAX = 20  # and of those before, so many that changed its spec or a condit
 CONTEXT_MAX = 30  # So far back a change may depend on others about its object, or on the system's own.
 
 
-class Past(Interpreter):
+class History(Interpreter):
     """The known changes of a cluster up to `now_ns`. Objects are named as in events: `Pod default/web-1`."""
 
     def __init__(self) -> None:
@@ -56,7 +63,7 @@ class Past(Interpreter):
         self.begins_ns = 0  # Nothing is known of what happened before; 0: all is known.
         self.looked_ns = 0  # Some moment at which the node controller looked.
         self.records: list[Record] = []  # Faults, refusals and attempts of the scheduler.
-        self._meant: dict[int, Meant] = {}
+        self._meant: dict[int, InterpretedChange] = {}
         self._about: dict[str, list[int]] = {}
         self._attempts: dict[str, Object] = {}  # uid -> its last one, of the records that were searched.
         self._searched = 0
@@ -64,7 +71,7 @@ class Past(Interpreter):
     # -- what a store and a recording each know in their own way ---------------------------------------
 
     @abstractmethod
-    def written(self, revision: int) -> Written | None:
+    def written(self, revision: int) -> Write | None:
         """The change of a revision, if it is known."""
 
     @abstractmethod
@@ -105,7 +112,7 @@ class Past(Interpreter):
         """An object as it is now, or as it was last; None if it was never there."""
         return next((each.change.new for each in self._back(self.revisions(f"{kind} {key}"))), None)
 
-    def life(self, name: str, until: int = 0) -> Iterator[Written]:
+    def life(self, name: str, until: int = 0) -> Iterator[Write]:
         """The changes of an object up to a revision (0: now), the latest first, back to its creation.
 
         An old object has thousands, nearly all of them counts and dates in its status. Of those before the most recent
@@ -134,7 +141,7 @@ class Past(Interpreter):
         """Kubernetes' last events about an object, the latest first."""
         return (each.change.object for each in islice(self._back(sorted(self.event_revisions(name))), RECENT_MAX))
 
-    def _back(self, revisions: list[int], until: int = 0) -> Iterator[Written]:
+    def _back(self, revisions: list[int], until: int = 0) -> Iterator[Write]:
         end = bisect_right(revisions, until) if until else len(revisions)
         return filter(None, (self.written(revisions[place]) for place in reversed(range(end))))
 
@@ -170,7 +177,7 @@ class Past(Interpreter):
 
     # -- for the interpreter ---------------------------------------------------------------------------
 
-    def meaning_of(self, written: Written) -> Meant:
+    def meaning_of(self, written: Write) -> InterpretedChange:
         """What a change meant."""
         revision = written.change.revision
         if revision not in self._meant:
@@ -178,17 +185,17 @@ class Past(Interpreter):
         return self._meant[revision]
 
     @override
-    def meant(self, revision: int) -> Meant | None:
+    def meant(self, revision: int) -> InterpretedChange | None:
         found = self.written(revision)
         return None if found is None else self.meaning_of(found)
 
     @override
-    def earlier(self, meant: Meant) -> Iterator[Meant]:
+    def earlier(self, meant: InterpretedChange) -> Iterator[InterpretedChange]:
         yield meant
         yield from map(self.meaning_of, self._back(self._all_about(meant.news[0].object), meant.revision - 1 or -1))
 
     @override
-    def later(self, meant: Meant) -> Iterator[Meant]:
+    def later(self, meant: InterpretedChange) -> Iterator[InterpretedChange]:
         revisions = self._all_about(meant.news[0].object)
         places = range(bisect_right(revisions, meant.revision), len(revisions))
         return filter(None, (self.meant(revisions[place]) for place in places))
@@ -196,7 +203,7 @@ class Past(Interpreter):
     @override
     def last_turn(self, node: str, before: int) -> int | None:
         changes = (each.change for each in self.life(f"Node {node}", before - 1))
-        return next((change.revision for change in changes if is_turned(change)), None)
+        return next((change.revision for change in changes if is_ready_transition(change)), None)
 
     @override
     def last_heartbeat_ns(self, node: str, time_ns: int) -> int | None:
@@ -205,10 +212,10 @@ class Past(Interpreter):
         return None if not place else time_ns if beats[place - 1].goes_on else beats[place - 1].time_ns
 
     @override
-    def kills(self, pod: str, revision: int) -> Kills:
-        found: dict[str, Killed] = {}
+    def kills(self, pod: str, revision: int) -> ProbeKills:
+        found: dict[str, ProbeKill] = {}
         for each in self._context(pod, revision):
-            found = {**killed(each.change, each.origin.causes), **found}
+            found = {**find_probe_kills(each.change, each.origin.causes), **found}
         return found
 
     @override
@@ -218,17 +225,17 @@ class Past(Interpreter):
     @override
     def is_repeated(self, fact: Fact, revision: int) -> bool:
         before = () if fact.quiet else self._context(fact.object, revision - 1)
-        return any(other.once == fact.once for each in before for other in meaning(each.change))
+        return any(other.once == fact.once for each in before for other in facts_of_change(each.change))
 
     @override
     def follows_command(self, causes: tuple[Cause, ...]) -> bool:
         found = list(causes)
         for cause in islice(found, CONTEXT_MAX):  # The list grows on the way.
-            if isinstance(cause, int) and (each := self.written(cause)) and is_of_system(each.change):
+            if isinstance(cause, int) and (each := self.written(cause)) and is_system_object(each.change):
                 found += [root for root in each.origin.causes if root not in found]
         return any(map(is_command, found))
 
-    def _context(self, name: str, until: int) -> Iterator[Written]:
+    def _context(self, name: str, until: int) -> Iterator[Write]:
         for each in islice(self._back(self._all_about(name), until), CONTEXT_MAX):
             yield each
             if each.change.verb == ADDED and each.change.kind != "Event":
@@ -240,32 +247,32 @@ class Past(Interpreter):
         return self._about[name]
 
 
-def _stance(written: Written | None) -> tuple[Any, ...]:
+def _stance(written: Write | None) -> tuple[Any, ...]:
     """What of an object is more than bookkeeping."""
     obj = written.change.object if written else {"metadata": {}}
     conditions = [(each.get("type"), each.get("status")) for each in (obj.get("status") or {}).get("conditions") or ()]
     return obj.get("spec"), conditions, *map(obj["metadata"].get, ("uid", "generation", "deletionTimestamp"))
 
 
-class PastOfCluster(Past):
+class ClusterHistory(History):
     """The past of a simulated cluster up to `until_ns` (None: now). Made on the loop, it may be asked in a thread."""
 
     def __init__(self, cluster: ObservedCluster, until_ns: int | None = None) -> None:
         super().__init__()
-        self._stored = stored = StoredPast(cluster, until_ns)
+        self._stored = stored = StoredHistory(cluster, until_ns)
         self.now_ns, self.began_unix_ns, self.begins_ns = stored.now_ns, stored.began_unix_ns, stored.begins_ns
-        self.records, self.looked_ns = stored.records, looked_ns(cluster.sim.trace)
+        self.records, self.looked_ns = stored.records, last_monitor_run_ns(cluster.sim.trace)
         self._prefixes = {row.kind: etcd_prefix(row).encode() for row in reversed(RESOURCES)}
         self._histories: dict[bytes, list[KeyValue]] = {}
         self._revisions: dict[str, list[int]] = {}
         self._first: dict[int, KeyValue] = {}  # The log has forgotten what is initial.
         self._objects: dict[int, Stored | None] = {}
-        self._written: dict[int, Written | None] = {}
+        self._written: dict[int, Write | None] = {}
         self._heartbeats: dict[str, list[Heartbeat]] = {}
         self._living: dict[tuple[str, int], list[KeyValue]] = {}
 
     @override
-    def written(self, revision: int) -> Written | None:
+    def written(self, revision: int) -> Write | None:
         if revision not in self._written:
             kv = self._first.get(revision) or next(iter(self._stored.view.at(revision)), None)
             kvs = self._history(kv.key) if kv is not None and not kv.key.startswith(ALL_LEASES) else []
@@ -344,7 +351,7 @@ class PastOfCluster(Past):
         return self._objects[kv.mod_revision]
 
 
-class PastOfRecording(Past):
+class RecordingHistory(History):
     """What a recording knows of a cluster, up to `until_seconds` (None: its end)."""
 
     def __init__(self, lines: Iterable[Row], until_seconds: float | None = None) -> None:
@@ -353,21 +360,21 @@ class PastOfRecording(Past):
         moments = recorded(rows)
         self.began_unix_ns = beginning(rows)
         self.now_ns = max(map(time_of, moments), default=0) if until_seconds is None else round(until_seconds * 1e9)
-        self._written: dict[int, Written] = {}
+        self._written: dict[int, Write] = {}
         self._revisions: dict[str, list[int]] = {}
         self._events: dict[str, list[int]] = {}
         self._heartbeats: dict[str, list[Heartbeat]] = {}
         self._newest = 0
         self._renumbered: dict[Cause, int] = {}
         for moment in moments[: bisect_right(moments, self.now_ns, key=time_of)]:
-            if isinstance(moment, Written):
+            if isinstance(moment, Write):
                 self._add(moment)
             elif isinstance(moment, Heartbeat):
                 self._heartbeats.setdefault(moment.node, []).append(moment)
             else:
                 self.records.append(moment)
 
-    def _add(self, written: Written) -> None:
+    def _add(self, written: Write) -> None:
         change, origin = written.change, written.origin
         if change.kind == "Event" and change.verb == DELETED:
             return
@@ -383,11 +390,11 @@ class PastOfRecording(Past):
         if MONITOR in origin.causes:
             self.looked_ns = origin.time_ns
         self._newest = max(self._newest, change.revision)
-        self._written[change.revision] = Written(written.time_ns, change, origin)
+        self._written[change.revision] = Write(written.time_ns, change, origin)
         own.append(change.revision)
 
     @override
-    def written(self, revision: int) -> Written | None:
+    def written(self, revision: int) -> Write | None:
         return self._written.get(revision)
 
     @override

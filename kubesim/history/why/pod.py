@@ -9,17 +9,17 @@ from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli
 from kubesim.api.stored import Object
 from kubesim.client.leader_election import LEASE_SECONDS, RETRY_SECONDS
 from kubesim.history.narration.events import name_of
-from kubesim.history.narration.meaning import how_it_ended
-from kubesim.history.narration.narrator import SILENT_AFTER_SECONDS
+from kubesim.history.narration.meaning import termination_reasons
+from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS
 from kubesim.history.narration.words import (
-    fault_words,
-    lasting,
-    listed,
+    describe_fault,
+    describe_reasons,
+    format_duration,
+    join_with_and,
     number,
-    reason_words,
 )
 from kubesim.history.recording import ATTEMPT, condition
-from kubesim.history.why.past import Past
+from kubesim.history.why.past import History
 
 PULLING = ("ErrImagePull", "ImagePullBackOff")
 NONE_FITS = "nodes are available: "
@@ -40,21 +40,21 @@ def pod_now(pod: Object) -> str:
     return f"is {phase}{how}{readiness}{where}{ending}"
 
 
-def pod_scheduled(past: Past, pod: Object, *, is_gone: bool = False) -> str:
+def pod_scheduled(past: History, pod: Object, *, is_gone: bool = False) -> str:
     """Why it runs where it runs."""
     node = (pod.get("spec") or {}).get("nodeName")
     attempt, runs = past.last_attempt(pod), "It ran" if is_gone else "It runs"
     if attempt is None or attempt.get("chosen") != node:
         return f"{runs} on {node}, but this scheduler did not place it there."
     nodes, feasible = attempt["nodes"], attempt.get("feasible", 1)
-    out = rejected(attempt)
+    out = describe_rejections(attempt)
     others = f" ({out})" if out else ""
     if feasible <= 1:
         return f"{runs} on {node} because that was the only one of {number(nodes, 'node')} that fit{others}."
-    return f"{runs} on {node} because the scheduler chose that node from {choice(feasible, nodes)}{others}."
+    return f"{runs} on {node} because the scheduler chose that node from {describe_feasible(feasible, nodes)}{others}."
 
 
-def pod_troubles(past: Past, pod: Object) -> Iterator[str]:
+def pod_troubles(past: History, pod: Object) -> Iterator[str]:
     """Why it is not running, not ready, or not gone."""
     metadata, status = pod["metadata"], pod.get("status") or {}
     node = (pod.get("spec") or {}).get("nodeName", "")
@@ -70,8 +70,8 @@ def pod_troubles(past: Past, pod: Object) -> Iterator[str]:
     if status.get("phase") in ("Succeeded", "Failed"):
         return
     if not node:
-        told = unscheduled(past, pod)
-        claims = unbound(past, pod) if "persistentvolumeclaim" in told.lower() else ()
+        told = explain_unscheduled(past, pod)
+        claims = unbound_claims(past, pod) if "persistentvolumeclaim" in told.lower() else ()
         yield from list(claims) or [told]
         return
     if silent:
@@ -83,7 +83,7 @@ def pod_troubles(past: Past, pod: Object) -> Iterator[str]:
             yield f"It is not ready because its readiness gate {gate['conditionType']} is not True."
 
 
-def unscheduled(past: Past, pod: Object) -> str:
+def explain_unscheduled(past: History, pod: Object) -> str:
     """Why no node was chosen."""
     spec = pod.get("spec") or {}
     if gates := [gate["name"] for gate in spec.get("schedulingGates") or ()]:
@@ -103,7 +103,7 @@ def unscheduled(past: Past, pod: Object) -> str:
     return f"It is not scheduled after {tries}: {told.rstrip('.')}."
 
 
-def unbound(past: Past, pod: Object) -> Iterator[str]:
+def unbound_claims(past: History, pod: Object) -> Iterator[str]:
     """The claims that it waits for."""
     for volume in (pod.get("spec") or {}).get("volumes") or ():
         name = (volume.get("persistentVolumeClaim") or {}).get("claimName")
@@ -116,7 +116,7 @@ def unbound(past: Past, pod: Object) -> Iterator[str]:
             yield f"It is not scheduled because its PersistentVolumeClaim {name} is not bound{reason}."
 
 
-def containers(past: Past, pod: Object) -> Iterator[str]:
+def containers(past: History, pod: Object) -> Iterator[str]:
     """Which containers are not ready, and what they wait for."""
     status = pod.get("status") or {}
     for entry in [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]:
@@ -137,7 +137,7 @@ def containers(past: Past, pod: Object) -> Iterator[str]:
             ended = f"; it exited with code {last['exitCode']} ({last.get('reason')})" if "exitCode" in last else ""
             kills = past.kills(name_of("Pod", pod["metadata"]["name"], pod["metadata"]["namespace"]), 0)
             if entry["name"] in kills and kills[entry["name"]].explains(last):
-                ended = f"; {reason_words(how_it_ended(entry['name'], last, kills))}"
+                ended = f"; {describe_reasons(termination_reasons(entry['name'], last, kills))}"
             yield f"Its container {entry['name']} is not running: {reason}{f': {message}' if message else ''}{ended}."
         elif warning := last_warning(past, pod):
             yield f"Its container {entry['name']} is not ready: {warning}."
@@ -145,7 +145,7 @@ def containers(past: Past, pod: Object) -> Iterator[str]:
             yield f"Its container {entry['name']} is {'starting' if reason else 'not ready yet'}."
 
 
-def node_trouble(past: Past, name: str) -> str:
+def node_trouble(past: History, name: str) -> str:
     """Describes what is wrong with a node; "" if it is healthy."""
     if not name:
         return ""
@@ -155,7 +155,7 @@ def node_trouble(past: Past, name: str) -> str:
     ready = condition(node.object, "Ready").get("status")
     renewed = past.last_heartbeat_ns(name, past.now_ns)
     silent = 0.0 if renewed is None else (past.now_ns - renewed) / 1e9
-    if ready == "Unknown" or silent > SILENT_AFTER_SECONDS:
+    if ready == "Unknown" or silent > HEARTBEAT_OVERDUE_SECONDS:
         return f"{name} has sent no heartbeat for {silent:.1f} s"
     if ready != "True":
         return f"{name} is not Ready: {condition(node.object, 'Ready').get('message', '')}"
@@ -167,19 +167,19 @@ def node_trouble(past: Past, name: str) -> str:
     return next(filter(None, (process_trouble(past, process, called) for process, called in parts.items())), "")
 
 
-def process_trouble(past: Past, name: str, called: str) -> str:
+def process_trouble(past: History, name: str, called: str) -> str:
     """`the kubelet of node-2 was stopped 1.5 s ago`, or that its successor waits for its Lease; else nothing."""
     fault = next((each for each in past.faults if each.fields["name"] == name), None)
     ago = 0.0 if fault is None else (past.now_ns - fault.time_ns) / 1e9
     if fault is not None and fault.fields["verb"] in BREAKS:
-        return f"{called} {fault_words(fault.fields['verb'])} {lasting(ago)} ago"
+        return f"{called} {describe_fault(fault.fields['verb'])} {format_duration(ago)} ago"
     if fault is not None and name in ELECTED and ago <= LEASE_SECONDS + RETRY_SECONDS:
         until = f"waits up to {LEASE_SECONDS} s for the previous leader's Lease to expire"
-        return f"{called} was started {lasting(ago)} ago and {until}"
+        return f"{called} was started {format_duration(ago)} ago and {until}"
     return ""
 
 
-def last_warning(past: Past, obj: Object, *, anything: bool = False) -> str:
+def last_warning(past: History, obj: Object, *, anything: bool = False) -> str:
     """The last Warning event about an object; with `anything` the last event."""
     name = name_of(obj["kind"], obj["metadata"]["name"], obj["metadata"].get("namespace", ""))
     for event in past.events(name):
@@ -188,12 +188,12 @@ def last_warning(past: Past, obj: Object, *, anything: bool = False) -> str:
     return ""
 
 
-def choice(feasible: int, nodes: int) -> str:
+def describe_feasible(feasible: int, nodes: int) -> str:
     """`2 of 3 nodes`, `all 3 nodes`."""
     return f"all {nodes} nodes" if feasible == nodes else f"{feasible} of {nodes} nodes"
 
 
-def rejected(attempt: dict[str, Any]) -> str:
+def describe_rejections(attempt: dict[str, Any]) -> str:
     """Why the other nodes were out: `1 node(s) had untolerated taint(s)`."""
     return ", ".join(f"{count} {reason}" for reason, count in (attempt.get("rejected") or {}).items())
 
@@ -201,7 +201,7 @@ def rejected(attempt: dict[str, Any]) -> str:
 FULL = 0.9
 
 
-def node_now(past: Past, node: Object) -> str:
+def node_now(past: History, node: Object) -> str:
     """`is Ready, with 3 Pods`."""
     ready = condition(node, "Ready").get("status", "Unknown")
     name = node["metadata"]["name"]
@@ -210,22 +210,22 @@ def node_now(past: Past, node: Object) -> str:
     return f"{state}, with {number(pods, 'Pod')}"
 
 
-def node_troubles(past: Past, node: Object) -> Iterator[str]:
+def node_troubles(past: History, node: Object) -> Iterator[str]:
     """What keeps Pods away from it."""
     name, spec = node["metadata"]["name"], node.get("spec") or {}
     if trouble := node_trouble(past, name):
         yield f"{trouble[0].upper()}{trouble[1:]}." if not trouble.startswith(name) else f"{trouble}."
     if spec.get("unschedulable"):
         yield f"It gets no new Pods because it is cordoned; `kubectl uncordon {name}` makes it schedulable."
-    taints = [taint_words(taint) for taint in spec.get("taints") or () if taint["effect"] != "PreferNoSchedule"]
+    taints = [format_taint(taint) for taint in spec.get("taints") or () if taint["effect"] != "PreferNoSchedule"]
     if taints := [taint for taint in taints if not taint.startswith("node.kubernetes.io/unschedulable")]:
-        yield f"It only accepts Pods that tolerate {listed(taints)}."
-    yield from full(past, node)
+        yield f"It only accepts Pods that tolerate {join_with_and(taints)}."
+    yield from exhausted_resources(past, node)
     if not (trouble or spec.get("unschedulable") or taints):
-        yield from passed_over(past, name)
+        yield from explain_empty_node(past, name)
 
 
-def passed_over(past: Past, name: str) -> Iterator[str]:
+def explain_empty_node(past: History, name: str) -> Iterator[str]:
     """That Pods went elsewhere, though nothing is wrong with the node."""
     if pods_on(past, name):
         return
@@ -240,13 +240,13 @@ def passed_over(past: Past, name: str) -> Iterator[str]:
         )
 
 
-def taint_words(taint: Object) -> str:
+def format_taint(taint: Object) -> str:
     """`dedicated=gpu:NoSchedule`."""
     value = f"={taint['value']}" if taint.get("value") else ""
     return f"{taint['key']}{value}:{taint['effect']}"
 
 
-def full(past: Past, node: Object) -> Iterator[str]:
+def exhausted_resources(past: History, node: Object) -> Iterator[str]:
     """The resources of which hardly anything is left, by what Pods ask for."""
     allocatable = (node.get("status") or {}).get("allocatable") or {}
     there_now = pods_on(past, node["metadata"]["name"])
@@ -266,7 +266,7 @@ def full(past: Past, node: Object) -> Iterator[str]:
         yield f"It is full: it has reached its limit of {number(len(pods), 'Pod')}."
 
 
-def pods_on(past: Past, node: str) -> list[Object]:
+def pods_on(past: History, node: str) -> list[Object]:
     """The Pods that are bound to a node."""
     named = (pod.object for pod in past.living("Pod", naming=f'"{node}"'))
     return [pod for pod in named if (pod.get("spec") or {}).get("nodeName") == node]

@@ -16,10 +16,10 @@ from kubesim.apiserver.auth.rbac import RBAC_KINDS, Grant, Grants, RbacIndex
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX, User
 from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.words import (
-    said,
+    format_line,
 )
 from kubesim.history.why.answer import Answer
-from kubesim.history.why.past import Past
+from kubesim.history.why.past import History
 from kubesim.sim import Record
 
 REFUSED = "request_refused"
@@ -27,7 +27,7 @@ NEAR_MAX = 3
 USUAL_ROLES = ("view", "edit", "admin")  # The smallest first.
 
 
-def why_refused(past: Past, name: str = "") -> Answer | None:
+def why_refused(past: History, name: str = "") -> Answer | None:
     """The answer for the last request that was refused (to a user, if named); None if none was."""
     refused = (each for each in reversed(past.records) if each.event == REFUSED and name in ("", each.fields["user"]))
     record = next(refused, None)
@@ -39,7 +39,7 @@ def why_refused(past: Past, name: str = "") -> Answer | None:
         for stored in past.living(resource.kind):
             index.set(resource, stored.key, stored.object)
     text = f"{forbidden_message(user, attributes)}."
-    told = said(What.REQUEST_REFUSED, verb=attributes.verb, resource=attributes.what)
+    told = format_line(What.REQUEST_REFUSED, verb=attributes.verb, resource=attributes.what)
     line = Line(record.time_ns / 1e9, user.name, told, style="warning", type=What.REQUEST_REFUSED)
     sentences = list(dict.fromkeys(reasons(past, index, user, attributes)))
     return Answer(f"User {user.name}", text, sentences, [], [line], past.now_ns / 1e9, past.begins_ns / 1e9)
@@ -51,14 +51,14 @@ def request_of(record: Record) -> tuple[User, Attributes]:
     return User(fields.pop("user"), tuple(fields.pop("groups"))), Attributes(**fields)
 
 
-def reasons(past: Past, index: RbacIndex, user: User, attributes: Attributes) -> Iterator[str]:
+def reasons(past: History, index: RbacIndex, user: User, attributes: Attributes) -> Iterator[str]:
     """What the user's roles lack, and how the right is given."""
     grants = index.grants(user)
     decision = Grants(grants).decide(attributes)
     if decision.allowed:
         yield f"The request is allowed now ({decision.reason})."
         return
-    near = [told for grant in grants for rule in grant.rules if (told := missed(grant, rule, attributes))]
+    near = [told for grant in grants for rule in grant.rules if (told := describe_near_miss(grant, rule, attributes))]
     yield from near[:NEAR_MAX]
     if not near:
         yield f"No role bound to {user.name} has a rule for {attributes.what}."
@@ -68,17 +68,18 @@ def reasons(past: Past, index: RbacIndex, user: User, attributes: Attributes) ->
         f"verbs: [{attributes.verb}]{names}."
     )
     if found := role_with(past, attributes):
-        yield f"{found[0]} {found[1]} includes this permission: `{binding(user, *found, attributes.namespace)}`."
+        command = binding_command(user, *found, attributes.namespace)
+        yield f"{found[0]} {found[1]} includes this permission: `{command}`."
     else:
         name = f"{attributes.verb}-{attributes.resource}"
-        make = f"kubectl create clusterrole {name} --verb={attributes.verb} --resource={written(attributes)}"
+        make = f"kubectl create clusterrole {name} --verb={attributes.verb} --resource={format_resource(attributes)}"
         yield (
             f"No narrow role includes this permission. `{make}` creates one, and "
-            f"`{binding(user, 'ClusterRole', name, '')}` binds it."
+            f"`{binding_command(user, 'ClusterRole', name, '')}` binds it."
         )
 
 
-def missed(grant: Grant, rule: Rule, wanted: Attributes) -> str:
+def describe_near_miss(grant: Grant, rule: Rule, wanted: Attributes) -> str:
     """In what a rule of a user's differs from the one that is needed, if that is one thing."""
     verb, namespace, group, name, what = wanted.verb, wanted.namespace, wanted.group, wanted.name, wanted.what
     is_here = grant.namespace in ("", namespace)
@@ -93,7 +94,7 @@ def missed(grant: Grant, rule: Rule, wanted: Attributes) -> str:
     return f"{grant.source} allows {', '.join(rule.verbs)}, not {verb}." if group in rule.groups else ""
 
 
-def role_with(past: Past, wanted: Attributes) -> tuple[str, str] | None:
+def role_with(past: History, wanted: Attributes) -> tuple[str, str] | None:
     """A role that has the right: one of the cluster's own, or the smallest of the usual ones."""
     usual = {obj["metadata"]["name"]: obj for row, obj in bootstrap_objects() if row is CLUSTER_ROLES}
     own = [
@@ -109,13 +110,13 @@ def role_with(past: Past, wanted: Attributes) -> tuple[str, str] | None:
     return None
 
 
-def written(wanted: Attributes) -> str:
+def format_resource(wanted: Attributes) -> str:
     """`deployments.apps`, `pods/log`: as kubectl names a resource."""
     group = f".{wanted.group}" if wanted.group else ""
     return f"{wanted.resource}{group}{f'/{wanted.subresource}' if wanted.subresource else ''}"
 
 
-def binding(user: User, kind: str, role: str, namespace: str) -> str:
+def binding_command(user: User, kind: str, role: str, namespace: str) -> str:
     """The command that gives a role to a user."""
     is_account = user.name.startswith(SERVICE_ACCOUNT_PREFIX)
     account = user.name.removeprefix(SERVICE_ACCOUNT_PREFIX)

@@ -10,16 +10,16 @@ from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object, Stored
 from kubesim.history.narration.events import What, name_of
 from kubesim.history.narration.meaning import BACK_OFF
-from kubesim.history.narration.narrator import SILENT_AFTER_SECONDS, looked_ns, lost_ns
+from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS, grace_period_end_ns, last_monitor_run_ns
 from kubesim.history.narration.words import (
-    said,
+    format_line,
 )
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.history.recording import condition
 from kubesim.sim.clock import parse_timestamp_ns
 
 
-class World(Protocol):
+class ClusterView(Protocol):
     """What must be known to say what is due: a past, or a running cluster."""
 
     looked_ns: int  # Some moment at which the node controller looked.
@@ -42,7 +42,7 @@ class World(Protocol):
         ...
 
 
-class Awaited(NamedTuple):
+class Deadline(NamedTuple):
     """What is waited for, the virtual second at which it is due, and the object whose deadline it is."""
 
     seconds: float
@@ -51,10 +51,10 @@ class Awaited(NamedTuple):
     revision: int = 0  # Of the state that it follows from.
 
 
-def awaited(world: World, obj: Object) -> list[Awaited]:
+def deadlines_of(world: ClusterView, obj: Object) -> list[Deadline]:
     """What is due for one object, the first first."""
     kind = obj.get("kind")
-    found: Iterator[Awaited] = iter(())
+    found: Iterator[Deadline] = iter(())
     if kind == "Node":
         found = of_node(world, obj)
     elif kind == "Pod":
@@ -71,24 +71,24 @@ def awaited(world: World, obj: Object) -> list[Awaited]:
     )
 
 
-def of_node(world: World, node: Object) -> Iterator[Awaited]:
+def of_node(world: ClusterView, node: Object) -> Iterator[Deadline]:
     """When a node without heartbeats is marked Ready=Unknown."""
     name = node["metadata"]["name"]
     renewed = world.renewed_seconds(name)
-    if renewed is None or world.now_ns / 1e9 - renewed < SILENT_AFTER_SECONDS:
+    if renewed is None or world.now_ns / 1e9 - renewed < HEARTBEAT_OVERDUE_SECONDS:
         return
     if condition(node, "Ready").get("status") == "True":
-        due = lost_ns(round(renewed * 1e9), world.looked_ns) / 1e9
-        text = said(What.LOSS_DUE, node=name)
-        yield Awaited(due, text, f"Node {name}", int(node["metadata"].get("resourceVersion", 0)))
+        due = grace_period_end_ns(round(renewed * 1e9), world.looked_ns) / 1e9
+        text = format_line(What.LOSS_DUE, node=name)
+        yield Deadline(due, text, f"Node {name}", int(node["metadata"].get("resourceVersion", 0)))
 
 
-def of_pod(world: World, pod: Object) -> Iterator[Awaited]:
+def of_pod(world: ClusterView, pod: Object) -> Iterator[Deadline]:
     """When it is evicted, killed, or started again."""
     metadata, spec = pod["metadata"], pod.get("spec") or {}
     node = world.get("Node", spec.get("nodeName", ""))
     if "deletionTimestamp" in metadata:
-        yield Awaited(
+        yield Deadline(
             world.seconds_of(metadata["deletionTimestamp"]), "its containers are killed if they are still running"
         )
         return
@@ -100,10 +100,10 @@ def of_pod(world: World, pod: Object) -> Iterator[Awaited]:
         ended = ((entry.get("lastState") or {}).get("terminated") or {}).get("finishedAt")
         if ended and (found := BACK_OFF.search(message)):
             due = world.seconds_of(ended) + go_seconds(found[1])
-            yield Awaited(due, f"its container {entry['name']} is restarted")
+            yield Deadline(due, f"its container {entry['name']} is restarted")
 
 
-def eviction(world: World, pod: Object, node: Object) -> Iterator[Awaited]:
+def eviction(world: ClusterView, pod: Object, node: Object) -> Iterator[Deadline]:
     """When its tolerations run out."""
     for taint in (node.get("spec") or {}).get("taints") or ():
         if taint["effect"] != "NoExecute" or not taint.get("timeAdded"):
@@ -112,27 +112,27 @@ def eviction(world: World, pod: Object, node: Object) -> Iterator[Awaited]:
             seconds = toleration.get("tolerationSeconds")
             if toleration.get("key") == taint["key"] and seconds is not None:
                 due = world.seconds_of(taint["timeAdded"]) + seconds
-                yield Awaited(due, f"it is evicted if the taint {taint['key']} remains")
+                yield Deadline(due, f"it is evicted if the taint {taint['key']} remains")
 
 
-def of_deployment(world: World, deployment: Object) -> Iterator[Awaited]:
+def of_deployment(world: ClusterView, deployment: Object) -> Iterator[Deadline]:
     """When its rollout counts as stuck."""
     progress, seconds = condition(deployment, "Progressing"), deployment["spec"].get("progressDeadlineSeconds")
     is_under_way = progress.get("status") == "True" and progress.get("reason") != "NewReplicaSetAvailable"
     if seconds and is_under_way and progress.get("lastUpdateTime"):
         due = world.seconds_of(progress["lastUpdateTime"]) + seconds
-        yield Awaited(due, "its rollout exceeds its progress deadline if it makes no progress")
+        yield Deadline(due, "its rollout exceeds its progress deadline if it makes no progress")
 
 
-def of_job(world: World, job: Object) -> Iterator[Awaited]:
+def of_job(world: ClusterView, job: Object) -> Iterator[Deadline]:
     """When it is ended by force, or cleaned up."""
     spec, status = job.get("spec") or {}, job.get("status") or {}
     if spec.get("activeDeadlineSeconds") and status.get("startTime") and not status.get("completionTime"):
         due = world.seconds_of(status["startTime"]) + spec["activeDeadlineSeconds"]
-        yield Awaited(due, "it is terminated because its activeDeadlineSeconds expires")
+        yield Deadline(due, "it is terminated because its activeDeadlineSeconds expires")
     if "ttlSecondsAfterFinished" in spec and status.get("completionTime"):
         due = world.seconds_of(status["completionTime"]) + spec["ttlSecondsAfterFinished"]
-        yield Awaited(due, "it is deleted because its ttlSecondsAfterFinished expires")
+        yield Deadline(due, "it is deleted because its ttlSecondsAfterFinished expires")
 
 
 def go_seconds(duration: str) -> float:
@@ -150,12 +150,12 @@ def go_seconds(duration: str) -> float:
 KINDS = ("Node", "Pod", "Deployment", "Job")
 
 
-class Present:
+class LiveClusterView:
     """A running cluster as `upcoming` asks about it."""
 
     def __init__(self, cluster: ObservedCluster) -> None:
         self._cluster = cluster
-        self.looked_ns = looked_ns(cluster.sim.trace)
+        self.looked_ns = last_monitor_run_ns(cluster.sim.trace)
 
     @property
     def now_ns(self) -> int:
@@ -178,15 +178,15 @@ class Present:
         return self.seconds_of(date) if date else None
 
 
-def deadlines(cluster: ObservedCluster) -> list[Awaited]:
+def deadlines(cluster: ObservedCluster) -> list[Deadline]:
     """Everything that is due, the first first."""
-    present, latest = Present(cluster), cluster.observer.latest
+    present, latest = LiveClusterView(cluster), cluster.observer.latest
     there = [stored.object for kind in KINDS for stored in latest.get(kind, {}).values()]
-    return sorted({each for obj in there for each in awaited(present, obj)})
+    return sorted({each for obj in there for each in deadlines_of(present, obj)})
 
 
 def heartbeats(cluster: ObservedCluster) -> dict[str, float]:
     """Node -> the virtual second of its last heartbeat."""
-    present = Present(cluster)
+    present = LiveClusterView(cluster)
     renewed = {name: present.renewed_seconds(name) for name in sorted(cluster.observer.latest.get("Node", {}))}
     return {name: seconds for name, seconds in renewed.items() if seconds is not None}

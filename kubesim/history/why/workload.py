@@ -10,7 +10,7 @@ from kubesim.history.narration.words import (
     number,
 )
 from kubesim.history.recording import condition
-from kubesim.history.why.past import Past
+from kubesim.history.why.past import History
 from kubesim.history.why.pod import last_warning, pod_troubles, process_trouble
 
 PODS_TOLD_MAX = 3
@@ -27,7 +27,7 @@ def workload_now(obj: Object) -> str:
     return f"has {status.get('readyReplicas', 0)} of {number(wanted, 'Pod')} ready{old}"
 
 
-def workload_troubles(past: Past, obj: Object) -> Iterator[str]:
+def workload_troubles(past: History, obj: Object) -> Iterator[str]:
     """What keeps a Deployment, ReplicaSet, StatefulSet or DaemonSet from its desired state."""
     spec, status, metadata = obj.get("spec") or {}, obj.get("status") or {}, obj["metadata"]
     is_unseen = status.get("observedGeneration", 0) < metadata.get("generation", 0)
@@ -44,16 +44,16 @@ def workload_troubles(past: Past, obj: Object) -> Iterator[str]:
         yield f"Its rollout is stuck ({progress.get('reason')}): {str(progress.get('message', '')).rstrip('.')}."
     if obj["kind"] == "DaemonSet" and not status.get("desiredNumberScheduled"):
         yield "No node is eligible: its node selector, affinity or missing tolerations exclude all of them."
-    yield from unmade(past, obj)
+    yield from creation_failures(past, obj)
     yield from autoscalers_of(past, obj)
-    yield from unready(past, pods)
+    yield from unready_pods(past, pods)
     waiting = [pod.name for pod in pods if condition(pod.object, "Ready").get("status") != "True"]
     is_in_order = obj["kind"] == "StatefulSet" and spec.get("podManagementPolicy") != "Parallel"
     if is_in_order and waiting and len(pods) < spec["replicas"]:
         yield f"Its next Pod is created only when {waiting[0]} is ready (podManagementPolicy OrderedReady)."
 
 
-def unmade(past: Past, obj: Object) -> Iterator[str]:
+def creation_failures(past: History, obj: Object) -> Iterator[str]:
     """Why Pods cannot even be created: a quota, an admission plugin, a missing account."""
     for each in [obj, *(owned.object for owned in owned_by(past, "ReplicaSet", obj))]:
         made, wanted = len(owned_by(past, "Pod", each)), (each.get("spec") or {}).get("replicas")
@@ -66,7 +66,7 @@ def unmade(past: Past, obj: Object) -> Iterator[str]:
             return
 
 
-def unready(past: Past, pods: list[Stored]) -> Iterator[str]:
+def unready_pods(past: History, pods: list[Stored]) -> Iterator[str]:
     """The Pods that are not ready, each reason once."""
     reasons: dict[str, list[str]] = {}
     for pod in pods:
@@ -88,7 +88,7 @@ def job_now(obj: Object) -> str:
     return f"has {status.get('succeeded', 0)} of {number(wanted, 'completion')}; {active} active{failed}"
 
 
-def job_troubles(past: Past, obj: Object) -> Iterator[str]:
+def job_troubles(past: History, obj: Object) -> Iterator[str]:
     """What keeps a Job from its end."""
     spec = obj.get("spec") or {}
     failed = condition(obj, "Failed")
@@ -103,11 +103,11 @@ def job_troubles(past: Past, obj: Object) -> Iterator[str]:
     if spec.get("parallelism") == 0:
         yield "It creates no Pods because its parallelism is 0."
     pods = pods_of(past, obj)
-    yield from unready(past, pods)
+    yield from unready_pods(past, pods)
     if running := [pod.name for pod in pods if (pod.object.get("status") or {}).get("phase") == "Running"]:
         yield f"It finishes when its Pods have terminated, and {running[0]} is still running."
     elif failures := (obj.get("status") or {}).get("failed", 0):
-        yield from endings(pods)
+        yield from last_pod_failure(pods)
         yield (
             f"{number(failures, 'Pod')} failed; the Job fails after {spec.get('backoffLimit', 6)} retries "
             "(backoffLimit)."
@@ -116,7 +116,7 @@ def job_troubles(past: Past, obj: Object) -> Iterator[str]:
         yield f"Its latest warning: {warning}."
 
 
-def endings(pods: list[Stored]) -> Iterator[str]:
+def last_pod_failure(pods: list[Stored]) -> Iterator[str]:
     """How the last Pod failed."""
     for pod in reversed(pods):
         for entry in (pod.object.get("status") or {}).get("containerStatuses") or ():
@@ -125,13 +125,13 @@ def endings(pods: list[Stored]) -> Iterator[str]:
                 return
 
 
-def pods_of(past: Past, obj: Object) -> list[Stored]:
+def pods_of(past: History, obj: Object) -> list[Stored]:
     """The Pods of a workload, also those of its ReplicaSets."""
     sets = [each.object for each in owned_by(past, "ReplicaSet", obj)]
     return [pod for each in [obj, *sets] for pod in owned_by(past, "Pod", each)]
 
 
-def owned_by(past: Past, kind: str, owner: Object) -> list[Stored]:
+def owned_by(past: History, kind: str, owner: Object) -> list[Stored]:
     """The living objects that an object controls."""
     uid = owner["metadata"].get("uid")
     return [
@@ -140,7 +140,7 @@ def owned_by(past: Past, kind: str, owner: Object) -> list[Stored]:
 
 
 TOLERANCE = 0.1
-WELL = {("AbleToScale", "True"), ("ScalingActive", "True"), ("ScalingLimited", "False")}
+HEALTHY_CONDITIONS = {("AbleToScale", "True"), ("ScalingActive", "True"), ("ScalingLimited", "False")}
 
 
 def autoscaler_now(autoscaler: Object) -> str:
@@ -151,17 +151,17 @@ def autoscaler_now(autoscaler: Object) -> str:
     return f"keeps {target['kind']} {target['name']} at {now} replica{'s' * (now != 1)} ({allowed})"
 
 
-def autoscaler_troubles(_: Past, autoscaler: Object) -> Iterator[str]:
+def autoscaler_troubles(_: History, autoscaler: Object) -> Iterator[str]:
     """What keeps it from another number: conditions that are not as they should be, or load that is as wished."""
     status = autoscaler.get("status") or {}
-    bad = [each for each in status.get("conditions") or () if (each["type"], each["status"]) not in WELL]
+    bad = [each for each in status.get("conditions") or () if (each["type"], each["status"]) not in HEALTHY_CONDITIONS]
     for each in bad:
         yield f"It does not scale: {each.get('message', each.get('reason', '')).rstrip('.')}."
     if not bad:
-        yield from measured(autoscaler)
+        yield from describe_utilization(autoscaler)
 
 
-def measured(autoscaler: Object) -> Iterator[str]:
+def describe_utilization(autoscaler: Object) -> Iterator[str]:
     """How far the load is from its target."""
     wanted = {
         each["resource"]["name"]: each["resource"]["target"].get("averageUtilization")
@@ -177,7 +177,7 @@ def measured(autoscaler: Object) -> Iterator[str]:
             yield f"Its Pods use {now} % of their {found['name']} requests; the target is {target} %{reason}."
 
 
-def autoscalers_of(past: Past, obj: Object) -> Iterator[str]:
+def autoscalers_of(past: History, obj: Object) -> Iterator[str]:
     """Why the autoscalers of a workload leave it as it is."""
     metadata = obj["metadata"]
     for each in past.living("HorizontalPodAutoscaler"):

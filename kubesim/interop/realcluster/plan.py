@@ -11,7 +11,7 @@ import shlex
 import msgspec
 
 from kubesim.api.resources import BY_KIND, NAMESPACES, Resource, find_resource
-from kubesim.history.picture import requested
+from kubesim.history.picture import total_requests
 from kubesim.interop.realcluster.drivers import Driver, Operation, operations
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
 from kubesim.interop.realcluster.drivers.minikube import MINIKUBE
@@ -155,7 +155,9 @@ def why_not_replayable(loaded: Loaded) -> str:
     impossible = make_plan(loaded, able, {node: node for node in nodes}, len(nodes)).impossible
     files = (name for step in spec.steps for line in step.kubectl for name in parse_command(line).values("filename"))
     specs = (each.object.get("spec") or {} for name in files for each in read_manifests(loaded.folder / name))
-    largest = max((requested((each.get("template") or {}).get("spec") or each, "cpu") for each in specs), default=0)
+    largest = max(
+        (total_requests((each.get("template") or {}).get("spec") or each, "cpu") for each in specs), default=0
+    )
     reasons = {
         "it needs a control plane of several machines": cluster.etcd_members > 1 or cluster.apiservers > 1,
         "it needs image registries of its own": cluster.registries,

@@ -17,12 +17,12 @@ from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object, Stored
 from kubesim.history.recording import Change
 from kubesim.history.recording.facts import condition
-from kubesim.history.recording.moments import Heartbeat, Written, recorded
+from kubesim.history.recording.moments import Heartbeat, Write, recorded
 from kubesim.history.scenario_writer import (
     MADE_ANEW,
     READY,
-    Deed,
     ScenarioWriter,
+    UserAction,
     files_of,
     is_leaving,
     node_spec,
@@ -90,9 +90,9 @@ class Reader:
         for moment in recorded(lines):
             if isinstance(moment, Heartbeat) and not moment.goes_on:
                 self._renewed[moment.node] = moment.time_ns / 1e9
-            elif isinstance(moment, Written) and moment.change.kind == "Node":
+            elif isinstance(moment, Write) and moment.change.kind == "Node":
                 self._node(moment.time_ns / 1e9, moment.change)
-            elif isinstance(moment, Written) and is_root(moment.change.object):
+            elif isinstance(moment, Write) and is_root(moment.change.object):
                 self._root(moment.time_ns / 1e9, moment.change)
 
     def _root(self, seconds: float, change: Change) -> None:
@@ -118,9 +118,9 @@ class Reader:
         self.writer.change(seconds, change)
         turn = [condition(state, "Ready").get("status") for state in (change.old.object, change.object)]
         if turn == ["True", "Unknown"]:
-            self.writer.deeds.append(Deed(self._renewed.pop(name, seconds), other={"fault": {"crash": name}}))
+            self.writer.deeds.append(UserAction(self._renewed.pop(name, seconds), other={"fault": {"crash": name}}))
         elif turn == ["Unknown", "True"]:
-            self.writer.deeds.append(Deed(seconds, other={"fault": {"restart": name}}))
+            self.writer.deeds.append(UserAction(seconds, other={"fault": {"restart": name}}))
 
 
 def with_steps(lines: list[Object], steps: list[tuple[float, Object]]) -> list[Object]:

@@ -2,15 +2,15 @@
 
 from kubesim.history.narration.events import Line
 from kubesim.history.narration.narrator import Narrator
-from kubesim.lessons.scenario.expectations import Counted, Judged, Verdict
+from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
 from kubesim.lessons.scenario.library import find_scenario, library, load_library
 from kubesim.lessons.scenario.load import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.runner import RunResult, run_scenario
 from kubesim.lessons.scenario.schema import Scenario
 
 __all__ = [
-    "Counted",
-    "Judged",
+    "TrafficExpectation",
+    "TrackedExpectation",
     "Line",
     "Loaded",
     "Narrator",

@@ -22,7 +22,7 @@ LOOP = "a loop is `forEach: {NODE: nodes}` or `forEach: {NAME: [a, b]}`, with a 
 Placed = tuple[Any, yaml.Node]  # A step, and where it stands.
 
 
-def expanded(document: Manifest) -> tuple[Manifest, list[str]]:
+def expand_scenario(document: Manifest) -> tuple[Manifest, list[str]]:
     """The document with plain steps only, and a sentence for each short form that is wrong (and left out)."""
     spec = document.object.get("spec")
     if not isinstance(spec, dict):
@@ -32,7 +32,7 @@ def expanded(document: Manifest) -> tuple[Manifest, list[str]]:
     if not isinstance(parameters, dict):
         problems.append(f"{document.locate('spec.parameters')}: spec.parameters: expected a mapping")
         parameters = {}
-    spec = substituted({name: value for name, value in spec.items() if name != "parameters"}, parameters)
+    spec = substitute_parameters({name: value for name, value in spec.items() if name != "parameters"}, parameters)
     node, spec_node = document.node, _child(document.node, "spec")
     if isinstance(spec.get("steps"), list) and isinstance(spec_node, yaml.MappingNode):
         listed = _child(spec_node, "steps")
@@ -43,14 +43,17 @@ def expanded(document: Manifest) -> tuple[Manifest, list[str]]:
     return Manifest(document.object | {"spec": spec}, document.source, node), problems
 
 
-def substituted(value: Any, parameters: Mapping[str, Any]) -> Any:
+def substitute_parameters(value: Any, parameters: Mapping[str, Any]) -> Any:
     """`${NAME}` becomes the parameter's value. Other names stay: they may be meant for a shell."""
     if not parameters:
         return value
     if isinstance(value, list):
-        return [substituted(each, parameters) for each in value]
+        return [substitute_parameters(each, parameters) for each in value]
     if isinstance(value, dict):
-        return {str(substituted(key, parameters)): substituted(each, parameters) for key, each in value.items()}
+        return {
+            str(substitute_parameters(key, parameters)): substitute_parameters(each, parameters)
+            for key, each in value.items()
+        }
     if not isinstance(value, str):
         return value
     if whole := PLACEHOLDER.fullmatch(value):
@@ -94,7 +97,7 @@ class Expansion:
         if begins := {key: loop[key] for key in BEGINS_A_LOOP if key in loop}:
             yield {"say": f"For each of {', '.join(map(str, values))}:"} | begins, node
         for value in values:
-            yield from self.steps(substituted(body, {name: value}), _child(node, "steps"))
+            yield from self.steps(substitute_parameters(body, {name: value}), _child(node, "steps"))
 
     def _complain(self, node: yaml.Node, text: str) -> None:
         self._problems.append(f"{self._source}, line {node.start_mark.line + 1}: forEach: {text}")

@@ -25,7 +25,7 @@ class Verdict(Enum):
 
 
 @dataclass(slots=True)
-class Judged:
+class TrackedExpectation:
     """One expectation, and what became of it. Times are seconds from the start of the run.
 
     `judge` must be called at every change, and at `from_seconds` and `by_seconds`, since time passes without
@@ -90,7 +90,7 @@ class Judged:
 
 
 @dataclass(slots=True)
-class Counted:
+class TrafficExpectation:
     """An expectation about how many requests succeeded or failed; decided at the end of the run."""
 
     text: str
@@ -106,10 +106,12 @@ class Counted:
         return self.written or self.text
 
 
-def judged(expectations: list[Expectation], until: float, clock: Clock | None = None) -> list[Judged]:
+def track_expectations(
+    expectations: list[Expectation], until: float, clock: Clock | None = None
+) -> list[TrackedExpectation]:
     """All expectations of a scenario, undecided."""
     return [
-        Judged(
+        TrackedExpectation(
             index,
             expectation.kinds[0],
             parse_check(expectation.check, clock),

@@ -25,7 +25,7 @@ from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.manifests import read_text
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.lessons.scenario.check import CheckError, parse_check
-from kubesim.lessons.scenario.expansion import expanded
+from kubesim.lessons.scenario.expansion import expand_scenario
 from kubesim.lessons.scenario.kubelets import configuration
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.nodes import scheduler_of
@@ -73,7 +73,7 @@ def load_scenario(
     data: Any = document.object
     for override in overrides:
         data = _overridden(data, override)
-    document, problems = expanded(document._replace(object=data))
+    document, problems = expand_scenario(document._replace(object=data))
     try:
         scenario = Scenario.model_validate(document.object)
     except ValidationError as error:
@@ -128,7 +128,7 @@ def _refuse(problems: list[str]) -> None:
 
 def written_out(document: Manifest) -> Manifest:
     """The document without parameters, loops and lists of faults; ScenarioError if one of them is wrong."""
-    document, problems = expanded(document)
+    document, problems = expand_scenario(document)
     _refuse(problems)
     return document
 

@@ -28,7 +28,7 @@ from kubesim.history.recording import ATTEMPT, Change, Lines, Observer, Recordin
 from kubesim.history.recording.moments import follow
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError
 from kubesim.lessons.scenario.check import parse_check
-from kubesim.lessons.scenario.expectations import Counted, Judged, Verdict, judged
+from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
 from kubesim.lessons.scenario.faults import inject_in_step
 from kubesim.lessons.scenario.load import Loaded, ScenarioError
 from kubesim.lessons.scenario.nodes import cluster_of
@@ -36,7 +36,7 @@ from kubesim.lessons.scenario.packets import PacketStep, send
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.registries import RegistryAction, act
 from kubesim.lessons.scenario.schema import Check, Fault, Step
-from kubesim.lessons.scenario.traffic import Load, counted
+from kubesim.lessons.scenario.traffic import Load, traffic_expectations
 from kubesim.sim import Record, Simulation, Tasks, because
 
 LAST_EVENTS = 5
@@ -51,7 +51,7 @@ class RunResult(msgspec.Struct):
     name: str
     seed: int
     seconds: float  # Virtual time from the start of the run to its end.
-    judged: list[Judged | Counted]
+    judged: list[TrackedExpectation | TrafficExpectation]
     last_lines: list[Line]  # The last lines told before the first failure, or before the end.
 
     @property
@@ -60,7 +60,7 @@ class RunResult(msgspec.Struct):
         return all(entry.verdict is Verdict.MET for entry in self.judged)
 
 
-class WaitedInVainError(NotReachedError):
+class StepTimeoutError(NotReachedError):
     """A step waited for its `when` until the end of the run. `result` still has the verdicts."""
 
     def __init__(self, message: str, result: RunResult) -> None:
@@ -119,7 +119,7 @@ class StagedRun:
         self.stage = stage
         self._inject = inject
         self._kubectl = Kubectl(stage.client, loaded.folder, consent=loaded.consent)
-        self.judged = judged(self.scenario.spec.expect, self.scenario.spec.until, stage.sim.clock)
+        self.judged = track_expectations(self.scenario.spec.expect, self.scenario.spec.until, stage.sim.clock)
         self.narrator = Narrator(self._told, "everything" if everything else "story")
         self.narrator.go_live(stage.sim)
         self._tell = tell
@@ -129,7 +129,7 @@ class StagedRun:
         self._lines_at_failure: list[Line] | None = None
         self._origin_ns = 0
         self._judging = False
-        self._counted: list[Counted] = []
+        self._counted: list[TrafficExpectation] = []
         self._ticked: set[int] = set()  # Expectations that were told as met.
         self.wait_for_answer: Callable[[Question], Awaitable[None]] | None = None
 
@@ -164,10 +164,10 @@ class StagedRun:
         if self._writer is not None:
             self._writer.line(self._since(cluster.sim.clock.now_ns()), {"end": True})
         lines = self._lines_at_failure if self._lines_at_failure is not None else self._lines
-        verdicts: list[Judged | Counted] = [*self.judged, *self._counted]
+        verdicts: list[TrackedExpectation | TrafficExpectation] = [*self.judged, *self._counted]
         result = RunResult(self.scenario.metadata.name, self.seed, self.now, verdicts, lines[-LAST_EVENTS:])
         if in_vain:
-            raise WaitedInVainError(in_vain, result)
+            raise StepTimeoutError(in_vain, result)
         return result
 
     @property
@@ -284,7 +284,7 @@ class StagedRun:
             if self._writer is not None:
                 time_ns = self._since(self.stage.sim.clock.now_ns())
                 self._writer.line(time_ns, {"traffic": load.report.summary()})
-            for entry in counted(load, self.now):
+            for entry in traffic_expectations(load, self.now):
                 self._counted.append(entry)
                 met = entry.verdict is Verdict.MET
                 if not met and self._lines_at_failure is None:
@@ -316,13 +316,13 @@ class StagedRun:
         for seconds in sorted(times):
             self.stage.sim.loop.call_at_ns(self._origin_ns + round(seconds * 1e9), self._judge)
 
-    def _decide(self, entry: Judged) -> None:
+    def _decide(self, entry: TrackedExpectation) -> None:
         before = entry.verdict
         entry.judge(self.now, self.stage.observer.latest)
         if entry.verdict is not before and not entry.is_of_the_end:
             self._tell_verdict(entry)
 
-    def _tell_verdict(self, entry: Judged) -> None:
+    def _tell_verdict(self, entry: TrackedExpectation) -> None:
         kind, was_ticked = entry.check.resource.kind, entry.index in self._ticked
         if entry.verdict is Verdict.MET and not was_ticked:
             self._ticked.add(entry.index)

@@ -19,7 +19,7 @@ from kubesim.api.resources import PODS
 from kubesim.api.selectors import parse_label_selector
 from kubesim.api.traffic import ANSWERED, LOST, Addresses, Connection, HttpCall, Name, Reply, kernel_of
 from kubesim.cluster import SimCluster
-from kubesim.lessons.scenario.expectations import Counted, Verdict
+from kubesim.lessons.scenario.expectations import TrafficExpectation, Verdict
 from kubesim.lessons.scenario.schema import Answers, Count, Traffic
 from kubesim.sim import Tasks
 
@@ -83,7 +83,7 @@ class Report:
         return text
 
 
-def counted(load: Load, end: float) -> list[Counted]:
+def traffic_expectations(load: Load, end: float) -> list[TrafficExpectation]:
     """What was expected of a load, decided."""
     traffic, report = load.traffic, load.report
     found = []
@@ -95,18 +95,18 @@ def counted(load: Load, end: float) -> list[Counted]:
             holds = count.min <= number and (count.max is None or number <= count.max)
             text = f"{verb}: {amount(count)} of {traffic.name}"
             verdict = Verdict.MET if holds else Verdict.FAILED
-            found.append(Counted(text, f"until {load.until:g} s", end, report.words(), verdict))
+            found.append(TrafficExpectation(text, f"until {load.until:g} s", end, report.words(), verdict))
     for index, answers in enumerate(traffic.answers):
         least, most = answers.bounds
         share = report.meant[index] / (report.sent or 1)
         seen = f"{report.meant[index]} of {report.sent} requests, {share:.1%}"
-        wanted = share_in_words(answers, traffic.name)
+        wanted = describe_share(answers, traffic.name)
         verdict = Verdict.MET if report.sent and least <= share <= most else Verdict.FAILED
-        found.append(Counted(answers.say or wanted, f"until {load.until:g} s", end, seen, verdict, wanted))
+        found.append(TrafficExpectation(answers.say or wanted, f"until {load.until:g} s", end, seen, verdict, wanted))
     return found
 
 
-def share_in_words(answers: Answers, name: str) -> str:
+def describe_share(answers: Answers, name: str) -> str:
     """`5% to 15% of the requests of customers are answered by Pods with track=canary`."""
     shares = " to ".join(dict.fromkeys(f"{100 * bound:g}%" for bound in answers.bounds))
     how = (

@@ -59,7 +59,7 @@ class Desk:
         kubectl = Kubectl(cluster.client) if values is None else AdaptingKubectl(cluster, values)
         self._new_shell = partial(
             StudentShell, kubectl, editor=self._edit, programs={"kubesim": self._kubesim},
-            sockets=Laptop(cluster.sim.network, OUTSIDE), clock=cluster.sim.clock.unix_ns,
+            sockets=StudentNetwork(cluster.sim.network, OUTSIDE), clock=cluster.sim.clock.unix_ns,
         )  # fmt: skip
         self.shell = self._new_shell(files=files)
 
@@ -71,7 +71,7 @@ class Desk:
             try:
                 await self.shell.attach(theirs)
             except Exception as error:  # It ends one shell, not the cluster.
-                self._post({"out": f"{in_words(error)}\r\n"})
+                self._post({"out": f"{describe_error(error)}\r\n"})
             self._post({"out": "The shell has exited. Press any key to start a new one.\r\n"})
             self._keyboard, waiting = session_pair()
             await waiting.receive()
@@ -185,7 +185,7 @@ class Desk:
         return self._attempts[-1]
 
 
-class Laptop(Sockets):
+class StudentNetwork(Sockets):
     """The network as the student's curl has it: node ports and load balancers by address, and no names."""
 
     async def perform(self, wanted: Dial | Lookup) -> None:
@@ -196,7 +196,7 @@ class Laptop(Sockets):
             await super().perform(wanted)
 
 
-def in_words(error: BaseException | None) -> str:
+def describe_error(error: BaseException | None) -> str:
     """A sentence for what nothing has caught."""
     if isinstance(error, ModuleNotFoundError):
         return f"this needs the package {error.name}, which the browser version does not have; install kubesim"

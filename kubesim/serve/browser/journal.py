@@ -74,7 +74,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     is_paused: bool
 
 
-class Kept(msgspec.Struct, frozen=True):
+class StoredState(msgspec.Struct, frozen=True):
     """What the browser stores, as MessagePack: the journal, and the snapshots at both ends of its last leg."""
 
     journal: Journal

@@ -22,7 +22,7 @@ DAMAGED = "this link is truncated or corrupted; ask for it again and copy all of
 PATH = re.compile(r"[^./\\:\0][^/\\:\0]*(/[^./\\:\0][^/\\:\0]*)+")  # In a folder; no part is hidden or leads up.
 
 
-def packed(folder: Path) -> str:
+def pack_directory(folder: Path) -> str:
     """The text for a link."""
     files, folder = {}, folder.resolve()
     for path in sorted(folder.rglob("*")):

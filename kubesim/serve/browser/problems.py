@@ -39,7 +39,7 @@ def problems_of(manifest: Manifest) -> Iterator[tuple[str, str]]:
         if versions and (kinds or "." not in version or ".k8s.io/" in version):  # Other groups have custom kinds.
             yield "apiVersion", f"a {kind} has the apiVersion {versions[0]}"
         elif kinds:
-            yield "kind", f'{version} has no kind "{kind}"{meant(kind, kinds)}'
+            yield "kind", f'{version} has no kind "{kind}"{did_you_mean(kind, kinds)}'
         return
     try:
         warnings = schema.decode(version, kind, manifest.object).warnings
@@ -50,9 +50,9 @@ def problems_of(manifest: Manifest) -> Iterator[tuple[str, str]]:
         field = warning.partition('"')[2].removesuffix('"')
         above, _, name = re.sub(r"\[\d+\]", "", field).rpartition(".")
         node = schema.look_up(version, kind, above) if above else schema.kind(version, kind)
-        yield field, warning + meant(name, list((node.item or node).fields) if node is not None else [])
+        yield field, warning + did_you_mean(name, list((node.item or node).fields) if node is not None else [])
 
 
-def meant(word: str, known: list[str]) -> str:
+def did_you_mean(word: str, known: list[str]) -> str:
     """The end of a sentence that names the nearest word, if one is near."""
     return "".join(f'; did you mean "{near}"?' for near in get_close_matches(word, known, n=1))

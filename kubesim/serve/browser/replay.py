@@ -19,7 +19,7 @@ from kubesim.lessons.exercise.schema import Goal
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Journal, OpeningError
-from kubesim.serve.browser.links import packed
+from kubesim.serve.browser.links import pack_directory
 from kubesim.serve.browser.tab_cluster import TabCluster
 from kubesim.serve.service.grading import LOOKS_MAX, WAIT_SECONDS
 from kubesim.sim import NANOSECONDS_PER_SECOND
@@ -30,7 +30,7 @@ OTHER_BUILD = "recorded by another build of kubesim, so the result comes from re
 EDITED = "the replay's final state differs from the browser's: the download or the exercise has been edited since"
 
 
-class Replayed(NamedTuple):
+class ReplayResult(NamedTuple):
     """What the terminal showed, how the exercise stands ({} for none), and whether etcd ends as in the browser."""
 
     step: str
@@ -65,7 +65,7 @@ def read_journal(path: Path, shared: Path | None) -> Journal:
         )
     if shared is None:
         return journal
-    start = msgspec.structs.replace(journal.start, step="", shared=packed(shared))
+    start = msgspec.structs.replace(journal.start, step="", shared=pack_directory(shared))
     return msgspec.structs.replace(journal, start=start)
 
 
@@ -81,7 +81,7 @@ def decode_journal(content: bytes, name: str) -> Journal:
     return journal
 
 
-def replay(journal: Journal, exercise_file: Path | None = None) -> Replayed:
+def replay(journal: Journal, exercise_file: Path | None = None) -> ReplayResult:
     """With `exercise_file`, the journal's own start is not used."""
     values = GeneratedValues()
     adapted = replay_legs(journal, exercise_file, values)
@@ -92,7 +92,7 @@ def replay(journal: Journal, exercise_file: Path | None = None) -> Replayed:
     return literal if literal.is_same else adapted
 
 
-def replay_legs(journal: Journal, exercise_file: Path | None, values: GeneratedValues | None) -> Replayed:
+def replay_legs(journal: Journal, exercise_file: Path | None, values: GeneratedValues | None) -> ReplayResult:
     """Every leg, each from the snapshot that the one before has left."""
     shown: list[Object] = []
     snapshot = None
@@ -111,7 +111,7 @@ def replay_legs(journal: Journal, exercise_file: Path | None, values: GeneratedV
             sheet = judge_leg(running, sheet, is_last=leg is journal.legs[-1])
             running.close()
             shown[:] = [{"out": terminal}]
-    return Replayed(
+    return ReplayResult(
         step=journal.start.step,
         terminal=terminal,
         sheet=sheet,

@@ -22,8 +22,8 @@ from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, CONNECTED, Connection, Reply
 from kubesim.history.recording import Change
 from kubesim.serve.browser.build import build_id
-from kubesim.serve.browser.desk import Post, in_words
-from kubesim.serve.browser.journal import Journal, Kept, Leg, OpeningError, Snapshot, Start
+from kubesim.serve.browser.desk import Post, describe_error
+from kubesim.serve.browser.journal import Journal, Leg, OpeningError, Snapshot, Start, StoredState
 from kubesim.serve.browser.problems import problems_in
 from kubesim.serve.browser.tab_cluster import TabCluster
 from kubesim.serve.service.dashboard_feed import News, Place
@@ -92,7 +92,7 @@ class Tab:
 
     def kept(self) -> bytes:
         """What the browser stores."""
-        return msgspec.msgpack.encode(Kept(self.journal(), self.running.first, self.running.snapshot()))
+        return msgspec.msgpack.encode(StoredState(self.journal(), self.running.first, self.running.snapshot()))
 
     def close(self) -> None:
         """Ends the cluster."""
@@ -107,7 +107,7 @@ class Tab:
 
     def _resume(self, stored: bytes) -> TabCluster:
         try:
-            kept = msgspec.msgpack.decode(stored, type=Kept)
+            kept = msgspec.msgpack.decode(stored, type=StoredState)
         except msgspec.MsgspecError:
             raise OpeningError(
                 'the cluster stored in this browser cannot be read; press "Reset" to start over'
@@ -142,7 +142,7 @@ class Tab:
             found = self._looks[path](**body)
             reply({"answer": msgspec.to_builtins(await found if isawaitable(found) else found)})
         except Exception as error:  # One request fails, and the cluster goes on.
-            reply({"error": in_words(error)})
+            reply({"error": describe_error(error)})
 
     def _reply(self, number: int, message: Object) -> None:
         self._messages.append({"number": number, **message})

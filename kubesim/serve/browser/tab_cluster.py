@@ -27,7 +27,7 @@ from kubesim.lessons.exercise.course import file_of
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.load import load_scenario, node_names
 from kubesim.lessons.scenario.runner import ADDONS_SECONDS
-from kubesim.serve.browser.desk import Desk, Post, in_words
+from kubesim.serve.browser.desk import Desk, Post, describe_error
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Input, Leg, OpeningError, Snapshot, Start
 from kubesim.serve.browser.links import unpack
@@ -145,7 +145,7 @@ class TabCluster:
         except (ApiError, TransportError, OSError) as error:
             reply({"error": str(error)})
         except Exception as error:  # One request fails, and the cluster goes on.
-            reply({"error": in_words(error)})
+            reply({"error": describe_error(error)})
 
     # -- boot -----------------------------------------------------------------------------------------
 
@@ -214,7 +214,7 @@ class TabCluster:
 
     def _note_failure(self, supervisor: Supervisor, loop: asyncio.AbstractEventLoop, context: Object) -> None:
         supervisor.note(loop, context)
-        self._post({"trouble": f"A cluster component has failed: {in_words(context.get('exception'))}"})
+        self._post({"trouble": f"A cluster component has failed: {describe_error(context.get('exception'))}"})
 
     def _keep(self, **changes: Any) -> None:
         self._settings = msgspec.structs.replace(self._settings, **changes)

@@ -16,12 +16,12 @@ from kubesim.api.resources import LEASES
 from kubesim.api.stored import Object
 from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.history.narration.events import Line
-from kubesim.history.narration.narrator import SILENT_AFTER_SECONDS, Narrator, looked_ns
+from kubesim.history.narration.narrator import HEARTBEAT_OVERDUE_SECONDS, Narrator, last_monitor_run_ns
 from kubesim.history.narration.words import date, time_of_day
-from kubesim.history.picture import POWER, Painter, show
+from kubesim.history.picture import POWER, PictureBuilder, show
 from kubesim.history.recording import RECORDED
-from kubesim.history.recording.moments import FAULT, Moment, Written, follow
-from kubesim.history.stored_past import StoredPast
+from kubesim.history.recording.moments import FAULT, Moment, Write, follow
+from kubesim.history.stored_past import StoredHistory
 from kubesim.history.web import LEFT_OUT, Key, change_of
 from kubesim.serve.service.control.watch import CAUSES_REMEMBERED, FORGOTTEN_SECONDS
 from kubesim.sim import Mode, Record
@@ -59,14 +59,14 @@ class Feed:
         self._cluster = cluster
         self._wake = wake
         self._asked = wall_seconds()
-        past = StoredPast(cluster, changes_max=REMEMBERED_MAX)
+        past = StoredHistory(cluster, changes_max=REMEMBERED_MAX)
         self._began_ns = past.began_unix_ns
         self._began = past.begins_ns / 1e9
         self._revision = past.end
         self._was_off = off_before(past.known_records, self._off())
-        self._painter = Painter(self._was_off)
+        self._painter = PictureBuilder(self._was_off)
         self._narrator = Narrator(self._add_line, time_of=time_of_day(self._began_ns), remembered=CAUSES_REMEMBERED)
-        self._narrator.looked_ns = looked_ns(cluster.sim.trace)
+        self._narrator.looked_ns = last_monitor_run_ns(cluster.sim.trace)
         self._objects: dict[Key, Object] = {}  # As they are.
         self._first: dict[Key, Object] = {}  # As they were before the changes that are kept,
         self._shown: dict[str, Object] = {}  # and the picture of then.
@@ -90,7 +90,7 @@ class Feed:
         return {
             "seed": -1,
             "unixSeconds": self._began_ns / 1e9,
-            "silentAfter": SILENT_AFTER_SECONDS,
+            "silentAfter": HEARTBEAT_OVERDUE_SECONDS,
             "began": changes[0]["t"] if self._forgotten.changes else self._began,
             "off": self._was_off,
             "shown": dict(self._shown),
@@ -123,7 +123,7 @@ class Feed:
             self._narrator.flush()  # While time stands still, lines held back for grouping would never be sent.
         return Place(self._forgotten.changes + len(self._changes), self._forgotten.lines + len(self._lines))
 
-    async def _catch_up(self, past: StoredPast) -> None:
+    async def _catch_up(self, past: StoredHistory) -> None:
         await off_loop(lambda: self._add(past))
         self._add(self._meanwhile or ())
         self._meanwhile = None
@@ -131,7 +131,7 @@ class Feed:
         self._narrator.go_live(self._cluster.sim)
 
     def _hear(self, moment: Moment) -> None:
-        if isinstance(moment, Written) and moment.change.revision <= self._revision:
+        if isinstance(moment, Write) and moment.change.revision <= self._revision:
             return  # The store had it before the observer.
         if self._meanwhile is not None:
             self._meanwhile.append(moment)
@@ -143,10 +143,10 @@ class Feed:
     def _add(self, moments: Iterable[Moment]) -> None:
         for moment in moments:
             self._narrator.hear(moment)
-            if isinstance(moment, Written) and moment.change.kind in SHOWN:
+            if isinstance(moment, Write) and moment.change.kind in SHOWN:
                 self._add_change(moment)
 
-    def _add_change(self, written: Written) -> None:
+    def _add_change(self, written: Write) -> None:
         change = written.change
         key = change.kind, change.new.namespace, change.new.name
         row = change_of(written, self._objects) | self._painter.change(change)

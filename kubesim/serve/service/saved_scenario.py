@@ -19,18 +19,18 @@ from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
 from kubesim.history.recording.facts import condition
-from kubesim.history.recording.moments import FAULT, Written
+from kubesim.history.recording.moments import FAULT, Write
 from kubesim.history.scenario_writer import (
     MADE_ANEW,
     READY,
-    Deed,
     Files,
     ScenarioWriter,
+    UserAction,
     files_of,
     node_spec,
     scenario_named,
 )
-from kubesim.history.stored_past import StoredPast
+from kubesim.history.stored_past import StoredHistory
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.schema import Fault
@@ -47,7 +47,7 @@ TOGETHER_SECONDS = 0.25  # What one command does to several objects is one step.
 
 async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files: Files) -> Files:
     """The files of the scenario by their names. `made_of` is its cluster section without the nodes."""
-    past = StoredPast(cluster)
+    past = StoredHistory(cluster)
     writer = ScenarioWriter()
     expected = outcome(cluster, writer)
     components = set(cluster.faults.targets())
@@ -70,12 +70,12 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     return await off_loop(lambda: files_of(scenario_named(name, spec), writer.manifests) | files)
 
 
-def read_deeds(past: StoredPast, writer: ScenarioWriter, cluster: SimCluster, components: set[str]) -> list[Object]:
+def read_deeds(past: StoredHistory, writer: ScenarioWriter, cluster: SimCluster, components: set[str]) -> list[Object]:
     """Hands the writer what users did; the result are the machines that they have removed."""
     machines = {node.name for node in cluster.nodes}
     gone = {}
     own = {*MADE_ANEW, *((obj["kind"], obj["metadata"]["name"]) for addon in ADDONS.values() for obj in addon.objects)}
-    for moment in (each for each in past if isinstance(each, Written)):
+    for moment in (each for each in past if isinstance(each, Write)):
         change = moment.change
         origin = moment.origin
         seconds = (moment.time_ns - cluster.booted_ns) / 1e9
@@ -86,11 +86,11 @@ def read_deeds(past: StoredPast, writer: ScenarioWriter, cluster: SimCluster, co
         if is_made_by_a_user(change.new) if change.initial else is_users and seconds >= 0:
             if change.kind == "Node" and change.verb == "DELETED" and change.new.name not in machines:
                 gone[change.new.name] = node_spec(change.object)
-                writer.deeds.append(Deed(seconds, other={"fault": {"stop": change.new.name}}))
+                writer.deeds.append(UserAction(seconds, other={"fault": {"stop": change.new.name}}))
             writer.change(seconds, change)
     for record in past.records:  # Also those from before the known past: a machine may be off since then.
         if record.event in (FAULT, REGISTRY) and record.time_ns >= cluster.booted_ns:
-            writer.deeds.append(Deed((record.time_ns - cluster.booted_ns) / 1e9, other=step_of(record)))
+            writer.deeds.append(UserAction((record.time_ns - cluster.booted_ns) / 1e9, other=step_of(record)))
     return list(gone.values())
 
 

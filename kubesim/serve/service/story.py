@@ -11,9 +11,9 @@ import orjson
 
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.history.narration.narrator import narrated
+from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.narration.words import date, time_of_day
-from kubesim.history.stored_past import StoredPast
+from kubesim.history.stored_past import StoredHistory
 from kubesim.serve.service.profile import Profile, write_atomically
 from kubesim.sim.blocking_work import off_loop
 
@@ -24,8 +24,8 @@ FIELDS = ("text", "actor", "because")
 
 async def keep_story(profile: Profile, cluster: SimCluster) -> None:
     """Adds the last lines of this run."""
-    past = StoredPast(cluster, changes_max=CHANGES_MAX)
-    lines = await off_loop(lambda: narrated(past, time_of_day(past.began_unix_ns)))
+    past = StoredHistory(cluster, changes_max=CHANGES_MAX)
+    lines = await off_loop(lambda: narrate_moments(past, time_of_day(past.began_unix_ns)))
     told = [
         {"date": date(past.began_unix_ns, line.seconds), **{field: getattr(line, field) for field in FIELDS}}
         for line in lines

@@ -31,15 +31,13 @@ def test_nothing_is_blamed_on_hollow_nodes_where_there_are_none() -> None:
     assert not any("hollow" in known.why for known in report.known)
     assert why["event Starting"] == "a real kubelet restarted, although no step restarts it"
     assert why["event Created"].startswith("the Kubernetes versions")
-    assert why["phase Pending"].startswith("real containers")
+    assert why["phase Pending"].startswith("start and stop times of real containers")
 
 
-IMAGES, PACE, PROBES, RELEASE = (
-    "whether a node has",
-    "real containers start",
-    "readiness probes",
-    "the Kubernetes versions",
-)
+IMAGES = "whether a node has"
+PACE = "start and stop times of real containers"
+PROBES = "readiness probes"
+RELEASE = "the Kubernetes versions"
 
 
 @pytest.mark.parametrize(
@@ -77,7 +75,7 @@ def test_a_later_restart_is_put_down_to_the_release_before_the_machine() -> None
     """Teaches: kubelet v1.34 looks every 10 to 15 s whether a back-off is over, v1.36 waits exactly."""
     late = Finding("earlier", "time", 0, "Pod/app", "restarts 2 → 3", "52 s", "38 s", -14)
     found = [known_for(late, "crash-loop", ["containers in A", *more]) for more in (["releases"], [])]
-    assert [known and known.why[:15] for known in found] == [RELEASE, PACE[:15]]
+    assert [known and known.why[:15] for known in found] == ["the kubelet ver", PACE[:15]]
 
 
 def test_the_tolerance_follows_a_slow_apiserver_unless_it_is_given() -> None:

@@ -96,7 +96,7 @@ async def test_no_endpoints_and_dead_machines_are_named(cluster: SimCluster) -> 
     other = "node-1" if node != "node-1" else "node-2"
     refused = await trace_packet(cluster, other, f"pod/{pod.name}:81")
     assert refused.verdict == (
-        f"connection refused: the Pod default/{pod.name} runs, but no container in it listens on port 81"
+        f"connection refused: the Pod default/{pod.name} is running, but none of its containers listens on port 81"
     )
     cluster.faults.crash(node)
     silent = await trace_packet(cluster, other, f"pod/{pod.name}")

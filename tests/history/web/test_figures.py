@@ -67,4 +67,4 @@ def test_markdown_ends_at_its_moment(data: Object) -> None:
     told = markdown_of(data, "", 95)
     assert "| 1:00.0 | fault | **crash node-2** |  |" in told
     assert "| node-2 | still shows Ready, powered off, no heartbeat for 41 s | web-" in told
-    assert "Ready=Unknown" not in told
+    assert "is now Ready=Unknown" not in told

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.history.web import ReportError, data_of, report_of
-from kubesim.history.web.run_data import difference
+from kubesim.history.web.run_data import merge_patch
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
@@ -140,4 +140,4 @@ def merged(old: Any, patch: dict[str, Any]) -> dict[str, Any]:
 def test_a_change_restores_the_object_from_the_one_before(old: dict[str, Any], new: dict[str, Any]) -> None:
     """Teaches: what differs is enough, and a field that is null counts as absent."""
     before = merged({}, old)
-    assert merged(before, difference(old, new)) == merged({}, new)
+    assert merged(before, merge_patch(old, new)) == merged({}, new)

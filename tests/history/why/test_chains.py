@@ -16,8 +16,8 @@ from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.events import What, name_of
-from kubesim.history.why import PastOfCluster, why
-from kubesim.history.why.answer import Chain, Link, life_of
+from kubesim.history.why import ClusterHistory, why
+from kubesim.history.why.answer import Chain, Link, own_changes
 from kubesim.sim import run
 from kubesim.testing.strategies import FaultAt, fault_schedules
 from kubesim.testing.workloads import workloads
@@ -53,19 +53,21 @@ async def live_and_ask(wanted: list[Object], faults: list[FaultAt], nodes: int, 
                 kind, name = workload["kind"].lower(), workload["metadata"]["name"]
                 await cluster.kubectl.run(f"scale {kind} {name} --replicas={replicas}")
         await cluster.run_for(seconds)
-        past = PastOfCluster(cluster)
+        past = ClusterHistory(cluster)
         for key in past.keys("Pod"):
             check(cluster, past, key)
 
 
-def check(cluster: SimCluster, past: PastOfCluster, key: str) -> None:
+def check(cluster: SimCluster, past: ClusterHistory, key: str) -> None:
     """One Pod, living or gone."""
     answer = why(past, PODS, key)
     assert answer is not None, key
     assert answer.said, key
     assert answer.lines, key
     chain = Chain(past)
-    created = next(link for link in life_of(past, chain, name_of("Pod", *reversed(key.split("/")))) if is_made(link))
+    created = next(
+        link for link in own_changes(past, chain, name_of("Pod", *reversed(key.split("/")))) if is_made(link)
+    )
     *_, root = created.path()
     assert root.event.actor == "kubectl" or root.meant.silence or root.event.because.reasons, (key, root)
     for link in chain.links():
@@ -78,7 +80,7 @@ def is_made(link: Link) -> bool:
     return link.fact.what is What.CREATED
 
 
-def is_confirmed(cluster: SimCluster, past: PastOfCluster, effect: Link, cause: Link) -> bool:
+def is_confirmed(cluster: SimCluster, past: ClusterHistory, effect: Link, cause: Link) -> bool:
     """Whether the writer had, by way of others, been reacting to the object that is named as the cause."""
     origins, todo, seen = cluster.sim.trace.origins, [effect.change.revision], set[int]()
     while todo:

@@ -8,7 +8,7 @@ from kubesim.api.resources import NODES
 from kubesim.cluster import SimCluster
 from kubesim.history import stored_past
 from kubesim.history.picture import Picture
-from kubesim.history.why import PastOfCluster, why
+from kubesim.history.why import ClusterHistory, why
 from kubesim.serve.service.control.why import explain_object
 from kubesim.serve.service.dashboard_feed import News
 
@@ -36,7 +36,7 @@ async def test_a_past_stays_as_it_was_while_the_cluster_goes_on(cluster: SimClus
     """Teaches: it is read in a thread. What a compaction takes away meanwhile is unknown, and no error."""
     await cluster.kubectl.run("cordon node-1")
     await cluster.run_for(1)
-    first, second, third = (PastOfCluster(cluster) for _ in range(3))
+    first, second, third = (ClusterHistory(cluster) for _ in range(3))
     answer = why(first, NODES, "node-1")
     await cluster.kubectl.run("uncordon node-1")
     await cluster.run_for(30)

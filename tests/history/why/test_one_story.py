@@ -10,10 +10,10 @@ import orjson
 
 from kubesim.api.resources import NODES, PODS
 from kubesim.cluster import SimCluster
-from kubesim.history.narration.narrator import retell
+from kubesim.history.narration.narrator import narrate_recording
 from kubesim.history.recording import decode_lines
 from kubesim.history.web import data_of
-from kubesim.history.why import PastOfRecording, why
+from kubesim.history.why import RecordingHistory, why
 from kubesim.lessons.scenario import Line, find_scenario, load_scenario, run_scenario
 from kubesim.serve.bridge.publisher import Outbox, Publisher
 from kubesim.serve.bridge.topics import Topics
@@ -56,10 +56,10 @@ def test_every_way_to_look_at_a_run_tells_the_same() -> None:
     assert words(data_of(rows)["lines"]) == story
     sent = [orjson.loads(each.payload) for each in out.outbox.take(10_000) if each.topic.endswith("/trace/line")]
     assert words(each["line"] for each in sent) == story
-    retell(rows, again.append)
+    narrate_recording(rows, again.append)
     retold = words(line._asdict() for line in again)
     assert [each for each in story if each in retold] == retold
-    past = PastOfRecording(rows)
+    past = RecordingHistory(rows)
     node = why(past, NODES, "node-2")
     assert node is not None
     there, *happened = words(line._asdict() for line in node.lines)

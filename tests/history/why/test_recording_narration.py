@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from kubesim.api.resources import NODES
-from kubesim.history.narration.narrator import retell
+from kubesim.history.narration.narrator import narrate_recording
 from kubesim.history.recording import decode_lines, read_recording
-from kubesim.history.why import PastOfRecording, why
+from kubesim.history.why import RecordingHistory, why
 from kubesim.lessons.scenario import Line, find_scenario, load_scenario, run_scenario
 from kubesim.sim import run
 
@@ -28,7 +28,7 @@ def test_a_recording_is_told_as_its_run_was(name: str) -> None:
     recording, told, again = io.BytesIO(), list[Line](), list[Line]()
     run(lambda: run_scenario(load_scenario(find_scenario(name)), told.append, trace_to=recording))
     lines = list(decode_lines(recording.getvalue().splitlines()))
-    retell(lines, again.append)
+    narrate_recording(lines, again.append)
     assert [words(line) for line in again] == [words(line) for line in told if line.style in TOLD or line.due]
 
 
@@ -37,11 +37,11 @@ def test_a_recording_can_be_asked_why() -> None:
     recording = io.BytesIO()
     run(lambda: run_scenario(load_scenario(find_scenario("node-failure")), lambda _: None, trace_to=recording))
     lines = list(decode_lines(recording.getvalue().splitlines()))
-    answer = why(PastOfRecording(lines), NODES, "node-2")
+    answer = why(RecordingHistory(lines), NODES, "node-2")
     assert answer is not None
     assert "Node node-2 became Ready=Unknown (NodeStatusUnknown): no heartbeat for 50.9 s" in " ".join(answer.said)
     assert "node-2 crashed 45.0 s before that." in answer.said
-    early = why(PastOfRecording(lines, 80), NODES, "node-2")
+    early = why(RecordingHistory(lines, 80), NODES, "node-2")
     assert early is not None
     assert [(due.seconds, due.text, due.object) for due in early.awaited] == [
         (105.0, "node-2 is marked Ready=Unknown if no heartbeat arrives", "Node node-2")
@@ -51,7 +51,7 @@ def test_a_recording_can_be_asked_why() -> None:
 def test_a_recording_of_a_real_cluster_is_told_without_its_actors() -> None:
     """Teaches: what happened is in the objects; who did it, and why, only our own trace knows."""
     told: list[Line] = []
-    retell(read_recording(RECORDINGS / "node-deleted.jsonl.gz"), told.append)
+    narrate_recording(read_recording(RECORDINGS / "node-deleted.jsonl.gz"), told.append)
     texts = [line.text for line in told]
     assert texts.index("Node node-4 is gone") < texts.index("Pod web-64586f5df-8tq4k is created")
     assert not any("is marked Ready=Unknown" in text for text in texts), "a node that was deleted is not waited for"
@@ -61,6 +61,6 @@ def test_a_silence_that_is_over_can_be_narrated_again() -> None:
     """Teaches: the heartbeats around a silence are read back from its gap, and have no revision."""
     recording, told, again = io.BytesIO(), list[Line](), list[Line]()
     run(lambda: run_scenario(load_scenario(find_scenario("apiserver-dies")), told.append, trace_to=recording))
-    retell(decode_lines(recording.getvalue().splitlines()), again.append)
+    narrate_recording(decode_lines(recording.getvalue().splitlines()), again.append)
     silent = "sends heartbeats again after 40.4 s"
     assert [line.text for line in again].count(silent) == [line.text for line in told].count(silent) == 3

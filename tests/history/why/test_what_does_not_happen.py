@@ -11,7 +11,7 @@ from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate
 from kubesim.cluster import SimCluster
-from kubesim.history.why import PastOfCluster
+from kubesim.history.why import ClusterHistory
 from kubesim.serve.service.control.why import answered
 
 NO_IMAGE = "example.com/shop:nosuch"
@@ -19,7 +19,7 @@ NO_IMAGE = "example.com/shop:nosuch"
 
 def said(cluster: SimCluster, wanted: str) -> str:
     """What it is now, and every sentence about it."""
-    answer = answered(PastOfCluster(cluster), wanted, "default")
+    answer = answered(ClusterHistory(cluster), wanted, "default")
     return "\n".join([answer["now"], *answer["said"]])
 
 
@@ -206,7 +206,8 @@ async def test_a_request_is_refused(cluster: SimCluster) -> None:
         'RoleBinding "ada/default" of ClusterRole "view" to User "ada" allows get, list, watch, not delete.\n'
         'This rule would allow it: apiGroups: [""], resources: [pods], verbs: [delete], '
         "resourceNames: [web] (or none, for all).\n"
-        "ClusterRole edit has it: `kubectl create rolebinding ada-edit --clusterrole=edit --user=ada -n default`."
+        "ClusterRole edit includes this permission: `kubectl create rolebinding ada-edit --clusterrole=edit "
+        "--user=ada -n default`."
     )
     await cluster.apply(binding | {"metadata": {"name": "ada-edit"}, "roleRef": role | {"name": "edit"}})
     assert "The request is allowed now (RBAC: allowed by RoleBinding" in said(cluster, "refusal/ada")

@@ -15,7 +15,7 @@ from kubesim.history.narration import words
 from kubesim.history.narration.events import TYPE_OF_STYLE, What, Why
 from kubesim.history.recording import decode_lines
 from kubesim.history.web import data_of
-from kubesim.history.why import PastOfCluster, PastOfRecording, why
+from kubesim.history.why import ClusterHistory, RecordingHistory, why
 from kubesim.lessons.scenario import find_scenario, load_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.serve.service.dashboard_feed import News
@@ -46,7 +46,7 @@ async def found_in(lesson: str) -> tuple[dict[str, Any], list[str]]:
         verdicts = [(each.verdict, each.at_seconds) for each in (await scenario.play()).judged]
         top = Story(await News(cluster, "").everything())
         rows = list(decode_lines(out.getvalue().splitlines()))
-        pasts = PastOfCluster(cluster), PastOfRecording(rows, 95)
+        pasts = ClusterHistory(cluster), RecordingHistory(rows, 95)
         answers = [
             why(past, row, key) for past in pasts for row in (PODS, NODES, DEPLOYMENTS) for key in past.keys(row.kind)
         ]

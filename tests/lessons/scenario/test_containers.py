@@ -35,7 +35,7 @@ def test_every_field_of_a_behaviour_arrives() -> None:
 
 def test_points_of_usage_stand_in_order() -> None:
     """Teaches: a curve is drawn from left to right."""
-    with pytest.raises(ValidationError, match="in order of time"):
+    with pytest.raises(ValidationError, match="increasing time order"):
         ContainerBehavior.model_validate({"usage": [{"after": "10s"}, {"after": "5s"}]})
 
 

@@ -7,15 +7,15 @@ from typing import Any
 import pytest
 
 from kubesim.api.stored import Stored
-from kubesim.lessons.scenario.expectations import Judged, Verdict, judged
+from kubesim.lessons.scenario.expectations import TrackedExpectation, Verdict, track_expectations
 from kubesim.lessons.scenario.schema import Expectation
 
 WORLD = {"Node": {"node-1": Stored(1, {"metadata": {"name": "node-1"}})}}
 EMPTY: dict[str, dict[str, Stored]] = {}
 
 
-def expectation(kind: str, **fields: Any) -> Judged:
-    return judged([Expectation.model_validate({kind: {"get": "node/node-1"}, **fields})], 100)[0]
+def expectation(kind: str, **fields: Any) -> TrackedExpectation:
+    return track_expectations([Expectation.model_validate({kind: {"get": "node/node-1"}, **fields})], 100)[0]
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 
 from kubesim.cli.main import kubesim
 from kubesim.lessons.exercise.course import read_course
-from kubesim.serve.browser.links import packed
+from kubesim.serve.browser.links import pack_directory
 from kubesim.serve.browser.replay import OTHER_BUILD, decode_journal, replay
 from tests.serve.browser.page import Page
 
@@ -55,7 +55,7 @@ def test_a_saved_tab_of_an_older_build_reopens_and_its_download_is_graded(visit:
 
 def test_pod_names_and_edited_manifests_are_adapted_to_the_replay(visit: Visit, tmp_path: Path) -> None:
     """Teaches: another seed stands for another build, which generates other names, UIDs and cluster IPs."""
-    page = visit(shared=packed(EXERCISE))
+    page = visit(shared=pack_directory(EXERCISE))
     first, second = page.type("kubectl get pods -l app=api -o name").split()
     page.type(f"kubectl label {first}x\x7f tier=back")
     page.type(f"kubectl label pod {second.removeprefix('pod/')[:-2]}\t tier=back")
@@ -73,7 +73,7 @@ def test_pod_names_and_edited_manifests_are_adapted_to_the_replay(visit: Visit, 
 
 def test_a_mistyped_pod_name_is_not_corrected(visit: Visit) -> None:
     """Teaches: a replay that is exact without replacing names is the one that counts."""
-    page = visit(shared=packed(EXERCISE))
+    page = visit(shared=pack_directory(EXERCISE))
     page.type("kubectl delete pod api-bbbbbbbbbb-bbbbb --wait=false")
     replayed = replay(decode_journal(page.ask("journal").encode(), ""))
     assert (replayed.is_same, replayed.replaced_names) == (True, {})
@@ -84,7 +84,7 @@ def test_a_restart_from_a_snapshot_keeps_what_was_lost_and_what_was_reached(
 ) -> None:
     """Teaches: a reload neither undoes downtime nor turns a repair into a goal that held at the start."""
     monkeypatch.setattr("kubesim.serve.browser.tab.REPLAYED_REVISIONS_MAX", 0)
-    first = visit(shared=packed(EXERCISE))
+    first = visit(shared=pack_directory(EXERCISE))
     first.type("kubectl scale deployment api --replicas=0; sleep 5; kubectl scale deployment api --replicas=2")
     first.type("kubectl set selector service api app=api; sleep 20")
     goals = replay(decode_journal(visit(kept=first.tab.kept()).ask("journal").encode(), "")).sheet["goals"]
@@ -109,7 +109,7 @@ def test_a_class_of_downloads_is_graded_by_the_teachers_goals(tmp_path: Path) ->
 
 def test_a_download_must_pass_the_durability_check(visit: Visit, tmp_path: Path) -> None:
     """Teaches: labels on the Pods themselves are gone when the Pods are replaced."""
-    page = visit(shared=packed(EXERCISE))
+    page = visit(shared=pack_directory(EXERCISE))
     page.type("kubectl label pods -l app=api tier=back; kubectl delete service api")
     page.type("kubectl expose deployment api --port=80 --selector=tier=back")
     journal = decode_journal(page.ask("journal").encode(), "")

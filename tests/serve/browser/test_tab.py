@@ -17,8 +17,8 @@ from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
 from kubesim.lessons.exercise.course import file_of
 from kubesim.lessons.scenario import load_scenario, run_scenario
-from kubesim.serve.browser.journal import Kept, OpeningError
-from kubesim.serve.browser.links import packed
+from kubesim.serve.browser.journal import OpeningError, StoredState
+from kubesim.serve.browser.links import pack_directory
 from kubesim.serve.browser.problems import problems_in
 from kubesim.serve.browser.tab import RESTARTED
 from kubesim.sim import run
@@ -92,7 +92,7 @@ def test_a_teacher_replays_what_was_done_and_a_forged_file_proves_nothing(
 def test_a_shared_exercise_is_graded_on_the_teachers_own_files(visit: Visit, tmp_path: Path) -> None:
     """Teaches: else a student could bring easier goals."""
     folder = file_of(EXERCISE).parent
-    page = visit(shared=packed(folder))
+    page = visit(shared=pack_directory(folder))
     page.type(f"{REPAIR}; sleep 60")
     assert "--shared FOLDER" in graded(tmp_path, page.ask("journal"))[1]
     forged = json.dumps(json.loads(page.ask("journal")) | {"start": {"shared": "never read"}})
@@ -106,7 +106,7 @@ def test_a_newer_kubesim_that_ends_otherwise_goes_on_from_the_snapshot(visit: Vi
     page.type(
         "kubectl create configmap mine; echo hi > note; kubesim node add; kubesim node stop node-2; kubesim pause"
     )
-    kept = msgspec.msgpack.decode(page.tab.kept(), type=Kept)
+    kept = msgspec.msgpack.decode(page.tab.kept(), type=StoredState)
     kept.journal.legs[0].digest = "another"
     again = visit(kept=msgspec.msgpack.encode(kept))
     assert again.type("kubectl get configmap mine -o name; cat note") == "configmap/mine\nhi"

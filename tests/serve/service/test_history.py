@@ -11,8 +11,8 @@ from kubesim.api.errors import ExpiredError
 from kubesim.api.resources import CONFIG_MAPS, LEASES, NODES
 from kubesim.cluster import SimCluster
 from kubesim.etcd import storage
-from kubesim.history.narration.narrator import narrated
-from kubesim.history.stored_past import StoredPast
+from kubesim.history.narration.narrator import narrate_moments
+from kubesim.history.stored_past import StoredHistory
 from kubesim.serve.service.history_limit import REVISION_BYTES, History, keep_history_short, parse_size
 from kubesim.sim import Tasks
 
@@ -54,7 +54,7 @@ async def test_of_old_heartbeats_only_their_times_are_kept(cluster: SimCluster) 
     assert len(leases) < 700  # Of six minutes; it were 1,300.
     assert [len(runs) for _, runs in sorted(cluster.sim.trace.heartbeats.items())] == [1, 2, 1]
     assert len((await cluster.at(began, LEASES, "kube-node-lease")).items) == 3  # The next that are known.
-    missed, resumed = (line for line in narrated(StoredPast(cluster)) if line.type.startswith("heartbeat"))
+    missed, resumed = (line for line in narrate_moments(StoredHistory(cluster)) if line.type.startswith("heartbeat"))
     assert 200 < missed.seconds - 12 < 211
     assert 95 < resumed.seconds - (missed.seconds - 12) < 115
 

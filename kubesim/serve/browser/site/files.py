@@ -30,7 +30,7 @@ import msgspec
 
 from kubesim.history.recording import decode_lines
 from kubesim.history.web import data_of, live_page
-from kubesim.history.web.report import joined
+from kubesim.history.web.report import bundle_modules
 from kubesim.lessons.exercise.course import Learned, overview, title_in
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.lessons.scenario.library import library
@@ -65,7 +65,7 @@ OTHERS = {
 }
 
 
-class Made(msgspec.Struct, frozen=True):
+class BuildArtifacts(msgspec.Struct, frozen=True):
     """What takes a minute to make: the large files with their lengths when unpacked, and the data of each film."""
 
     packed: dict[str, tuple[bytes, int]]
@@ -80,7 +80,7 @@ def build_site(folder: Path, progress: Progress = lambda _: None, cdn: str = "")
         if index.exists() and not FOLDER.search(index.read_text("utf-8", "replace")):
             raise SiteError(f"{index} is not a kubesim site and was not overwritten; choose another directory")
         folder.mkdir(parents=True, exist_ok=True)
-        site = site_files(made(progress), cdn)
+        site = site_files(build_artifacts(progress), cdn)
         write(folder, site)
         for old in folder.iterdir():
             if FOLDER.fullmatch(old.name) and f"{old.name}/site.json" not in site:
@@ -90,20 +90,20 @@ def build_site(folder: Path, progress: Progress = lambda _: None, cdn: str = "")
     return sum(map(len, site.values()))
 
 
-def made(progress: Progress = lambda _: None) -> Made:
+def build_artifacts(progress: Progress = lambda _: None) -> BuildArtifacts:
     """From the cache, unless kubesim or its library has changed."""
     for name in NPM:
         npm_package(name, progress)
     sources = {name: content for name, content in own_files().items() if "/page/" not in name}
     kept = cache_folder() / f"made-{hash_of(sources)}"
     with suppress(OSError, msgspec.MsgspecError):
-        return msgspec.msgpack.decode(kept.read_bytes(), type=Made)
+        return msgspec.msgpack.decode(kept.read_bytes(), type=BuildArtifacts)
     large = {"kubesim.xz": bundle(progress), "others/pyodide.wasm.xz": npm_package("pyodide")["pyodide.asm.wasm"]}
-    found, lessons = Made({}, {}, {}), library()
+    found, lessons = BuildArtifacts({}, {}, {}), library()
     with process_pool(min(os.cpu_count() or 1, WORKERS_MAX)) as pool:
         packing = {name: pool.submit(compressed, each) for name, each in large.items()}
         progress("compressing")
-        for name, film in zip(lessons, pool.map(filmed, lessons.values()), strict=True):
+        for name, film in zip(lessons, pool.map(record_lesson, lessons.values()), strict=True):
             found.films[name], found.recordings[name] = film
             progress(f"recording the lessons: {len(found.films)} of {len(lessons)}")
         found.packed.update({name: (each.result(), len(large[name])) for name, each in packing.items()})
@@ -120,7 +120,7 @@ def compressed(content: bytes) -> bytes:
     )
 
 
-def filmed(path: Path) -> tuple[bytes, str]:
+def record_lesson(path: Path) -> tuple[bytes, str]:
     """Plays a lesson as `kubesim run --report` does: the data of its page, and the hash of its recording."""
     loaded, recording = load_scenario(path), BytesIO()
     run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording))
@@ -128,7 +128,7 @@ def filmed(path: Path) -> tuple[bytes, str]:
     return msgspec.json.encode(data), sha256(recording.getvalue()).hexdigest()
 
 
-def site_files(slow: Made, cdn: str) -> Files:
+def site_files(slow: BuildArtifacts, cdn: str) -> Files:
     """Every file by its path."""
     own, packages = own_files(), {name: npm_package(name) for name in NPM}
     page = {f"tab/{name}": content for name, content in below(own, "kubesim/serve/browser/page/").items()}
@@ -140,7 +140,7 @@ def site_files(slow: Made, cdn: str) -> Files:
     page |= {
         "server.js": b'export * from "./tab/server.js";\n',
         "dashboard.html": live_page("Cluster").encode(),
-        "film.js": joined("main.js").encode(),
+        "film.js": bundle_modules("main.js").encode(),
         "library.json": json.dumps(overview(Learned())).encode(),
         "others/empty.zip": empty_zip(),
     }

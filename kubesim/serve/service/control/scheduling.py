@@ -8,7 +8,7 @@ from kubesim.api.errors import BadRequestError, ExpiredError, NotFoundError
 from kubesim.api.resources import PODS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
-from kubesim.history.recording import ATTEMPT, ATTEMPT_SUMMARY, latest_stories, story_of
+from kubesim.history.recording import ATTEMPT, ATTEMPT_SUMMARY, latest_scheduling_results, scheduling_history_of
 from kubesim.sim import Record
 
 EXPLAINED_MAX = 10  # So many attempts of one Pod are explained at once, the latest; one that is asked for always.
@@ -17,7 +17,7 @@ FORGOTTEN = "the history no longer has the cluster's state at that time; `kubesi
 
 def list_attempts(cluster: SimCluster) -> list[Object]:
     """Every Pod that was tried, with how often and what came of it."""
-    return latest_stories(record.fields for record in _attempts(cluster))
+    return latest_scheduling_results(record.fields for record in _attempts(cluster))
 
 
 async def explain_schedule(cluster: SimCluster, namespace: str, name: str, number: int | None = None) -> Object:
@@ -38,7 +38,7 @@ async def explain_schedule(cluster: SimCluster, namespace: str, name: str, numbe
     for place, record in enumerate(shown):
         explained = number is not None or place >= len(shown) - EXPLAINED_MAX
         attempts.append(await _explain(cluster, record) if explained else _facts(record))
-    return story_of(key, None if stored is None else stored.object, attempts)
+    return scheduling_history_of(key, None if stored is None else stored.object, attempts)
 
 
 async def explain_asked(cluster: SimCluster, body: Object) -> Object:

@@ -165,7 +165,7 @@ class TimeControl:
 
 def in_words(request: Request, changes: list[Change]) -> str:
     """What a component has written: `replicaset-controller: Pod web-5b8c is created`."""
-    from kubesim.history.narration.meaning import meaning
+    from kubesim.history.narration.meaning import facts_of_change
     from kubesim.history.narration.words import text_of
 
     name = request.name or (request.body or {}).get("metadata", {}).get("name", "")
@@ -173,7 +173,7 @@ def in_words(request: Request, changes: list[Change]) -> str:
     for change in changes:
         if change.kind == request.resource.kind and request.name in ("", change.new.name):
             name = change.new.name
-            what = " and ".join(map(text_of, meaning(change))) or what
+            what = " and ".join(map(text_of, facts_of_change(change))) or what
             break
     return f"{request.user_agent}: {request.resource.kind} {name} {what}"
 

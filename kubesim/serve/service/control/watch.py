@@ -14,7 +14,7 @@ from typing import Any
 from kubesim.api.errors import BadRequestError
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.events import Line
-from kubesim.history.narration.narrator import TELLING, Narrator
+from kubesim.history.narration.narrator import DETAIL_LEVELS, Narrator
 from kubesim.history.narration.words import time_of_day
 from kubesim.history.recording.moments import Heartbeat, follow
 from kubesim.history.why.answer import line_as_data
@@ -85,8 +85,8 @@ class Watching:
         """The answer for {"tell", "after"}."""
         how_much = body.get("tell", "story")
         after = body.get("after")
-        if how_much not in TELLING:
-            raise BadRequestError(f'unknown level of detail "{how_much}"; available: {", ".join(TELLING)}')
+        if how_much not in DETAIL_LEVELS:
+            raise BadRequestError(f'unknown level of detail "{how_much}"; available: {", ".join(DETAIL_LEVELS)}')
         if after is not None and (isinstance(after, bool) or not isinstance(after, int) or after < 0):
             raise BadRequestError(f"after must be a line number, not {after}")
         telling = self._narrators.get(how_much)

@@ -15,7 +15,7 @@ from kubesim.api.errors import BadRequestError, NotFoundError
 from kubesim.api.resources import PODS, Resource, find_resource
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.words import date
-from kubesim.history.why import Past, PastOfCluster, why
+from kubesim.history.why import ClusterHistory, History, why
 from kubesim.history.why.answer import as_data, awaited_as_data
 from kubesim.history.why.refusal import why_refused
 from kubesim.history.why.upcoming import deadlines, heartbeats
@@ -35,7 +35,7 @@ async def explain_object(cluster: SimCluster, body: Body) -> Fields:
     """The answer for {"object", "namespace", "at"}."""
     clock = cluster.sim.clock
     until_ns = moment(clock, str(body.get("at") or "")) if body.get("at") else None
-    past = PastOfCluster(cluster, until_ns)
+    past = ClusterHistory(cluster, until_ns)
     return await off_loop(
         lambda: answered(past, str(body.get("object") or ""), str(body.get("namespace") or "default"))
     )
@@ -55,7 +55,7 @@ def what_is_due(cluster: SimCluster, _: Body | None = None) -> Fields:
     }
 
 
-def answered(past: Past, wanted: str, namespace: str) -> Fields:
+def answered(past: History, wanted: str, namespace: str) -> Fields:
     """The answer as data; NotFoundError names what there is."""
     kind, _, user = wanted.partition("/")
     if kind == REFUSAL and (user or past.last_state(PODS.kind, f"{namespace}/{REFUSAL}") is None):
@@ -81,13 +81,13 @@ def answered(past: Past, wanted: str, namespace: str) -> Fields:
     return as_data(answer, past.began_unix_ns)
 
 
-def youngest_of(past: Past, prefix: str) -> str:
+def youngest_of(past: History, prefix: str) -> str:
     """The name of the Pod that was made last, of those whose keys begin so."""
     found = [pod for pod in past.living(PODS.kind, naming=prefix.partition("/")[2]) if pod.key.startswith(prefix)]
     return max(found, key=lambda pod: (pod.object["metadata"]["creationTimestamp"], pod.name)).name if found else ""
 
 
-def resource_and_name(past: Past, wanted: str) -> tuple[Resource, str]:
+def resource_and_name(past: History, wanted: str) -> tuple[Resource, str]:
     """`pod/web-1`, `deploy/web`, or a Pod's name alone."""
     kind, slash, name = wanted.partition("/")
     if not slash:

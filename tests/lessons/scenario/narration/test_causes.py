@@ -5,25 +5,25 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubesim.history.narration.causes import Meant, Memory
+from kubesim.history.narration.causes import InterpretedChange, RecentChanges
 from kubesim.history.narration.events import Fact, What, quoted, values
-from kubesim.history.narration.words import reason_words, text_of
+from kubesim.history.narration.words import describe_reasons, text_of
 
 SECOND = 1_000_000_000
 
 
-def meant(revision: int, time_ns: int, facts: list[Fact], causes: tuple[int | str, ...]) -> Meant:
-    return Meant(revision, time_ns, "", causes, tuple(facts), tuple(facts))
+def meant(revision: int, time_ns: int, facts: list[Fact], causes: tuple[int | str, ...]) -> InterpretedChange:
+    return InterpretedChange(revision, time_ns, "", causes, tuple(facts), tuple(facts))
 
 
-def reason(memory: Memory, effect: Fact, *causes: int | str, seconds: float = 0) -> str:
+def reason(memory: RecentChanges, effect: Fact, *causes: int | str, seconds: float = 0) -> str:
     because = memory.event(effect, meant(99, round(seconds * SECOND), [effect], causes)).because
-    return reason_words(because.reasons) or " + ".join(f"{fact.name} {text_of(fact)}" for fact in because.facts)
+    return describe_reasons(because.reasons) or " + ".join(f"{fact.name} {text_of(fact)}" for fact in because.facts)
 
 
-def memory_of(*facts: Fact) -> Memory:
+def memory_of(*facts: Fact) -> RecentChanges:
     """Revisions 1, 2 … mean these."""
-    memory = Memory()
+    memory = RecentChanges()
     for revision, fact in enumerate(facts, 1):
         memory.remember(meant(revision, 0, [fact], (revision - 1,) if revision > 1 else ()))
     return memory
@@ -69,15 +69,16 @@ def test_what_was_long_ago_is_no_reason_unless_it_is_known_to_be_one() -> None:
 def test_the_object_itself_knows_better_than_the_timer_that_woke_its_kubelet() -> None:
     """Teaches: a status says why a container waits."""
     effect = Fact(What.POD_WAITS, why=quoted("no such Secret"), kind="Pod", name="a")
-    assert reason(Memory(), effect, "timer kubelet/pod default/a") == "no such Secret"
+    assert reason(RecentChanges(), effect, "timer kubelet/pod default/a") == "no such Secret"
     assert (
-        reason(Memory(), effect, "timer kubelet/eviction node-1") == "the kubelet's check for memory and disk pressure"
+        reason(RecentChanges(), effect, "timer kubelet/eviction node-1")
+        == "the kubelet's check for memory and disk pressure"
     )
 
 
 def test_a_command_has_been_told_already() -> None:
     """Teaches: the line above says it."""
-    assert reason(Memory(), Fact(What.DELETED, kind="Pod", name="a"), "kubectl delete pod a") == ""
+    assert reason(RecentChanges(), Fact(What.DELETED, kind="Pod", name="a"), "kubectl delete pod a") == ""
 
 
 def test_a_revision_that_comes_again_has_no_past_that_is_newer() -> None:
@@ -90,7 +91,7 @@ def test_a_revision_that_comes_again_has_no_past_that_is_newer() -> None:
 @given(st.lists(st.tuples(st.integers(0, 6), st.sampled_from("ab"), st.lists(st.integers(0, 6), max_size=3))))
 def test_no_search_for_a_reason_is_endless(written: list[tuple[int, str, list[int]]]) -> None:
     """Teaches: revisions may repeat (a restored etcd) or be unknown (0, a heartbeat read back from its gap)."""
-    memory = Memory()
+    memory = RecentChanges()
     for revision, pod, causes in written:
         fact = Fact(What.POD_UNREADY, kind="Pod", name=pod)
         memory.remember(meant(revision, 0, [fact], tuple(causes)))
@@ -99,6 +100,6 @@ def test_no_search_for_a_reason_is_endless(written: list[tuple[int, str, list[in
 
 def test_timers_are_told_in_words() -> None:
     """Teaches: a cause that is no object has a name."""
-    assert reason(Memory(), SLICE, "timer kubelet/readiness-probe default/web-1") == "a readiness probe"
-    assert reason(Memory(), SLICE, "timer some/other") == "the timer some/other"
-    assert reason(Memory(), SLICE, "fault crash node-2") == "fault crash node-2"
+    assert reason(RecentChanges(), SLICE, "timer kubelet/readiness-probe default/web-1") == "a readiness probe"
+    assert reason(RecentChanges(), SLICE, "timer some/other") == "the timer some/other"
+    assert reason(RecentChanges(), SLICE, "fault crash node-2") == "fault crash node-2"

@@ -9,8 +9,8 @@ import pytest
 from kubesim.api.resources import RESOURCES
 from kubesim.api.stored import Stored
 from kubesim.history.narration.events import Fact
-from kubesim.history.narration.meaning import anything, meaning
-from kubesim.history.narration.words import reason_words, text_of
+from kubesim.history.narration.meaning import facts_of_change, fallback_fact
+from kubesim.history.narration.words import describe_reasons, text_of
 from kubesim.history.recording import Change
 
 READY = [{"type": "Ready", "status": "True"}]
@@ -28,7 +28,7 @@ def change(kind: str, old: dict[str, Any] | None, new: dict[str, Any], verb: str
 
 
 def told(found: Change) -> list[str]:
-    return [text_of(fact) for fact in meaning(found) if not fact.quiet]
+    return [text_of(fact) for fact in facts_of_change(found) if not fact.quiet]
 
 
 @pytest.mark.parametrize(
@@ -77,7 +77,7 @@ def test_a_deletion_says_how_long_there_is_to_end_gracefully() -> None:
 
 
 def whys(found: Change) -> list[tuple[str, str]]:
-    return [(text_of(fact), reason_words(fact.why)) for fact in meaning(found) if not fact.quiet]
+    return [(text_of(fact), describe_reasons(fact.why)) for fact in facts_of_change(found) if not fact.quiet]
 
 
 def app(**status: Any) -> dict[str, Any]:
@@ -118,7 +118,7 @@ def event(reason: str, message: str, count: int = 1, type_: str = "Normal") -> l
         "count": count,
         "type": type_,
     }
-    return meaning(change("Event", None, obj))
+    return facts_of_change(change("Event", None, obj))
 
 
 def test_an_event_is_about_its_object_and_told_once() -> None:
@@ -173,7 +173,7 @@ def test_conditions_are_told_when_they_turn() -> None:
 )
 def test_what_is_worth_no_line_is_called_by_what_changed(new: dict[str, Any], text: str) -> None:
     """Teaches: the cause of another change must say something, too."""
-    assert text_of(anything(change("Service", {}, new))) == text
+    assert text_of(fallback_fact(change("Service", {}, new))) == text
 
 
 @pytest.mark.parametrize(("length", "told_times"), [(40, 2), (400, 1)])

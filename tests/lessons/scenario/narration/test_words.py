@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubesim.history.narration.events import Because, Event, Fact, What, quoted, values
-from kubesim.history.narration.words import happened, subject, text_of, told
+from kubesim.history.narration.words import describe_events, describe_in_past_tense, subject, text_of
 
 
 def bound(name: str, node: str, because: Because = Because()) -> Event:  # noqa: B008
@@ -31,7 +31,10 @@ def test_a_subject_is_named_or_counted(names: list[str], text: str) -> None:
 def test_predicates_have_a_plural_and_a_past() -> None:
     """Teaches: is, are, was, were."""
     facts = [bound(name, "n").fact for name in "ab"]
-    assert (happened(facts[:1]), happened(facts)) == ("Pod a was bound to n", "Pods a and b were bound to n")
+    assert (describe_in_past_tense(facts[:1]), describe_in_past_tense(facts)) == (
+        "Pod a was bound to n",
+        "Pods a and b were bound to n",
+    )
 
 
 def test_a_message_is_no_template() -> None:
@@ -44,9 +47,9 @@ def test_details_are_counted() -> None:
     """Teaches: how many went where."""
     events = [bound("a", "node-1"), bound("b", "node-2"), bound("c", "node-1")]
     assert len({event.shape for event in events}) == 1
-    assert told(events)[1] == "Pods a, b and c are bound to node-1 (2) and node-2 (1)"
-    assert told(events[:2])[1] == "Pods a and b are bound to node-1 and node-2"
-    assert told(events[:1])[1] == "Pod a is bound to node-1"
+    assert describe_events(events)[1] == "Pods a, b and c are bound to node-1 (2) and node-2 (1)"
+    assert describe_events(events[:2])[1] == "Pods a and b are bound to node-1 and node-2"
+    assert describe_events(events[:1])[1] == "Pod a is bound to node-1"
 
 
 def test_the_last_of_several_counts_is_the_one_that_counts() -> None:
@@ -55,7 +58,7 @@ def test_the_last_of_several_counts_is_the_one_that_counts() -> None:
         Event(Fact(What.ENDPOINTS_COUNTED, details=values(ready=n), kind="EndpointSlice", name=name), "c", Because())
         for name, n in (("web", 1), ("web", 2), ("db", 1))
     ]
-    assert told(slices[:2])[1] == "EndpointSlice web now has 2 ready endpoints"
+    assert describe_events(slices[:2])[1] == "EndpointSlice web now has 2 ready endpoints"
     assert slices[2].shape != slices[0].shape, "of another object: another line"
 
 
@@ -69,16 +72,16 @@ def test_several_actors_of_one_sort_are_counted() -> None:
         )
         for name in "12"
     ]
-    assert told(pods) == ("2 kubelets", "Pods 1 and 2 are Running", "a readiness probe")
-    assert told(pods[:1])[0] == "kubelet/node-1"
+    assert describe_events(pods) == ("2 kubelets", "Pods 1 and 2 are Running", "a readiness probe")
+    assert describe_events(pods[:1])[0] == "kubelet/node-1"
 
 
 def test_a_cause_about_the_same_object_is_a_pronoun() -> None:
     """Teaches: because it is created."""
     created = [Because(facts=(Fact(What.CREATED, details=values(replicas=1), kind="Pod", name=name),)) for name in "ab"]
-    assert told([bound("a", "n", created[0])])[2] == "it is created"
-    assert told([bound("a", "n", created[0]), bound("b", "n", created[1])])[2] == "they are created"
-    assert told([bound("c", "n", created[0])])[2] == "Pod a is created"
+    assert describe_events([bound("a", "n", created[0])])[2] == "it is created"
+    assert describe_events([bound("a", "n", created[0]), bound("b", "n", created[1])])[2] == "they are created"
+    assert describe_events([bound("c", "n", created[0])])[2] == "Pod a is created"
 
 
 def test_a_cause_of_long_ago_says_how_long_ago() -> None:
@@ -86,4 +89,4 @@ def test_a_cause_of_long_ago_says_how_long_ago() -> None:
     because = Because(
         facts=(Fact(What.NODE_TAINTED, values(key="k", effect="NoExecute"), kind="Node", name="node-2"),), seconds=300.0
     )
-    assert told([bound("a", "n", because)])[2] == "300.0 s after Node node-2 gets the taint k:NoExecute"
+    assert describe_events([bound("a", "n", because)])[2] == "300.0 s after Node node-2 gets the taint k:NoExecute"
