@@ -42,6 +42,7 @@ from kubesim.history.recording import Entry, Outcome
 from kubesim.history.recording.outcome import without_pod_numbers
 
 STEPS_IN_FULL = 20  # From then on counters are compared when they change: else findings are steps times objects.
+COMMENTARY = ("say", "ask")  # These fields of a step do not affect the cluster.
 ENDPOINT_KINDS = ("Endpoints", "EndpointSlice")
 # They stand in `default`; a run on a real cluster has a namespace of its own instead.
 APISERVERS_OWN = {"Endpoints/kubernetes", "EndpointSlice/kubernetes"}
@@ -87,7 +88,7 @@ def step_findings(a: RecordedRun, b: RecordedRun, rules: Rules) -> Iterator[Find
             verdict: Verdict = "missing" if step_a else "extra"
             yield Finding(verdict, "step", number, about, "the step", step_words(step_a), step_words(step_b))
             continue
-        verdict = "same" if step_words(step_a) == step_words(step_b) else "different"
+        verdict = "same" if step_actions(step_a) == step_actions(step_b) else "different"
         yield Finding(verdict, "step", number, about, "what is done", step_words(step_a), step_words(step_b))
         late = at_b - at_a
         if abs(late) > max(rules.tolerance.seconds, rules.tolerance.share * at_a):
@@ -96,6 +97,11 @@ def step_findings(a: RecordedRun, b: RecordedRun, rules: Rules) -> Iterator[Find
         if a.exits[number] != b.exits[number]:
             codes = str(a.exits[number]), str(b.exits[number])
             yield Finding("different", "step", number, f"Step/{number}", "exit code", *codes)
+
+
+def step_actions(step: dict[str, object]) -> str:
+    """What a step does to the cluster. A recording stays comparable after its lesson has been reworded."""
+    return step_words({key: value for key, value in step.items() if key not in COMMENTARY})
 
 
 def step_words(step: dict[str, object]) -> str:
