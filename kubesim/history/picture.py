@@ -366,7 +366,7 @@ def node_of(obj: Object, *, has_power: bool, is_cut: bool) -> Node:
     ready, room = condition(obj, "Ready").get("status") or "Unknown", (obj.get("status") or {}).get("allocatable") or {}
     sign, word = NODE_STATES.get(ready, ("unknown", "Unknown"))
     if ready == "True" and not has_power:
-        sign, word = "believed", "still shows Ready"
+        sign, word = "believed", "shows Ready"
     zone = (obj["metadata"].get("labels") or {}).get("topology.kubernetes.io/zone", "")
     taints = [f"{taint['key']}:{taint['effect']}" for taint in (obj.get("spec") or {}).get("taints") or ()]
     cpu, memory = milli(room.get("cpu", 0)), milli(room.get("memory", 0)) // 1000

@@ -84,7 +84,7 @@ def test_the_manifest_of_a_refused_object_is_named_with_line_and_field(call: Any
     ("arguments", "words"),
     [
         (["node-failur"], 'there is no scenario named "node-failur"; did you mean "node-failure"?'),
-        (["nothing-like-it"], "there is node-failure, "),
+        (["nothing-like-it"], "available: node-failure, "),
         (["none.yaml"], "none.yaml: there is no such file"),
         (["node-failure", "--speed", "0"], "the speed must be max or a positive number"),
         (["node-failure", "--speed", "fast"], "not fast"),

@@ -50,7 +50,7 @@ def test_a_difference_stands_under_its_step_with_both_sides(call: Call, planted:
     """Teaches: what A has, what B has."""
     done = call("compare", FIRST_POD, planted)
     assert done.code == 1
-    assert "✘ they differ: 1 different, 22 same" in done.out
+    assert "✘ the runs differ: 1 different, 22 same" in done.out
     assert "step 0 (at 1" in done.out
     assert "\n                    B event PlantedScheduled " in done.out
 

@@ -83,7 +83,7 @@ def test_attempts_that_came_to_the_same_are_a_line() -> None:
         "default/web, attempt 1, at 1.000 s",
         "b is filtered out (NodeResourcesFit): it has 300m cpu left, the Pod requests 500m.",
         "No node fits. kube-scheduler reports: 0/1 nodes are available: 1 Too many pods.",
-        "default/web, attempt 2, at 2.000 s: as attempt 1",
+        "default/web, attempt 2, at 2.000 s: same as attempt 1",
         "",
         "default/web, attempt 3, at 3.000 s",
         "The attempt failed: no nodes available to schedule pods",
@@ -182,7 +182,7 @@ def test_files_that_are_no_recordings_are_refused(call: Call, tmp_path: Path) ->
          "scheduling gates "
          "(example.com/quota) until they are removed from spec.schedulingGates"),
         ("schedulerName: theirs", 'has no scheduling attempt yet; its schedulerName is "theirs"'),
-        ("nodeName: node-1", "is on node-1, but it was not this scheduler that put it there"),
+        ("nodeName: node-1", "is on node-1, but this scheduler did not place it there"),
     ],
 )  # fmt: skip
 def test_a_pod_without_attempts_says_why(call: Call, files: Files, spec: str, sentence: str) -> None:

@@ -134,7 +134,7 @@ def test_a_dead_node_is_seen_before_the_control_plane_knows_of_it(service: Servi
         await screen.news()
         assert "node-2 has sent no heartbeat for " in screen.text("news")
         assert "Until then 1 failed Pod still shows as Ready." in screen.text("news")
-        assert "node-2  ○ still shows Ready  powered off, no heartbeat for " in screen.text("list")
+        assert "node-2  ○ shows Ready  powered off, no heartbeat for " in screen.text("list")
         service.passing(60)
         await screen.news()
         service.passing(5)
@@ -199,12 +199,12 @@ def test_one_can_go_back_in_time(service: Service) -> None:
             await screen.press("left")
             if screen.text("list").count("web-7887448d46-") == 3:
                 break
-        assert "the past" in screen.text("clock")
+        assert "history (End" in screen.text("clock")
         assert screen.text("list").count("web-7887448d46-") == 3
         await screen.press("home")
         assert "web" not in screen.text("list")
         await screen.press("end")
-        assert "the past" not in screen.text("clock")
+        assert "history (End" not in screen.text("clock")
         assert screen.text("list").count("web-7887448d46-") == 1
 
     seen(service, look)

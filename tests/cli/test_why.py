@@ -47,7 +47,7 @@ def test_what_cannot_be_asked_is_one_sentence(call: Any, arguments: tuple[str, .
 @pytest.mark.parametrize("command", [("narrate",), ("why", "web", "--trace"), ("explain-schedule", "--trace")])
 @pytest.mark.parametrize(
     ("content", "words"),
-    [("[1]", "line 1 is not a JSON object"), ('{"a": 1}', "its first line holds no `meta`"), ("", "it is empty")],
+    [("[1]", "line 1 is not a JSON object"), ('{"a": 1}', "its first line has no `meta`"), ("", "it is empty")],
 )
 def test_a_file_that_is_no_recording_is_told_in_a_sentence(
     call: Any, tmp_path: Path, command: tuple[str, ...], content: str, words: str

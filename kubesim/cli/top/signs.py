@@ -16,7 +16,7 @@ SIGNS = {
     "failed": "✕",
     "unknown": "?",
 }
-WORDS = {"believed": "still shows Ready", "ending": "terminating", "ended": "completed"}
+WORDS = {"believed": "shows Ready", "ending": "terminating", "ended": "completed"}
 DARK = Theme(
     "kubesim-dark",
     primary="#86abf5",

@@ -258,7 +258,7 @@ def pods_drawn(pods: list[Pod], most: int, left: float, top: float, width: float
             x, y, step - 4, POD_HEIGHT, pod.sign, f'fill-opacity="{tint}" stroke="currentColor" stroke-opacity=".5"'
         )
         yield mark(x + 11, y + 13, pod.sign) + text(x + 21, y + 17, f"{pod.app} {pod.suffix}", "text", room=step - 25)
-        detail = "still shows Ready" if pod.sign == "believed" else pod.detail
+        detail = "shows Ready" if pod.sign == "believed" else pod.detail
         yield text(x + 6, y + 33, detail, "quiet", 10, room=step - 10)
 
 

@@ -30,7 +30,7 @@ def test_a_moment_shows_what_the_control_plane_believes(data: Object) -> None:
     """Teaches: at 1:35 the machine is dead, and its Pods still count."""
     shown = texts(svg_of([frame_at(data, 95)], "A node dies"))
     assert "node-2 has sent no heartbeat for 41 s; in 10 s it is marked Ready=Unknown." in " ".join(shown)
-    assert shown.count("still shows Ready") == 3, "the node and its two Pods"
+    assert shown.count("shows Ready") == 3, "the node and its two Pods"
 
 
 def test_a_film_has_the_fault_both_waits_and_the_end(data: Object) -> None:
@@ -66,5 +66,5 @@ def test_markdown_ends_at_its_moment(data: Object) -> None:
     """Teaches: the story so far, then the nodes."""
     told = markdown_of(data, "", 95)
     assert "| 1:00.0 | fault | **crash node-2** |  |" in told
-    assert "| node-2 | still shows Ready, powered off, no heartbeat for 41 s | web-" in told
+    assert "| node-2 | shows Ready, powered off, no heartbeat for 41 s | web-" in told
     assert "is now Ready=Unknown" not in told
