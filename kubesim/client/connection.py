@@ -61,7 +61,9 @@ class Connection:
 
     def _look(self) -> None:
         """After a change of the network: checks whether the other side can still be reached."""
-        network, source, target = self.network, self.source, self.target
+        network = self.network
+        source = self.source
+        target = self.target
         if network.is_free and self._health_check is None:
             return
         if network.is_down(source) or network.refuses(source, target):
@@ -101,7 +103,8 @@ class CarriedStream:
 
     async def push_to(self, receive: Receive, may_push: Callable[[], bool]) -> None:
         """Lets the server's stream hand over its events while the network is free."""
-        network, stream = self._connection.network, self._pushing
+        network = self._connection.network
+        stream = self._pushing
         if network.is_free and not self._lost and stream is not None:
             await stream.push_to(receive, lambda: network.is_free and may_push())
 

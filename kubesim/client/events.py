@@ -304,7 +304,8 @@ def key_of(event: Object) -> Hashable:
 #
 # Upstream: k8s.io/client-go/tools/record/events_cache.go.
 
-CACHE_ENTRIES_MIN, CACHE_ENTRIES_MAX = 256, 4096
+CACHE_ENTRIES_MIN = 256
+CACHE_ENTRIES_MAX = 4096
 IDLE_SECONDS = 3 * 3600  # By then the Event has expired, and its bucket is full again.
 AGGREGATE_MESSAGES = 10
 AGGREGATE_INTERVAL_SECONDS = 600
@@ -411,7 +412,8 @@ class EventCorrelator:
         self._similar: LruCache[Group, Similar] = LruCache()
         self._told: LruCache[Hashable, StoredEvent] = LruCache()
         self._buckets: LruCache[tuple[Subject, str], TokenBucket] = LruCache()
-        self._swept_seconds, self._events_since = clock.now(), 0
+        self._swept_seconds = clock.now()
+        self._events_since = 0
 
     def correlate(self, event: Object) -> Correlated | None:
         """What to write for `event`; None if the rate limit for that object is exceeded."""
@@ -429,7 +431,8 @@ class EventCorrelator:
         if self._clock.now() - self._swept_seconds > IDLE_SECONDS:
             for cache in (self._similar, self._told, self._buckets):
                 cache.keep_last(max(CACHE_ENTRIES_MIN, self._events_since))
-            self._swept_seconds, self._events_since = self._clock.now(), 0
+            self._swept_seconds = self._clock.now()
+            self._events_since = 0
 
     def _aggregate(self, event: Object, subject: Subject) -> tuple[Object, Hashable]:
         """The event or the one that stands for all of its group, and the key under which it is counted."""
@@ -475,7 +478,8 @@ class EventCorrelator:
 
 def subject_of(event: Object) -> Subject:
     """The source and the object of `event`."""
-    source, about = event["source"], event["involvedObject"]
+    source = event["source"]
+    about = event["involvedObject"]
     return Subject(
         source.get("component", ""),
         source.get("host", ""),

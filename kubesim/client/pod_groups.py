@@ -57,7 +57,8 @@ class PodGroups:
         self._add(pod)
 
     def _remove(self, pod: Stored) -> None:
-        namespace, key = self._groups.get(pod.namespace, {}), key_of(pod)
+        namespace = self._groups.get(pod.namespace, {})
+        key = key_of(pod)
         group = namespace.get(key, {})
         group.pop(pod.key, None)
         if not group and key in namespace:

@@ -133,7 +133,8 @@ class Reflector:
     async def _watch_for_ever(self) -> None:
         """Watches, and again when a watch ends or breaks; raises what only a new list can heal."""
         while True:
-            began, revision = self._clock.now(), self._cache.revision
+            began = self._clock.now()
+            revision = self._cache.revision
             try:
                 await self._watch()
                 is_short = self._clock.now() - began < SHORT_WATCH_SECONDS and self._cache.revision == revision

@@ -65,7 +65,9 @@ class WorkQueue(Generic[Key]):
         self.name = name
         self.is_shut_down = False
         self.adds = self.retries = 0
-        self.waits, self.works = Durations(), Durations()  # Of keys in the queue, and in the hands of workers.
+        # Of keys in the queue, and in the hands of workers.
+        self.waits = Durations()
+        self.works = Durations()
         self._loop = sim.loop
         self._rate_limiter = rate_limiter or default_controller_rate_limiter(sim.clock)
         self._immediate_requeues = BucketRateLimiter(sim.clock)

@@ -177,7 +177,8 @@ class HttpTransport:
             lost = TransportError(str(error), definite=True)
             self._report_reachable(lost)
             raise lost from None
-        old, self._pair = self._session, pair
+        old = self._session
+        self._pair = pair
         connector = aiohttp.TCPConnector(limit=0, ssl=context)
         self._session = aiohttp.ClientSession(
             connector=connector, auto_decompress=True, cookie_jar=aiohttp.DummyCookieJar(), raise_for_status=False

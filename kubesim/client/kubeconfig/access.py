@@ -144,8 +144,10 @@ def of_user(entry: Entry, name: str, *, is_secure: bool) -> Fields:
     """The fields of `Access` that come from a user. An exec plugin runs only if there are no other credentials."""
     fields, file = entry
     what = f'user "{name}"'
-    token, token_file = text(fields, "token", file), text(fields, "tokenFile", file)
-    username, password = text(fields, "username", file), text(fields, "password", file)
+    token = text(fields, "token", file)
+    token_file = text(fields, "tokenFile", file)
+    username = text(fields, "username", file)
+    password = text(fields, "password", file)
     if (token or token_file) and (username or password):
         raise KubeconfigError(
             f"{what} in {file}: more than one authentication method found; found [token basicAuth], only one is allowed"
@@ -153,7 +155,8 @@ def of_user(entry: Entry, name: str, *, is_secure: bool) -> Fields:
     if "exec" in fields and "auth-provider" in fields:
         raise KubeconfigError(f"{what} in {file}: authProvider cannot be provided in combination with an exec plugin")
     plugin = plugin_of(fields["exec"], what, file) if fields.get("exec") else None
-    certificate, key = content(entry, "client-certificate", what), content(entry, "client-key", what)
+    certificate = content(entry, "client-certificate", what)
+    key = content(entry, "client-key", what)
     if bool(certificate) != bool(key):
         raise KubeconfigError(f"{what} in {file}: a client certificate and its key must both be given")
     acts_as = impersonation(fields, what, file)
@@ -200,7 +203,8 @@ def plugin_of(plugin: object, what: str, file: Path) -> ExecConfig:
     """The exec section of a user."""
     if not isinstance(plugin, dict):
         raise KubeconfigError(f"{what} in {file}: exec must be a mapping")
-    version, command = text(plugin, "apiVersion", file), text(plugin, "command", file)
+    version = text(plugin, "apiVersion", file)
+    command = text(plugin, "command", file)
     if version not in EXEC_VERSIONS:
         raise KubeconfigError(f"{what} in {file}: exec.apiVersion {version!r} must be {' or '.join(EXEC_VERSIONS)}")
     if not command:
@@ -234,8 +238,10 @@ def plugin_config(entry: Entry, cluster: str) -> Any:
 
 def impersonation(fields: Fields, what: str, file: Path) -> Impersonation | None:
     """as, as-groups, as-uid, as-user-extra."""
-    user, uid = text(fields, "as", file), text(fields, "as-uid", file)
-    groups, extra = fields.get("as-groups") or (), fields.get("as-user-extra") or {}
+    user = text(fields, "as", file)
+    uid = text(fields, "as-uid", file)
+    groups = fields.get("as-groups") or ()
+    extra = fields.get("as-user-extra") or {}
     if not user:
         if groups or uid or extra:
             raise KubeconfigError(

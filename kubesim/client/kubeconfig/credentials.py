@@ -113,7 +113,8 @@ def proxy_of(access: Access, environment: Mapping[str, str]) -> str:
     server = urlsplit(access.server)
     name = f"{server.scheme}_proxy"
     proxy = environment.get(name.upper()) or environment.get(name, "")
-    host, port = (server.hostname or "").lower(), server.port or PORTS[server.scheme]
+    host = (server.hostname or "").lower()
+    port = server.port or PORTS[server.scheme]
     if not proxy or is_here(host) or is_exempt(host, port, environment):
         return ""
     url = proxy if "://" in proxy else f"http://{proxy}"
@@ -209,7 +210,9 @@ def refuse_expired(access: Access, pem: bytes) -> None:
         certificate = x509.load_pem_x509_certificate(pem)
     except ValueError:
         raise KubeconfigError(f'user "{access.user}": the client certificate is no certificate') from None
-    now, begins, ends = wall_now(), certificate.not_valid_before_utc, certificate.not_valid_after_utc
+    now = wall_now()
+    begins = certificate.not_valid_before_utc
+    ends = certificate.not_valid_after_utc
     if now > ends:
         raise KubeconfigError(
             f'the client certificate of user "{access.user}" (context "{access.context}") has expired '

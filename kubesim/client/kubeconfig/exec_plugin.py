@@ -115,7 +115,8 @@ def parse(printed: bytes, config: ExecConfig) -> Issued:
     status = answer.get("status")
     if not isinstance(status, dict):
         raise KubeconfigError(f"{problem} didn't return a status field")
-    certificate, key = status.get("clientCertificateData") or "", status.get("clientKeyData") or ""
+    certificate = status.get("clientCertificateData") or ""
+    key = status.get("clientKeyData") or ""
     if not status.get("token") and not (certificate and key):
         raise KubeconfigError(f"{problem} didn't return a token or cert/key pair")
     if bool(certificate) != bool(key):
