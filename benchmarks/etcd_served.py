@@ -17,7 +17,7 @@ from benchmarks.measure import Figure, now
 from kubesim.etcd import EtcdError, PutRequest
 from kubesim.etcd.grpc.client import GrpcClient
 from kubesim.sim import Simulation
-from kubesim.sim.wall_timers import run_in_wall_time
+from kubesim.sim.real_time import run_in_wall_time
 
 PUTS = 5_000
 HOST = "127.0.0.1"

@@ -104,7 +104,7 @@ def has_hollow_nodes(wish: RealRuns) -> bool:
     from kubesim.client.kubeconfig import KubeconfigError, access_of, load
     from kubesim.runtime import HOLLOW_VERSION
     from kubesim.sim import Simulation
-    from kubesim.sim.wall_timers import run_in_wall_time
+    from kubesim.sim.real_time import run_in_wall_time
 
     async def look(_: Simulation) -> bool:
         transport = HttpTransport(access)

@@ -234,7 +234,7 @@ def check_writable(file: Path) -> None:
 def run(name: str, access: Access, install: Install, *, any_version: bool, look: Look | None = None) -> int:
     """Runs a component until a signal ends it. `look` may refuse once it knows the cluster."""
     from kubesim.serve.service.component import ComponentProcess
-    from kubesim.sim.wall_timers import run_in_wall_time
+    from kubesim.sim.real_time import run_in_wall_time
 
     process = ComponentProcess(name, access, install, sys.stderr, any_version=any_version, look=look)
     ended_by = run_in_wall_time(process.run)

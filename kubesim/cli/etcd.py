@@ -50,7 +50,7 @@ def save(file: Path, endpoint: str) -> None:
     """
     from kubesim.etcd import EtcdError
     from kubesim.etcd.grpc.client import GrpcClient
-    from kubesim.sim.wall_timers import run_in_wall_time
+    from kubesim.sim.real_time import run_in_wall_time
 
     host, _, port = endpoint.removeprefix("http://").rpartition(":")
     if not host or not port.isdigit():
@@ -122,7 +122,7 @@ def restore(file: Path, folder: Path) -> None:
     from kubesim.etcd import EtcdError
     from kubesim.etcd.grpc.bolt import InvalidDatabaseError
     from kubesim.etcd.grpc.database import restore_into
-    from kubesim.sim.wall_timers import run_in_wall_time
+    from kubesim.sim.real_time import run_in_wall_time
 
     content = content_of(file)
     if folder.exists() and any(folder.iterdir()):
@@ -195,7 +195,7 @@ def serve(
     """
     check_packages()
     from kubesim.etcd.grpc.process import EtcdProcess, ServeError, Tls
-    from kubesim.sim.wall_timers import run_in_wall_time
+    from kubesim.sim.real_time import run_in_wall_time
 
     tls = None
     if cert_file is not None and key_file is not None:

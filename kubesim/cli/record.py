@@ -89,7 +89,7 @@ def attach(
     """Records a namespace; Ctrl-C is the usual end."""
     from kubesim.interop.realcluster.namespace_recording import attach as attach_to
     from kubesim.interop.realcluster.scenario_draft import draft
-    from kubesim.sim.wall_timers import run_in_wall_time
+    from kubesim.sim.real_time import run_in_wall_time
 
     async def main(sim: Simulation) -> Attached:
         ending = sim.loop.create_future()

@@ -1,6 +1,18 @@
-"""How components reach an apiserver: transports, the client, informers, work queues, events, leader election.
+"""The client library that all components use to talk to the API server. Upstream: k8s.io/client-go.
 
-Upstream: k8s.io/client-go.
+A controller does not poll. It reads objects from a local cache, which a watch keeps up to date, and reconciles the
+objects that changed. Read these files in order:
+
+* client.py: `Client`, with one method per API verb.
+* reflector.py: lists a resource, then watches it.
+* informer.py: the local cache, which calls event handlers on every change.
+* workqueue.py: the keys that wait to be reconciled; rate_limit.py has the backoff for retries.
+
+events.py records Events, and leader_election.py elects one active replica of a component.
+
+Skip the transports at first. They carry a request to the API server over the simulated network (in_process.py,
+connection.py, balanced.py) or over real HTTP (http/, kubeconfig/), or delay it and inject faults (throttle.py,
+loop_detector.py, gate.py, faulty.py).
 """
 
 from kubesim.client.client import Client, ListResult

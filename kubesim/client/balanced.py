@@ -1,12 +1,10 @@
-"""The way to one of several apiservers, as behind a load balancer: a process goes on with another when its own dies.
+"""A transport that fails over between several API servers, like a load balancer in front of an HA control plane.
 
-A process has one connection, which all its clients share. It is given up when the server's process is gone, which shows
-at once, or when a request has timed out because the machine is silent. A request that surely had no
-effect is then sent again; any other fails with its error. A watch goes on at the new server from the last
-revision that it brought, so nothing is missed and nothing comes twice.
+All clients of a process share one connection. It is dropped when the server refuses it, or when a request times out
+because the server's host is unreachable. A request that definitely had no effect is retried on the next server; any
+other request fails. A watch resumes there from its last revision, so no event is missed or repeated.
 
-Left out: the balancer as a machine of its own, which could fail. Upstream: any TCP load balancer in front of a control
-plane with several machines.
+Left out: the load balancer as a separate host that can fail.
 """
 
 from __future__ import annotations
@@ -27,55 +25,57 @@ Result = TypeVar("Result")
 
 
 class BalancedTransport:
-    """From the process `source` to one of several servers; `ways` has the way to each by its endpoint."""
+    """Connects the process `source` to one of several servers; `transports` maps each endpoint to its transport."""
 
-    def __init__(self, sim: Simulation, source: str, ways: Mapping[str, InProcessTransport], gate: Gate) -> None:
+    def __init__(self, sim: Simulation, source: str, transports: Mapping[str, InProcessTransport], gate: Gate) -> None:
         self._network = sim.network
         self._trace = sim.trace
         self._source = source
-        self._ways = ways
+        self._transports = transports
         self._gate = gate
-        self.server = list(ways)[sum(source.encode()) % len(ways)]  # The choice is arbitrary but reproducible.
+        self.server = list(transports)[
+            sum(source.encode()) % len(transports)
+        ]  # The choice is arbitrary but reproducible.
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch."""
+        """Sends a request with any verb except watch."""
         if request.verb in WRITES:
             await self._gate.enter(request)
-        return await self._ask(lambda way: way.request(request))
+        return await self._call_with_failover(lambda transport: transport.request(request))
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
-        return await self._ask(lambda way: way.watch(request))
+        """Starts a watch."""
+        return await self._call_with_failover(lambda transport: transport.watch(request))
 
     async def connect(self, request: Request) -> Session:
         """Connects to a process behind the server."""
-        return await self._ask(lambda way: way.connect(request))
+        return await self._call_with_failover(lambda transport: transport.connect(request))
 
-    async def _ask(self, ask: Callable[[InProcessTransport], Awaitable[Result]]) -> Result:
-        for _ in self._ways:
+    async def _call_with_failover(self, call: Callable[[InProcessTransport], Awaitable[Result]]) -> Result:
+        for _ in self._transports:
             server = self.server
             try:
-                return await ask(self._ways[server])
+                return await call(self._transports[server])
             except TransportError as error:
                 failure = error
-                if not self._leave(server) or not error.definite:
+                if not self._fail_over(server) or not error.definite:
                     break
-            except asyncio.CancelledError:  # The caller has given up: a leader that cannot renew its lease, say.
+            except asyncio.CancelledError:  # The caller timed out, for example a leader that cannot renew its Lease.
                 if self._is_cut(server):
-                    self._leave(server)
+                    self._fail_over(server)
                 raise
         raise failure
 
     def _is_cut(self, server: str) -> bool:
         return self._network.is_cut(self._source, server)
 
-    def _leave(self, server: str) -> bool:
+    def _fail_over(self, server: str) -> bool:
         """Drops the dead connection to `server`; True if another server can be reached."""
-        names = list(self._ways)
-        at = names.index(server)
-        alive = [name for name in names[at + 1 :] + names[:at] if not self._is_cut(name)]
+        names = list(self._transports)
+        index = names.index(server)
+        alive = [name for name in names[index + 1 :] + names[:index] if not self._is_cut(name)]
         if server == self.server and alive:
             self.server = alive[0]
             self._trace.emit(MOVED, client=self._source, old=server, new=self.server)
-            self._ways[server].give_up()
+            self._transports[server].give_up()
         return server != self.server

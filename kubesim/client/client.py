@@ -1,7 +1,9 @@
-"""The typed interface to a transport: one method a verb, the same for every kind.
+"""The API client: one method per verb, the same for every resource.
 
-Controllers, scheduler and kubelets know the cluster only through this. Objects come back as `Stored`
-handles: read them through `stored.view(Pod)`, change a copy of `stored.object`.
+Controllers, the scheduler and the kubelets access the cluster only through it. It returns objects as `Stored` handles:
+read them with `stored.view(Pod)`, and modify only a copy of `stored.object`.
+
+Upstream: k8s.io/client-go/dynamic.
 """
 
 from __future__ import annotations
@@ -39,13 +41,12 @@ class ListResult(msgspec.Struct, frozen=True):
 
 
 class Client:
-    """Talks to one apiserver as one user. `name` is the user agent; so is the field manager, up to a "/".
+    """Sends requests to the API server as one user. `name` is the user agent.
 
-    `field_manager` is the name in managedFields; by default `name`. Controllers write under the name of the
-    program that they are part of.
+    `field_manager` is the name in managedFields. It defaults to `name` up to the first "/".
     """
 
-    make_front: MakeFront | None = None  # For kubectl: the way to tables, discovery and other users.
+    make_front: MakeFront | None = None  # Gives kubectl access to tables, discovery and impersonation.
 
     def __init__(
         self, transport: Transport, name: str, credential: Credential = None, *, field_manager: str = ""
@@ -54,30 +55,30 @@ class Client:
         self.name = name
         self.credential = credential
         self.field_manager = field_manager
-        self._own_options = Options(field_manager=field_manager) if field_manager else NO_OPTIONS
+        self._default_options = Options(field_manager=field_manager) if field_manager else NO_OPTIONS
 
     def managing_as(self, field_manager: str) -> Client:
-        """The same client for another field manager."""
+        """Returns a copy of this client with another field manager."""
         return Client(self.transport, self.name, self.credential, field_manager=field_manager)
 
     async def get(self, resource: Resource, name: str, namespace: str = "", *, subresource: str = "") -> Stored:
-        """The object (with `subresource`: that view of it, e.g. its scale); NotFoundError if there is none."""
+        """Returns an object, or one of its subresources such as "scale". Raises NotFoundError if it is missing."""
         return _object(await self.request("get", resource, namespace, name, subresource))
 
     async def list(self, resource: Resource, namespace: str = "", options: Options = NO_OPTIONS) -> ListResult:
-        """All objects that match; "" means every namespace."""
+        """Lists the objects that match `options`. An empty `namespace` means all namespaces."""
         response = await self.request("list", resource, namespace, options=options)
         return ListResult(response.items, response.revision, response.continue_)
 
     async def watch(self, resource: Resource, namespace: str = "", options: Options = NO_OPTIONS) -> WatchStream:
-        """Events after `options.resource_version`."""
-        return await self.transport.watch(self._make("watch", resource, namespace, options=options))
+        """Starts a watch for the events after `options.resource_version`."""
+        return await self.transport.watch(self._build_request("watch", resource, namespace, options=options))
 
     async def create(
         self, resource: Resource, obj: Object, namespace: str = "", *, subresource: str = "", name: str = "",
         options: Options = NO_OPTIONS,
     ) -> Stored:  # fmt: skip
-        """Stores a new object (with `subresource`: for instance a Binding for the Pod called `name`)."""
+        """Creates an object. With `subresource`, posts `obj` to that subresource of the object `name`."""
         namespace = namespace or obj.get("metadata", {}).get("namespace", "")
         response = await self.request("create", resource, namespace, name, subresource, obj, options=options)
         return _object(response)
@@ -85,7 +86,7 @@ class Client:
     async def update(
         self, resource: Resource, obj: Object, *, subresource: str = "", options: Options = NO_OPTIONS
     ) -> Stored:
-        """Replaces an object; with a resourceVersion in it, ConflictError if the object has changed since."""
+        """Replaces an object. Raises ConflictError if `obj` has a resourceVersion that is out of date."""
         metadata = obj["metadata"]
         namespace = metadata.get("namespace", "")
         return _object(
@@ -93,27 +94,27 @@ class Client:
         )
 
     async def update_status(self, resource: Resource, obj: Object) -> Stored:
-        """Replaces only the status."""
+        """Replaces the status subresource of an object."""
         return await self.update(resource, obj, subresource="status")
 
     async def patch(
         self, resource: Resource, name: str, patch: Any, namespace: str = "", *,
         patch_type: str = STRATEGIC_MERGE_PATCH, subresource: str = "", options: Options = NO_OPTIONS,
     ) -> Stored:  # fmt: skip
-        """Changes part of an object; `patch_type` is one of the content types in `kubesim.api.wire`."""
+        """Patches an object. `patch_type` is one of the content types in `kubesim.api.wire`."""
         return _object(await self.request("patch", resource, namespace, name, subresource, patch, patch_type, options))
 
     async def merge_patch(self, resource: Resource, name: str, patch: Object, namespace: str = "") -> Stored:
-        """An RFC 7386 patch."""
+        """Applies a JSON merge patch (RFC 7386)."""
         return await self.patch(resource, name, patch, namespace, patch_type=MERGE_PATCH)
 
     async def delete(
         self, resource: Resource, name: str, namespace: str = "", *, grace_period_seconds: int | None = None,
         propagation_policy: str = "", uid: str = "", resource_version: str = "", options: Options = NO_OPTIONS,
     ) -> Stored | None:  # fmt: skip
-        """Deletes, gracefully where the kind knows how; `uid` and `resource_version` are preconditions.
+        """Deletes an object, gracefully if its kind supports that. `uid` and `resource_version` are preconditions.
 
-        Returns the object as it is now if it still exists (grace, finalizers), else None.
+        Returns the object if it still exists because of a grace period or finalizers, otherwise None.
         """
         body: Object = {"kind": "DeleteOptions", "apiVersion": "v1"}
         if grace_period_seconds is not None:
@@ -134,7 +135,7 @@ class Client:
         await self.request("deletecollection", resource, namespace, body=body, options=options)
 
     async def bind(self, namespace: str, name: str, uid: str, node: str) -> None:
-        """Assigns a Pod to a node, as a scheduler does; ConflictError if it is assigned already."""
+        """Binds a Pod to a node, as a scheduler does. Raises ConflictError if the Pod is already bound."""
         binding = {
             "apiVersion": "v1",
             "kind": "Binding",
@@ -146,17 +147,17 @@ class Client:
     async def connect(
         self, name: str, subresource: str, namespace: str = "default", *, verb: str = "create", **options: Any
     ) -> Session:
-        """A session with what runs in a Pod; `options` are those of PodExecOptions, PodLogOptions, …."""
-        return await self.transport.connect(self._make(verb, PODS, namespace, name, subresource, options))
+        """Opens a streaming session to a Pod. `options` are the fields of PodExecOptions, PodLogOptions and so on."""
+        return await self.transport.connect(self._build_request(verb, PODS, namespace, name, subresource, options))
 
     async def logs(self, name: str, namespace: str = "default", **options: Any) -> str:
-        """What a container has printed; with `follow=True` all that it prints until it ends."""
+        """Returns a container's log. With `follow=True`, waits until the container exits."""
         return await text_of(await self.connect(name, "log", namespace, verb="get", **options))
 
     async def execute(
         self, name: str, command: Sequence[str], namespace: str = "default", *, stdin: str | None = None, **options: Any
     ) -> Ended:
-        """Runs a program in a container, to its end: `kubectl exec`."""
+        """Runs a command in a container and waits for it to exit, like `kubectl exec`."""
         session = await self.connect(
             name, "exec", namespace, command=list(command), stdout=True, stderr=True, stdin=stdin is not None, **options
         )
@@ -166,7 +167,7 @@ class Client:
         return await ended(session)
 
     async def evict(self, namespace: str, name: str) -> None:
-        """Evicts a Pod; TooManyRequestsError if a PodDisruptionBudget refuses that now."""
+        """Evicts a Pod. Raises TooManyRequestsError if that would violate a PodDisruptionBudget."""
         metadata = {"name": name, "namespace": namespace}
         eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": metadata}
         await self.request("create", PODS, namespace, name, "eviction", eviction)
@@ -175,17 +176,17 @@ class Client:
         self, verb: str, resource: Resource, namespace: str = "", name: str = "", subresource: str = "",
         body: Any = None, patch_type: str = "", options: Options = NO_OPTIONS,
     ) -> Awaitable[Response]:  # fmt: skip
-        """Any verb but watch, with the whole answer."""
+        """Sends a request with any verb except watch, and returns the full response."""
         return self.transport.request(
-            self._make(verb, resource, namespace, name, subresource, body, patch_type, options)
+            self._build_request(verb, resource, namespace, name, subresource, body, patch_type, options)
         )
 
-    def _make(
+    def _build_request(
         self, verb: str, resource: Resource, namespace: str = "", name: str = "", subresource: str = "",
         body: Any = None, patch_type: str = "", options: Options = NO_OPTIONS,
     ) -> Request:  # fmt: skip
         if options is NO_OPTIONS:
-            options = self._own_options
+            options = self._default_options
         return Request(
             verb, resource, namespace, name, subresource, body, patch_type, options,
             self.credential, self.name, CAUSES.get(),
@@ -193,10 +194,10 @@ class Client:
 
 
 def still_exists(deleted: Object) -> bool:
-    """Whether the object returned by a deletion still exists (grace period or finalizers), or was its last state."""
+    """Whether the object that a delete request returned still exists because of a grace period or finalizers."""
     metadata = deleted["metadata"]
-    waits = bool(metadata.get("finalizers") or metadata.get("deletionGracePeriodSeconds"))
-    return "deletionTimestamp" in metadata and waits
+    is_pending = bool(metadata.get("finalizers") or metadata.get("deletionGracePeriodSeconds"))
+    return "deletionTimestamp" in metadata and is_pending
 
 
 def _object(response: Response) -> Stored:
@@ -214,23 +215,25 @@ class Ended(NamedTuple):
 
 
 async def text_of(session: Session) -> str:
-    """All output of a session, from every channel."""
-    printed = bytearray()
+    """Reads a session to its end, and returns the output of all channels."""
+    output = bytearray()
     while (frame := await session.receive()) is not None:
-        printed += frame.data
-    return printed.decode(errors="replace")
+        output += frame.data
+    return output.decode(errors="replace")
 
 
 async def ended(session: Session) -> Ended:
-    """Reads a session to its end."""
-    printed = {STDOUT: bytearray(), STDERR: bytearray(), ERROR: bytearray()}
+    """Reads an exec session to its end, and returns the command's result."""
+    output = {STDOUT: bytearray(), STDERR: bytearray(), ERROR: bytearray()}
     while (frame := await session.receive()) is not None:
-        printed.setdefault(frame.channel, bytearray()).extend(frame.data)
-    status = orjson.loads(printed[ERROR]) if printed[ERROR] else {}
+        output.setdefault(frame.channel, bytearray()).extend(frame.data)
+    status = orjson.loads(output[ERROR]) if output[ERROR] else {}
     causes = (status.get("details") or {}).get("causes") or ()
     codes = [int(cause["message"]) for cause in causes if cause.get("reason") == "ExitCode"]
-    code = codes[0] if codes else int(status.get("status") != "Success")
+    code = 0 if status.get("status") == "Success" else 1
+    if codes:
+        code = codes[0]
     return Ended(
-        printed[STDOUT].decode(errors="replace"), printed[STDERR].decode(errors="replace"), code,
+        output[STDOUT].decode(errors="replace"), output[STDERR].decode(errors="replace"), code,
         status.get("message", ""),
     )  # fmt: skip

@@ -1,12 +1,12 @@
-"""The connection that carries watches: how a stream behaves when the network is in trouble.
+"""The simulated TCP connection that carries watches, and its behavior under network faults.
 
-TCP loses nothing: what does not arrive is sent again, after 0.2 s and then twice as long each time, so a
-stream survives a short partition and a lossy link and only lags. But client-go checks the connection: 30 s
-without a frame and it sends an HTTP/2 ping, 15 s without an answer and it gives the connection up; every
-watch on it fails at once. A peer whose process died says so (reset) as long as its host lives.
+TCP retransmits lost segments after 0.2 s and doubles that delay each time, so a watch survives a short partition or a
+lossy link and only lags. client-go also checks the connection: after 30 s without a frame it sends an HTTP/2 ping, and
+after 15 s without a reply it closes the connection, which fails all its watches. If the server process dies but its
+host is up, the connection is reset immediately.
 
-Upstream: the read idle and ping timeouts in k8s.io/apimachinery/pkg/util/net/http.go. The silence is counted
-from when the trouble began, not from the last frame before it.
+Upstream: the read idle and ping timeouts in k8s.io/apimachinery/pkg/util/net/http.go. Here the timeout starts when the
+fault begins, not at the last frame before it.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ CONNECTION_RESET = "read: connection reset by peer"
 
 
 class Connection:
-    """Carries watch streams from the endpoint `target` to `source`; watches the network while it has any."""
+    """Carries watch streams from the endpoint `target` to `source`, and monitors the network while any is open."""
 
     def __init__(self, loop: SimLoop, network: Network, source: str, target: str) -> None:
         self.network = network
@@ -39,12 +39,12 @@ class Connection:
         self._peer_died = False
 
     def carry(self, stream: WatchStream) -> CarriedStream:
-        """The server's `stream` as its client sees it."""
+        """Wraps the server's `stream` so that network faults affect it."""
         carried = CarriedStream(self, stream)
         self._streams[carried] = None
         if self._unsubscribe is None:
-            self._unsubscribe = self.network.subscribe(self._look)
-            self._look()
+            self._unsubscribe = self.network.subscribe(self._check_reachability)
+            self._check_reachability()
         return carried
 
     def drop(self, stream: CarriedStream) -> None:
@@ -56,11 +56,11 @@ class Connection:
             self._stop_health_check()
 
     def give_up(self) -> None:
-        """The client does not wait for the health check."""
+        """Closes the connection without waiting for the health check."""
         self._break(CONNECTION_LOST)
 
-    def _look(self) -> None:
-        """After a change of the network: checks whether the other side can still be reached."""
+    def _check_reachability(self) -> None:
+        """Checks after a network change whether the server is still reachable."""
         network = self.network
         source = self.source
         target = self.target
@@ -80,7 +80,7 @@ class Connection:
     def _break(self, reason: str) -> None:
         self._stop_health_check()
         for stream in list(self._streams):
-            stream.lose(reason)
+            stream.fail(reason)
 
     def _stop_health_check(self) -> None:
         self._peer_died = False
@@ -92,24 +92,24 @@ class Connection:
 class CarriedStream:
     """A watch stream behind a connection: a WatchStream that raises TransportError when the connection breaks."""
 
-    __slots__ = ("_connection", "_lost", "_patience", "_pushing", "_stream")
+    __slots__ = ("_connection", "_lost", "_pushing", "_stream", "_timeout")
 
     def __init__(self, connection: Connection, stream: WatchStream) -> None:
         self._connection = connection
         self._stream = stream
         self._pushing = as_pushing(stream)
         self._lost = ""  # Why the connection broke.
-        self._patience: asyncio.Timeout | None = None
+        self._timeout: asyncio.Timeout | None = None
 
     async def push_to(self, receive: Receive, may_push: Callable[[], bool]) -> None:
-        """Lets the server's stream hand over its events while the network is free."""
+        """Fast path: lets the server's stream push events to `receive` while there are no network faults."""
         network = self._connection.network
         stream = self._pushing
         if network.is_free and not self._lost and stream is not None:
             await stream.push_to(receive, lambda: network.is_free and may_push())
 
     async def next(self) -> Sequence[WatchEvent]:
-        """All events that are there, once they have crossed the network; empty when the server ended the watch."""
+        """Returns the next events after they have crossed the network; empty if the server ended the watch."""
         try:
             events = () if self._lost else await self._stream.next()
         except ApiError:
@@ -118,7 +118,7 @@ class CarriedStream:
         if self._lost:
             raise TransportError(self._lost, definite=True)
         if not self._connection.network.is_free:
-            await self._arrive()
+            await self._transmit()
         if not events:
             self._connection.drop(self)
         return events
@@ -128,26 +128,26 @@ class CarriedStream:
         self._connection.drop(self)
         self._stream.close()
 
-    def lose(self, reason: str) -> None:
-        """The connection broke: a waiting `next` raises the error now."""
+    def fail(self, reason: str) -> None:
+        """Fails the stream because the connection broke. A pending `next` raises the error immediately."""
         self._lost = reason
         self.close()
-        if self._patience is not None:
-            self._patience.reschedule(0)
+        if self._timeout is not None:
+            self._timeout.reschedule(0)
 
-    async def _arrive(self) -> None:
-        """Waits until the events have crossed, sent as often as it takes."""
+    async def _transmit(self) -> None:
+        """Waits until the events have crossed the network, retransmitting as often as needed."""
         connection = self._connection
-        pause_seconds = RETRANSMISSION_SECONDS
-        self._patience = asyncio.timeout(None)
+        delay_seconds = RETRANSMISSION_SECONDS
+        self._timeout = asyncio.timeout(None)
         try:
-            async with self._patience:
+            async with self._timeout:
                 if lag_seconds := connection.network.lag(connection.target, connection.source):
                     await asyncio.sleep(lag_seconds)
                 while not await connection.network.cross(connection.target, connection.source):
-                    await asyncio.sleep(pause_seconds)
-                    pause_seconds = min(2 * pause_seconds, RETRANSMISSION_SECONDS_MAX)
+                    await asyncio.sleep(delay_seconds)
+                    delay_seconds = min(2 * delay_seconds, RETRANSMISSION_SECONDS_MAX)
         except TimeoutError:
             raise TransportError(self._lost, definite=True) from None
         finally:
-            self._patience = None
+            self._timeout = None

@@ -1,8 +1,8 @@
-"""A transport that injects faults by rules: requests fail, lag or lose their answer, watches skip events or break.
+"""A transport that injects faults by rule: requests fail, lag or lose their response; watches skip events or break.
 
-`sim.network` breaks the way between two machines for everything; this breaks single verbs on single resources, which
-tests whether a controller copes with a write that took effect although its answer was lost. Rules are data, so that a
-scenario or a Hypothesis test can generate them.
+`sim.network` affects all traffic between two hosts. This transport targets specific verbs and resources, for example to
+test whether a controller handles a write that succeeded although its response was lost. Rules are data, so a scenario
+or a Hypothesis test can generate them.
 """
 
 from __future__ import annotations
@@ -23,19 +23,19 @@ from kubesim.sim import Simulation
 class Effect(Enum):
     """What a rule does."""
 
-    # To a request (or the beginning of a watch):
-    ERROR = "error"  # Refused with `reason` and `message`.
-    LATENCY = "latency"  # Sets off `seconds` later.
+    # Effects on a request, or on the start of a watch:
+    ERROR = "error"  # Rejected with `reason` and `message`.
+    LATENCY = "latency"  # Sent `seconds` later.
     LOSE_REQUEST = "lose-request"  # Never arrives; the caller cannot know that.
     LOSE_RESPONSE = "lose-response"  # Takes effect, but the caller gets a connection error.
-    # To the events of a watch:
-    DELAY_EVENTS = "delay-events"  # Arrive `seconds` later, and everything behind them too.
+    # Effects on watch events:
+    DELAY_EVENTS = "delay-events"  # Arrive `seconds` later, and delay all later events.
     LOSE_EVENTS = "lose-events"  # Are dropped silently; no real network does this.
     HOLD_EVENTS = "hold-events"  # Wait until the rule is removed: the watcher works from stale state.
-    # To a watch as a whole, open or about to be:
+    # Effects on a whole watch, open or new:
     CLOSE_WATCH = "close-watch"  # Ends as if the server had ended it.
     BREAK_WATCH = "break-watch"  # The connection is lost.
-    EXPIRE_WATCH = "expire-watch"  # 410: the revision is compacted away.
+    EXPIRE_WATCH = "expire-watch"  # 410 Gone: the revision has been compacted.
 
 
 EVENT_EFFECTS = frozenset({Effect.DELAY_EVENTS, Effect.LOSE_EVENTS, Effect.HOLD_EVENTS})
@@ -43,7 +43,7 @@ WATCH_EFFECTS = frozenset({Effect.CLOSE_WATCH, Effect.BREAK_WATCH, Effect.EXPIRE
 
 
 class Rule(msgspec.Struct, frozen=True, kw_only=True):
-    """What happens, and to what. An empty field matches everything."""
+    """A fault and the requests that it applies to. An empty field matches everything."""
 
     effect: Effect
     verbs: tuple[str, ...] = ()
@@ -51,8 +51,8 @@ class Rule(msgspec.Struct, frozen=True, kw_only=True):
     subresources: tuple[str, ...] = ()  # "" is the object itself.
     namespace: str = ""
     name: str = ""
-    skip: int = 0  # Lets as many matches pass before it acts.
-    times: int | None = None  # Acts as often at most; None is without end.
+    skip: int = 0  # The number of matches to skip first.
+    times: int | None = None  # How often the rule applies at most; None is unlimited.
     probability: float = 1.0
     seconds: float = 0.0
     reason: str = "InternalError"
@@ -72,7 +72,7 @@ class ActiveRule:
 
 
 class FaultyTransport:
-    """Passes everything to `inner`, except where a rule says otherwise. The first rule that acts is the only one."""
+    """Forwards requests to `inner` and injects faults. Only the first applicable rule takes effect."""
 
     def __init__(self, sim: Simulation, inner: Transport, rules: Sequence[Rule] = ()) -> None:
         self._inner = inner
@@ -84,59 +84,59 @@ class FaultyTransport:
 
     @property
     def rules(self) -> Sequence[Rule]:
-        """The rules in force, in order."""
+        """The active rules, in order."""
         return [active.rule for active in self._rules]
 
     def add(self, rule: Rule) -> None:
-        """Puts a rule in force; one about whole watches hits those that are open now."""
+        """Activates a rule. A rule for whole watches also affects those that are already open."""
         active = ActiveRule(rule)
         self._rules.append(active)
         for stream in list(self._streams):
-            if self._ends(active, stream):
+            if self._ends_watch(active, stream):
                 stream.end(rule)
 
     def remove(self, rule: Rule) -> None:
-        """Takes a rule away; events that it held arrive."""
+        """Removes a rule, and delivers the events that it held."""
         for active in [active for active in self._rules if active.rule == rule]:
             self._rules.remove(active)
             active.removed.set()
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch."""
-        rule = self._find(request)
+        """Sends a request with any verb except watch."""
+        rule = self._find_for_request(request)
         if rule is None:
             return await self._inner.request(request)
-        await self._before(rule)
+        await self._apply_before_request(rule)
         response = await self._inner.request(request)
         if rule.effect is Effect.LOSE_RESPONSE:
             raise TransportError(f"{request.verb} {request.resource.plural}: the answer was lost", definite=False)
         return response
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
-        rule = self._find(request)
+        """Starts a watch."""
+        rule = self._find_for_request(request)
         if rule is not None:
-            await self._before(rule)
+            await self._apply_before_request(rule)
         stream = FaultyStream(self, request, await self._inner.watch(request))
         self._streams[stream] = None
-        ending = next((active.rule for active in self._rules if self._ends(active, stream)), None)
+        ending = next((active.rule for active in self._rules if self._ends_watch(active, stream)), None)
         if ending is not None:
             stream.end(ending)
         return stream
 
     async def connect(self, request: Request) -> Session:
         """Connects to a process behind the apiserver."""
-        rule = self._find(request)
+        rule = self._find_for_request(request)
         if rule is not None:
-            await self._before(rule)
+            await self._apply_before_request(rule)
         return await self._inner.connect(request)
 
     def forget(self, stream: FaultyStream) -> None:
-        """A watch has ended."""
+        """Stops tracking a watch that has ended."""
         self._streams.pop(stream, None)
 
     async def filter(self, request: Request, events: Sequence[WatchEvent]) -> Sequence[WatchEvent]:
-        """What of `events` arrives, once all that arrives is there."""
+        """Applies the event rules, and returns the events that are delivered after any delay."""
         if not any(active.rule.effect in EVENT_EFFECTS for active in self._rules):
             return events
         arrived = []
@@ -151,7 +151,7 @@ class FaultyTransport:
             arrived.append(event)
         return arrived
 
-    async def _before(self, rule: Rule) -> None:
+    async def _apply_before_request(self, rule: Rule) -> None:
         """Applies a rule before the request reaches the server."""
         if rule.effect is Effect.LATENCY:
             await asyncio.sleep(rule.seconds)
@@ -160,26 +160,26 @@ class FaultyTransport:
         elif rule.effect is Effect.LOSE_REQUEST:
             raise TransportError(rule.message, definite=False)
 
-    def _find(self, request: Request) -> Rule | None:
+    def _find_for_request(self, request: Request) -> Rule | None:
         """The rule that acts on a request, if any."""
         for active in self._rules:
             is_for_requests = active.rule.effect not in EVENT_EFFECTS | WATCH_EFFECTS
-            if is_for_requests and self._acts(active, request, request.namespace, request.name):
+            if is_for_requests and self._applies(active, request, request.namespace, request.name):
                 return active.rule
         return None
 
-    def _ends(self, active: ActiveRule, stream: FaultyStream) -> bool:
+    def _ends_watch(self, active: ActiveRule, stream: FaultyStream) -> bool:
         """Whether a rule ends a whole watch."""
         request = stream.request
-        return active.rule.effect in WATCH_EFFECTS and self._acts(active, request, request.namespace, request.name)
+        return active.rule.effect in WATCH_EFFECTS and self._applies(active, request, request.namespace, request.name)
 
     def _find_for_event(self, request: Request, stored: Stored) -> ActiveRule | None:
         for active in self._rules:
-            if active.rule.effect in EVENT_EFFECTS and self._acts(active, request, stored.namespace, stored.name):
+            if active.rule.effect in EVENT_EFFECTS and self._applies(active, request, stored.namespace, stored.name):
                 return active
         return None
 
-    def _acts(self, active: ActiveRule, request: Request, namespace: str, name: str) -> bool:
+    def _applies(self, active: ActiveRule, request: Request, namespace: str, name: str) -> bool:
         rule = active.rule
         if (
             (rule.verbs and request.verb not in rule.verbs)
@@ -199,7 +199,7 @@ class FaultyTransport:
 
 
 class FaultyStream:
-    """A watch stream that rules act upon."""
+    """A watch stream with injected faults."""
 
     __slots__ = ("_ended_by", "_stream", "_transport", "request")
 
@@ -210,7 +210,7 @@ class FaultyStream:
         self._ended_by: Rule | None = None
 
     async def next(self) -> Sequence[WatchEvent]:
-        """The next events that no rule keeps back; empty when the watch ended."""
+        """Returns the next events that the rules let through; empty if the watch has ended."""
         try:
             arrived: Sequence[WatchEvent] = ()
             while not arrived and self._ended_by is None:
@@ -229,7 +229,7 @@ class FaultyStream:
         self._stream.close()
 
     def end(self, rule: Rule) -> None:
-        """A rule ends this watch now."""
+        """Ends the watch with the effect of `rule`."""
         self._ended_by = rule
         self.close()
 

@@ -1,9 +1,8 @@
-"""A gate between the components of a cluster and its apiserver. Closed, it holds what they want to write.
+"""A gate that can hold back the writes of the cluster's components.
 
-A closed gate lets a user look at a cluster and change it while no controller, scheduler or kubelet answers. The writes
-that wait are let through one at a time, by default in the order in which they came: that is `kubesim step --event`.
-Reads and watches always pass, and so does whatever comes from outside: only a task that belongs to a process of a
-simulated machine (`kubesim.sim.network.LIFE`) is held.
+While it is closed, a user can inspect and change the cluster without any controller, scheduler or kubelet reacting.
+`kubesim step --event` releases the held writes one at a time, by default in arrival order. Reads, watches and requests
+from outside always pass: only tasks of a simulated process (`kubesim.sim.network.LIFE`) are held.
 """
 
 from __future__ import annotations
@@ -21,36 +20,36 @@ ALWAYS_PASS = frozenset({"events", "leases", "serviceaccounts"})
 
 
 class Gate:
-    """Open at first. All transports of a cluster share one."""
+    """Holds writes while closed. It starts open, and all transports of a cluster share it."""
 
     def __init__(self) -> None:
         self.is_closed = False
-        self.waiting: dict[asyncio.Future[None], Request] = {}  # In the order in which they came.
+        self.waiting: dict[asyncio.Future[None], Request] = {}  # In arrival order.
         self.writes = 0  # How many writes of components have passed.
-        self.on_arrival: Callable[[], None] | None = None  # Called whenever one more waits.
+        self.on_arrival: Callable[[], None] | None = None  # Called whenever another write is held.
 
     def close(self) -> None:
-        """From here on components wait before they write."""
+        """Starts holding the writes of components."""
         self.is_closed = True
 
     def open(self) -> None:
-        """Everything goes on, in order."""
+        """Opens the gate and releases all held writes in order."""
         self.is_closed = False
         while self.let_through() is not None:
             pass
 
     def let_through(self, turn: asyncio.Future[None] | None = None) -> Request | None:
-        """Lets one write go on: the one that waits for `turn`, by default the oldest. None if none waits."""
+        """Releases the write that waits for `turn`, by default the oldest. Returns None if no write is held."""
         while self.waiting:
             chosen = next(iter(self.waiting)) if turn is None else turn
             request = self.waiting.pop(chosen)
-            if not chosen.done():  # Else its process has crashed meanwhile.
+            if not chosen.done():  # Otherwise its process has crashed in the meantime.
                 chosen.set_result(None)
                 return request
         return None
 
     async def enter(self, request: Request) -> None:
-        """Returns when a write may set off."""
+        """Waits until a write may be sent."""
         life = LIFE.get()
         if life is None or life.is_over or request.resource.plural in ALWAYS_PASS:
             return

@@ -1,10 +1,9 @@
-"""The way to an apiserver in the same process: no encoding, no copying, but a network in between.
+"""The transport to an API server in the same process: no encoding or copying, but over the simulated network.
 
-While the simulated network is free of rules a request costs one turn of the loop, so that requests of
-different components interleave as they would on a real network. Otherwise request and answer each cross
-`sim.network`, and a request that exceeds the deadline fails with a TransportError that is not definite:
-it may have taken effect. All watches share one connection, as HTTP/2 does; `kubesim.client.connection` decides when it
-dies.
+Without network faults, a request takes one event loop iteration, so that requests from different components interleave
+as on a real network. With faults, the request and the response each cross `sim.network`. A request that times out
+raises a TransportError that is not `definite`: it may have taken effect. All watches share one connection, as with
+HTTP/2; see `kubesim.client.connection`.
 """
 
 from __future__ import annotations
@@ -26,14 +25,14 @@ DEADLINE_SECONDS = 30.0
 
 
 class Server(Protocol):
-    """The server side: `kubesim.apiserver.ApiServer`, or a test's own."""
+    """The server side: `kubesim.apiserver.ApiServer`, or a fake in a test."""
 
     async def handle(self, request: Request) -> Response:
-        """Answers any verb but watch."""
+        """Handles a request with any verb except watch."""
         ...
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
+        """Starts a watch."""
         ...
 
     async def connect(self, request: Request) -> Session:
@@ -42,9 +41,9 @@ class Server(Protocol):
 
 
 class InProcessTransport:
-    """Reaches `server`, which answers at the endpoint `target`, from the endpoint `source`.
+    """Connects the endpoint `source` to `server`, which listens at the endpoint `target`.
 
-    `gate` may hold what components write; by default nothing does.
+    An optional `gate` can hold back the writes of components.
     """
 
     def __init__(
@@ -66,34 +65,34 @@ class InProcessTransport:
         self._connection = Connection(sim.loop, sim.network, source, target)
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch. Without a rule on any link there is no deadline: then nothing is lost on the way."""
+        """Sends a request with any verb except watch. It has a deadline only if a network fault could delay it."""
         await next_turn()
         if request.verb in WRITES:
             await self._gate.enter(request)
         network = self._network
         if network.has_rules or not network.is_open(self._source, self._target):
-            return await self._in_time(self._exchange(request))
+            return await self._with_deadline(self._exchange(request))
         response = await self._server.handle(request)
-        if not network.is_open(self._target, self._source):  # Trouble began while the server worked.
-            await self._in_time(self._cross(self._target, self._source))
+        if not network.is_open(self._target, self._source):  # A fault began while the server handled the request.
+            await self._with_deadline(self._cross(self._target, self._source))
         return response
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch over the connection that all watches of this transport share."""
+        """Starts a watch on the connection that all watches of this transport share."""
         await next_turn()
         if not self._network.is_open(self._source, self._target):
-            await self._in_time(self._cross(self._source, self._target))
+            await self._with_deadline(self._cross(self._source, self._target))
         return self._connection.carry(await self._server.watch(request))
 
     async def connect(self, request: Request) -> Session:
-        """Connects to a process behind the server; what is then said is not delayed by links."""
+        """Connects to a process behind the server. Network faults do not affect the session afterwards."""
         await next_turn()
         if not self._network.is_open(self._source, self._target):
-            await self._in_time(self._cross(self._source, self._target))
+            await self._with_deadline(self._cross(self._source, self._target))
         return await self._server.connect(request)
 
     def give_up(self) -> None:
-        """Ends the connection that the watches share: they fail at once."""
+        """Closes the shared connection, which fails all watches immediately."""
         self._connection.give_up()
 
     async def _exchange(self, request: Request) -> Response:
@@ -108,7 +107,7 @@ class InProcessTransport:
         if not await self._network.cross(source, target):
             await lost()
 
-    async def _in_time(self, work: Coroutine[Any, Any, Result]) -> Result:
+    async def _with_deadline(self, work: Coroutine[Any, Any, Result]) -> Result:
         deadline = asyncio.timeout(self._deadline_seconds)
         try:
             async with deadline:

@@ -1,12 +1,13 @@
-"""One of several equals works, the others wait: an election by a Lease that the leader renews.
+"""Leader election: one of several replicas is active, for as long as it keeps renewing a Lease.
 
-The candidate whose name is in the Lease leads until it has not renewed for the Lease's duration. Candidates
-measure that on their own clock, from when they saw the Lease change, so skewed clocks do no harm. A leader that
-cannot renew for `renew_deadline_seconds` stops by itself, before another candidate may begin.
+The other candidates may take over when the Lease has not been renewed for its duration. They measure that on their own
+clocks, from when they last saw it change, so clock skew does no harm. A leader that cannot renew within
+`renew_deadline_seconds` steps down before another candidate can take over.
 
-Upstream: k8s.io/client-go/tools/leaderelection. A real leader that lost exits and is started again; here
-`run` ends its work and competes anew. With `releases` a leader that is cancelled gives the Lease back first, so that
-the next one need not wait for it to expire; a machine that loses its power gives nothing back.
+With `releases`, a cancelled leader releases the Lease so that its successor need not wait. A crashed leader cannot.
+
+Upstream: k8s.io/client-go/tools/leaderelection. A real component exits when it loses the Lease and is restarted; here
+`run` cancels the work and rejoins the election.
 """
 
 from __future__ import annotations
@@ -57,11 +58,11 @@ class LeaderElector:
         self._releases = releases
         self._random = sim.chance.stream(f"leader-election/{identity}")
         self._lease: Stored | None = None
-        self._seen_at_seconds = 0.0  # When the Lease was last seen to change.
+        self._observed_at_seconds = 0.0  # When the Lease was last seen to change.
 
     @property
     def is_leader(self) -> bool:
-        """Whether the Lease, as last seen, is ours."""
+        """Whether this candidate held the Lease when it was last observed."""
         return self.holder == self.identity
 
     @property
@@ -70,14 +71,14 @@ class LeaderElector:
         return str(spec_of(self._lease).get("holderIdentity") or "")
 
     async def run(self, lead: Callable[[], Awaitable[None]]) -> None:
-        """Competes, runs `lead()` while leading, cancels it when the Lease is lost, competes again; until cancelled."""
+        """Runs `lead()` whenever this candidate is the leader, and cancels it if the Lease is lost. Never returns."""
         while True:
             await self._acquire()
             self._record_event("became leader")
             try:
                 async with Tasks(f"leader/{self.identity}") as tasks:
                     tasks.spawn(_run(lead), self.name)
-                    await self._hold()
+                    await self._retry_renewal()
             except asyncio.CancelledError:
                 if self._releases:
                     await self._release()
@@ -90,17 +91,17 @@ class LeaderElector:
                 return
             await asyncio.sleep(self._retry_seconds * (1 + JITTER_FACTOR * self._random.random()))
 
-    async def _hold(self) -> None:
-        """Renews every `retry_seconds`; returns when that did not work for the whole deadline."""
+    async def _renew(self) -> None:
+        """Renews the Lease every `retry_seconds`. Returns when a renewal misses its deadline."""
         try:
             while True:
                 async with asyncio.timeout(self._renew_deadline_seconds):
-                    await self._renew()
+                    await self._retry_renewal()
                 await asyncio.sleep(self._retry_seconds)
         except TimeoutError:
             return
 
-    async def _renew(self) -> None:
+    async def _retry_renewal(self) -> None:
         while True:
             if await self._try_acquire_or_renew():
                 return
@@ -110,46 +111,51 @@ class LeaderElector:
         try:
             if self.is_leader and not self._is_expired():
                 try:
-                    await self._write()  # Only the holder writes while the Lease is valid: no need to read it first.
+                    await (
+                        self._write_lease()
+                    )  # Only the holder writes while the Lease is valid: no need to read it first.
                 except ApiError:
                     pass
                 else:
                     return True
-            if not await self._read():
+            if not await self._read_lease():
                 return False
-            await self._write()
+            await self._write_lease()
         except (ApiError, TransportError):
             return False
         return True
 
-    async def _read(self) -> bool:
-        """Looks at the Lease; whether we may take it."""
+    async def _read_lease(self) -> bool:
+        """Reads the Lease, and returns whether this candidate may acquire or renew it."""
         try:
             lease = await self._client.get(LEASES, self.name, self._namespace)
         except NotFoundError:
             self._lease = None
             return True
         if self._lease is None or self._lease.revision != lease.revision:
-            self._see(lease)
+            self._set_observed_record(lease)
         return self.is_leader or not self.holder or self._is_expired()
 
-    async def _write(self) -> None:
+    async def _write_lease(self) -> None:
         """Acquires or renews the Lease; ConflictError if another candidate was faster."""
         now = self._clock.micro_timestamp()
         old = spec_of(self._lease)
+        transitions = old.get("leaseTransitions", 0)
+        if old and not self.is_leader:
+            transitions += 1
         spec: Object = {
             "holderIdentity": self.identity,
             "leaseDurationSeconds": self._lease_seconds,
             "acquireTime": old["acquireTime"] if self.is_leader else now,
             "renewTime": now,
-            "leaseTransitions": old.get("leaseTransitions", 0) + (not self.is_leader) if old else 0,
+            "leaseTransitions": transitions,
         }
         if self._lease is None:
             metadata = {"name": self.name, "namespace": self._namespace}
             lease = {"apiVersion": LEASES.api_version, "kind": LEASES.kind, "metadata": metadata, "spec": spec}
-            self._see(await self._client.create(LEASES, lease))
+            self._set_observed_record(await self._client.create(LEASES, lease))
         else:
-            self._see(await self._client.update(LEASES, {**self._lease.object, "spec": spec}))
+            self._set_observed_record(await self._client.update(LEASES, {**self._lease.object, "spec": spec}))
 
     async def _release(self) -> None:
         """Releases the Lease: no holder and a duration of one second, as upstream's ReleaseOnCancel."""
@@ -162,13 +168,13 @@ class LeaderElector:
         with suppress(ApiError, TransportError):  # It expires by itself.
             await self._client.update(LEASES, {**self._lease.object, "spec": spec})
 
-    def _see(self, lease: Stored) -> None:
+    def _set_observed_record(self, lease: Stored) -> None:
         self._lease = lease
-        self._seen_at_seconds = self._clock.now()
+        self._observed_at_seconds = self._clock.now()
 
     def _is_expired(self) -> bool:
         lease_seconds: int = spec_of(self._lease).get("leaseDurationSeconds", 0)  # Its holder's, not ours.
-        return self._clock.now() >= self._seen_at_seconds + lease_seconds
+        return self._clock.now() >= self._observed_at_seconds + lease_seconds
 
     def _record_event(self, what: str) -> None:
         if self._recorder is not None and self._lease is not None:

@@ -1,8 +1,8 @@
-"""An index of Pods by their labels: finds the Pods of a selector without matching each Pod.
+"""An index of Pods by label set, which finds the Pods of a selector without testing every Pod.
 
-Pods of one template have the same labels, so there are few groups of Pods; a selector is matched with groups, and its
-answer holds until a group comes or goes. It pays off for controllers that use the same selectors repeatedly.
-Upstream keeps the same knowledge for autoscalers: pkg/controller/util/selectors (BiMultimap).
+Pods from one template have the same labels, so there are few groups. A selector is matched against the groups, and the
+result is cached until a group is added or removed. This helps controllers that reuse the same selectors.
+Upstream has a similar index for the HorizontalPodAutoscaler: pkg/controller/util/selectors (BiMultimap).
 """
 
 from __future__ import annotations
@@ -15,22 +15,22 @@ Labels = tuple[tuple[str, str], ...]
 
 
 class PodGroups:
-    """Follows an informer of Pods."""
+    """Groups the Pods of an informer by their labels."""
 
     def __init__(self, pods: Informer) -> None:
         self._groups: dict[str, dict[Labels, dict[str, Stored]]] = {}  # Namespace → labels → Pods by key.
-        self._editions: dict[str, int] = {}  # By namespace: how often a group came or went.
-        self._found: dict[tuple[str, str], tuple[int, list[Labels]]] = {}  # (namespace, selector) → edition, groups.
+        self._versions: dict[str, int] = {}  # By namespace; incremented when a group is added or removed.
+        self._found: dict[tuple[str, str], tuple[int, list[Labels]]] = {}  # (namespace, selector) → version, groups.
         pods.add_handler(on_add=self._add, on_update=self._update, on_delete=self._remove)
 
     def groups(self, namespace: str, text: str, selector: Selector) -> list[Labels]:
-        """The groups that a selector finds; `text` is the selector, written."""
-        edition = self._editions.get(namespace, 0)
+        """The groups that match a selector. `text` is the selector as a string, used as the cache key."""
+        version = self._versions.get(namespace, 0)
         known = self._found.get((namespace, text))
-        if known is not None and known[0] == edition:
+        if known is not None and known[0] == version:
             return known[1]
         found = [labels for labels in self._groups.get(namespace, ()) if selector.matches(dict(labels))]
-        self._found[namespace, text] = (edition, found)
+        self._found[namespace, text] = (version, found)
         return found
 
     def pods(self, namespace: str, groups: list[Labels]) -> list[Stored]:
@@ -48,7 +48,7 @@ class PodGroups:
         group = namespace.get(key := key_of(pod))
         if group is None:
             group = namespace[key] = {}
-            self._editions[pod.namespace] = self._editions.get(pod.namespace, 0) + 1
+            self._versions[pod.namespace] = self._versions.get(pod.namespace, 0) + 1
         group[pod.key] = pod
 
     def _update(self, old: Stored, pod: Stored) -> None:
@@ -63,7 +63,7 @@ class PodGroups:
         group.pop(pod.key, None)
         if not group and key in namespace:
             del namespace[key]
-            self._editions[pod.namespace] += 1
+            self._versions[pod.namespace] += 1
 
 
 def labels_of(pod: Stored) -> dict[str, str]:

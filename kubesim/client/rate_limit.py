@@ -1,7 +1,7 @@
-"""How long a work queue waits before it tries a key again.
+"""Rate limiters, which decide how long a work queue waits before it retries a key.
 
-The default is that of every controller: the greater of a per-key exponential delay (5 ms doubling to 1000 s)
-and an overall token bucket (10 a second, 100 at once).
+The default for controllers is the larger of a per-key exponential backoff (5 ms, doubling up to 1000 s) and an overall
+token bucket (10 per second, burst 100).
 Upstream: k8s.io/client-go/util/workqueue/default_rate_limiters.go.
 """
 
@@ -50,7 +50,7 @@ class ItemExponentialFailureRateLimiter:
         return min(self._base_seconds * 2.0 ** min(exponent, EXPONENT_MAX), self._max_seconds)
 
     def forget(self, key: Hashable) -> None:
-        """Starts again at the base delay."""
+        """Resets the key to the base delay."""
         self._failures.pop(key, None)
 
     def requeues(self, key: Hashable) -> int:
@@ -59,9 +59,9 @@ class ItemExponentialFailureRateLimiter:
 
 
 class TokenBucket:
-    """`burst` tokens at once, refilled at `qps` a second; exact, in integer nanoseconds.
+    """A bucket of `burst` tokens, refilled at `qps` per second.
 
-    Kept as the instant at which the bucket would be full again if no more tokens were taken.
+    Its only state is the time, in integer nanoseconds, at which it will be full again.
     """
 
     def __init__(self, clock: Clock, qps: float, burst: int) -> None:
@@ -71,7 +71,7 @@ class TokenBucket:
         self._full_at_ns = clock.now_ns()
 
     def take(self) -> float:
-        """Takes a token, from the future if there is none now; returns the seconds until it exists."""
+        """Reserves a token, and returns the seconds to wait until it is available."""
         now_ns = self._clock.now_ns()
         self._full_at_ns = max(self._full_at_ns, now_ns) + self._interval_ns
         return max(0, self._full_at_ns - self._capacity_ns - now_ns) / NANOSECONDS_PER_SECOND
@@ -93,11 +93,11 @@ class BucketRateLimiter:
         self._bucket = TokenBucket(clock, qps, burst)
 
     def when(self, key: Hashable) -> float:  # noqa: ARG002 (all keys share the bucket)
-        """How long until a token is there."""
+        """Returns the seconds until a token is available."""
         return self._bucket.take()
 
     def forget(self, key: Hashable) -> None:
-        """Nothing: it does not count keys."""
+        """Does nothing: this limiter does not track keys."""
 
     def requeues(self, key: Hashable) -> int:  # noqa: ARG002 (all keys share the bucket)
         """Always 0: it does not count keys."""
@@ -111,11 +111,11 @@ class MaxOfRateLimiter:
         self._limiters = limiters
 
     def when(self, key: Hashable) -> float:
-        """Asks all of them, since each counts."""
+        """Returns the longest delay. Every limiter records the failure."""
         return max([limiter.when(key) for limiter in self._limiters])
 
     def forget(self, key: Hashable) -> None:
-        """In all of them."""
+        """Resets the key in all limiters."""
         for limiter in self._limiters:
             limiter.forget(key)
 
@@ -127,5 +127,5 @@ class MaxOfRateLimiter:
 def default_controller_rate_limiter(
     clock: Clock, base_seconds: float = BASE_DELAY_SECONDS, max_seconds: float = MAX_DELAY_SECONDS
 ) -> RateLimiter:
-    """What every controller uses unless it says otherwise."""
+    """The default rate limiter of a controller's work queue."""
     return MaxOfRateLimiter(ItemExponentialFailureRateLimiter(base_seconds, max_seconds), BucketRateLimiter(clock))

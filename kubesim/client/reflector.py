@@ -1,9 +1,10 @@
-"""Keeps a local copy of one resource up to date: lists it, then watches from the list's revision, for ever.
+"""The reflector keeps a local cache of one resource up to date: it lists the objects, then watches for changes.
 
-A watch that ends is begun again at the last revision seen. One that cannot go on there (410, the revision is
-compacted away) is replaced by a new list; of a server that does not have that revision, by a list of what it has.
-Trouble is answered with a growing pause.
-Upstream: k8s.io/client-go/tools/cache/reflector.go. Left out: streaming lists (sendInitialEvents), paging.
+The watch starts at the resourceVersion of the list, so no change is missed. When a watch ends, the next one resumes at
+the last resourceVersion seen. If the server has compacted that version (410 Gone), the reflector lists again. Errors
+are retried with exponential backoff. Start reading at `Reflector.run`.
+
+Upstream: k8s.io/client-go/tools/cache/reflector.go. Left out: streaming lists (sendInitialEvents), pagination.
 """
 
 from __future__ import annotations
@@ -16,67 +17,67 @@ from typing import Protocol
 from kubesim.api.errors import ApiError, ExpiredError, TransportError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
-from kubesim.api.wire import Options, WatchEvent, as_pushing
+from kubesim.api.wire import Options, PushingStream, WatchEvent, as_pushing
 from kubesim.client.client import Client, ListResult
 from kubesim.sim import Simulation
 
-PAUSE_SECONDS = 0.8
-PAUSE_SECONDS_MAX = 30.0
-PAUSE_RESET_SECONDS = 120.0
-WATCH_SECONDS_MIN = 300  # The server ends a watch after one to two times this, so that load spreads anew.
+BACKOFF_SECONDS = 0.8
+BACKOFF_SECONDS_MAX = 30.0
+BACKOFF_RESET_SECONDS = 120.0
+WATCH_SECONDS_MIN = 300  # Watches time out after one to two times this, to rebalance load across servers.
 SHORT_WATCH_SECONDS = 1.0
 
 
 class Cache(Protocol):
-    """Where a reflector puts what it receives."""
+    """The store that a reflector fills; usually an `Informer`."""
 
     revision: int
 
     def replace(self, items: Sequence[Stored], revision: int) -> None:
-        """These are all objects, as of `revision`."""
+        """Replaces the contents with a list taken at `revision`."""
         ...
 
     def apply(self, events: Sequence[WatchEvent]) -> None:
-        """This changed since; moves `revision` on."""
+        """Applies watch events and advances `revision`."""
         ...
 
 
 class BackOff:
-    """client-go's exponential back-off manager: 0.8 s doubling to 30 s, each stretched at random to at most twice.
+    """Exponential backoff as in client-go: 0.8 s, doubling up to 30 s, with up to 100% jitter.
 
-    It starts again once two minutes passed without a pause.
+    It resets after two minutes without use.
     """
 
     def __init__(self, sim: Simulation, random: Random) -> None:
         self._clock = sim.clock
         self._random = random
-        self._pause_seconds = PAUSE_SECONDS
+        self._delay_seconds = BACKOFF_SECONDS
         self._last_seconds = 0.0
 
     def next(self) -> float:
-        """How many seconds to wait now."""
+        """Returns the next delay in seconds."""
         now = self._clock.now()
-        if now - self._last_seconds > PAUSE_RESET_SECONDS:
-            self._pause_seconds = PAUSE_SECONDS
+        if now - self._last_seconds > BACKOFF_RESET_SECONDS:
+            self._delay_seconds = BACKOFF_SECONDS
         self._last_seconds = now
-        pause_seconds = self._pause_seconds
-        self._pause_seconds = min(2 * pause_seconds, PAUSE_SECONDS_MAX)
-        return pause_seconds * (1 + self._random.random())
+        delay_seconds = self._delay_seconds
+        self._delay_seconds = min(2 * delay_seconds, BACKOFF_SECONDS_MAX)
+        return delay_seconds * (1 + self._random.random())
 
 
 def is_unavailable(error: ApiError) -> bool:
-    """Whether the server has no state of that revision: not any more, or not yet, as one restored from a backup."""
+    """Whether the server lacks the requested revision: it was compacted, or the server was restored from a backup."""
     causes = (error.details or {}).get("causes") or ()
     return isinstance(error, ExpiredError) or any(each.get("reason") == "ResourceVersionTooLarge" for each in causes)
 
 
-def always() -> bool:
-    """A reflector takes whatever comes."""
-    return True
+async def receive_pushed_events(stream: PushingStream, cache: Cache) -> None:
+    """Lets `stream` call `cache.apply` directly. Returns when the stream has to be read with `next` again."""
+    await stream.push_to(cache.apply, lambda: True)
 
 
 class Reflector:
-    """Fills one `cache` with the objects of one resource (in a namespace, matching selectors)."""
+    """Keeps `cache` in sync with the objects of one resource, optionally filtered by namespace and selectors."""
 
     def __init__(
         self,
@@ -102,16 +103,19 @@ class Reflector:
 
     async def run(self) -> None:
         """Lists and watches until cancelled."""
-        list_from = "0"  # Any state will do at first, even an old one: the watch makes up for it.
+        relist_resource_version = "0"  # "0" accepts a stale list from the server's cache; the watch then catches up.
         while True:
             try:
-                await self._list(list_from)
-                await self._watch_for_ever()
+                await self._list_and_watch(relist_resource_version)
             except ExpiredError:
-                list_from = ""  # The most recent state there is.
+                relist_resource_version = ""  # "" requests the most recent state.
             except (ApiError, TransportError):
-                list_from = str(self._cache.revision)
+                relist_resource_version = str(self._cache.revision)
             await asyncio.sleep(self._back_off.next())
+
+    async def _list_and_watch(self, resource_version: str) -> None:
+        await self._list(resource_version)
+        await self._handle_watch()
 
     async def _list(self, resource_version: str) -> None:
         try:
@@ -130,21 +134,21 @@ class Reflector:
         )
         return await self._client.list(self._resource, self._namespace, options)
 
-    async def _watch_for_ever(self) -> None:
-        """Watches, and again when a watch ends or breaks; raises what only a new list can heal."""
+    async def _watch(self) -> None:
+        """Restarts the watch whenever it ends or breaks. Raises the errors that require a relist."""
         while True:
-            began = self._clock.now()
+            started = self._clock.now()
             revision = self._cache.revision
             try:
-                await self._watch()
-                is_short = self._clock.now() - began < SHORT_WATCH_SECONDS and self._cache.revision == revision
+                await self._handle_watch()
+                is_short = self._clock.now() - started < SHORT_WATCH_SECONDS and self._cache.revision == revision
             except TransportError:
                 is_short = True
-            if is_short:
+            if is_short:  # Do not reconnect in a hot loop while the server is failing.
                 await asyncio.sleep(self._back_off.next())
 
-    async def _watch(self) -> None:
-        """One watch, from the last revision until it ends."""
+    async def _handle_watch(self) -> None:
+        """Runs one watch from the last revision seen, and applies its events to the cache."""
         cache = self._cache
         options = Options(
             resource_version=str(cache.revision),
@@ -158,7 +162,8 @@ class Reflector:
         try:
             while True:
                 if pushing is not None:
-                    await pushing.push_to(cache.apply, always)
+                    # Fast path: the same effect as the lines below, without waking this task for every batch.
+                    await receive_pushed_events(pushing, cache)
                 if not (events := await stream.next()):
                     return
                 cache.apply(events)

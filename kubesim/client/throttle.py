@@ -56,7 +56,7 @@ class ThrottledTransport:
         self._repeats: dict[tuple[str, ...], int] = {}  # The requests of the current second.
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch."""
+        """Sends a request with any verb except watch."""
         is_write = request.verb in WRITES
         if is_write and request.resource.plural in UNLIMITED_RESOURCES:
             return await self._transport.request(request)

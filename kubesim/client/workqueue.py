@@ -1,12 +1,13 @@
-"""The queue between a controller's informers and its workers.
+"""The work queue between a controller's informers and its workers.
 
-A key is in it at most once however often it is added, is never handed to two workers at once, and one added
-while it is being worked on comes back when that is `done`. So a controller sees each key's latest state and
-never two reconciliations of one object side by side.
+Event handlers `add` the key of an object. A worker calls `get`, reconciles the object and calls `done`. A key is queued
+at most once, however often it is added. A key that is added while it is being processed is queued again after `done`.
+So two workers never reconcile the same object at once, and no change is missed.
 
-It also carries causes: which revisions (or timers) a key was added because of since it was last handed out.
-Upstream: k8s.io/client-go/util/workqueue (queue.go, delaying_queue.go, rate_limiting_queue.go). Left out:
-priorities.
+For `kubesim why`, the queue also tracks causes: the revisions or timers for which a key was added. Ignore them on a
+first reading.
+
+Upstream: k8s.io/client-go/util/workqueue (queue.go, delaying_queue.go, rate_limiting_queue.go). Left out: priorities.
 """
 
 from __future__ import annotations
@@ -31,11 +32,11 @@ Key = TypeVar("Key", bound=Hashable)
 
 
 class ShutDownError(Exception):
-    """The queue was shut down and is empty: a worker ends."""
+    """The queue has been shut down and is empty, so the worker should exit."""
 
 
-class Delayed(NamedTuple):
-    """A key that waits for its time."""
+class WaitFor(NamedTuple):
+    """A key that will be added when its timer fires."""
 
     ready_at_ns: int
     timer: asyncio.TimerHandle
@@ -43,7 +44,7 @@ class Delayed(NamedTuple):
 
 
 class Durations:
-    """How long something took, as a histogram: `counts` by the first of `BOUNDS_SECONDS` that was not exceeded."""
+    """A histogram of durations. `counts` has one bucket per upper bound in `BOUNDS_SECONDS`, and one for overflow."""
 
     __slots__ = ("counts", "total_seconds")
 
@@ -52,41 +53,42 @@ class Durations:
         self.total_seconds = 0.0
 
     def observe(self, duration_ns: int) -> None:
-        """Adds one."""
+        """Records one duration."""
         seconds = duration_ns / NANOSECONDS_PER_SECOND
         self.counts[bisect_left(BOUNDS_SECONDS, seconds)] += 1
         self.total_seconds += seconds
 
 
 class WorkQueue(Generic[Key]):
-    """A deduplicating, delaying, rate limited queue; `name` is for people."""
+    """A deduplicating, delaying, rate-limited work queue. `name` identifies it in metrics and errors."""
 
     def __init__(self, sim: Simulation, name: str, *, rate_limiter: RateLimiter | None = None) -> None:
         self.name = name
         self.is_shut_down = False
-        self.adds = self.retries = 0
-        # Of keys in the queue, and in the hands of workers.
-        self.waits = Durations()
-        self.works = Durations()
+        # Metrics.
+        self.adds = 0
+        self.retries = 0
+        self.waits = Durations()  # How long keys stay in the queue.
+        self.works = Durations()  # How long workers take to process them.
         self._loop = sim.loop
         self._rate_limiter = rate_limiter or default_controller_rate_limiter(sim.clock)
         self._immediate_requeues = BucketRateLimiter(sim.clock)
         # A key is in `_queue` if and only if it is in `_dirty` and not in `_processing`.
-        self._queue: deque[tuple[Key, int]] = deque()  # With the time since when.
-        self._dirty: dict[Key, None] = {}
-        self._processing: dict[Key, int] = {}  # Since when.
+        self._queue: deque[tuple[Key, int]] = deque()  # Each key with the time at which it was queued.
+        self._dirty: dict[Key, None] = {}  # The keys that need processing; an ordered set.
+        self._processing: dict[Key, int] = {}  # The keys that workers hold, with the time of `get`.
         self._causes: dict[Key, tuple[Cause, ...]] = {}
-        self._delayed: dict[Key, Delayed] = {}
+        self._delayed: dict[Key, WaitFor] = {}
         self._waiters: deque[asyncio.Future[None]] = deque()
 
     def add(self, key: Key) -> None:
-        """Puts `key` in, with the present causes; once is enough."""
+        """Marks `key` as needing processing. Adding a key that is already queued does not queue it twice."""
         self._add(key, CAUSES.get())
 
     def add_after(self, key: Key, delay_seconds: float) -> None:
-        """Adds `key` later. Of several delays of one key the earliest wins.
+        """Adds `key` after a delay. If the key is already waiting, the earlier time wins.
 
-        Without a delay, a key that is being processed still waits a little: its worker could otherwise stop the clock.
+        A key that is being processed always waits briefly, because an immediate requeue loop would stop virtual time.
         """
         if delay_seconds * NANOSECONDS_PER_SECOND < 1:
             if key not in self._processing:
@@ -104,26 +106,26 @@ class WorkQueue(Generic[Key]):
                 self._delayed[key] = known._replace(causes=causes)
                 return
             known.timer.cancel()
-        timer = self._loop.call_at_ns(ready_at_ns, self._ripen, key)
-        self._delayed[key] = Delayed(ready_at_ns, timer, causes)
+        timer = self._loop.call_at_ns(ready_at_ns, self._add_delayed, key)
+        self._delayed[key] = WaitFor(ready_at_ns, timer, causes)
 
     def add_rate_limited(self, key: Key) -> None:
-        """Adds `key` when the rate limiter says so: call it when the key's work failed."""
+        """Adds `key` after the rate limiter's backoff. Call it when processing the key has failed."""
         self.retries += 1
         self.add_after(key, self._rate_limiter.when(key))
 
     def forget(self, key: Key) -> None:
-        """The key's work succeeded (or is given up): its failures no longer count."""
+        """Resets the backoff of `key`. Call it after a success, or to stop retrying."""
         self._rate_limiter.forget(key)
 
     def requeues(self, key: Key) -> int:
-        """How often the key failed since it was last forgotten."""
+        """Returns how often `key` has been retried since the last `forget`. Upstream: NumRequeues."""
         return self._rate_limiter.requeues(key)
 
     async def get(self) -> Key:
-        """Waits for a key and sets `CAUSES` to its causes. Call `done` with it afterwards.
+        """Waits for the next key and marks it as being processed. The caller must call `done` afterwards.
 
-        Raises ShutDownError once the queue is shut down and empty.
+        Sets `CAUSES` to the key's causes. Raises ShutDownError once the queue is shut down and empty.
         """
         while not self._queue:
             if self.is_shut_down:
@@ -137,14 +139,14 @@ class WorkQueue(Generic[Key]):
         return key
 
     def done(self, key: Key) -> None:
-        """The work on `key` ended, well or not; if it was added meanwhile it is now in the queue again."""
+        """Marks `key` as processed, successfully or not. If it was added in the meantime, it is queued again."""
         if (since_ns := self._processing.pop(key, None)) is not None:
             self.works.observe(self._loop.now_ns - since_ns)
         if key in self._dirty:
-            self._put(key)
+            self._push(key)
 
     def shut_down(self) -> None:
-        """Takes nothing more in; what is in the queue is still handed out, what was delayed is dropped."""
+        """Stops accepting keys. Workers still receive the queued keys; delayed keys are dropped."""
         self.is_shut_down = True
         for delayed in self._delayed.values():
             delayed.timer.cancel()
@@ -153,7 +155,7 @@ class WorkQueue(Generic[Key]):
             self._wake_one()
 
     def __len__(self) -> int:
-        """How many keys could be handed out now."""
+        """The number of keys that are ready for a worker."""
         return len(self._queue)
 
     def _add(self, key: Key, causes: tuple[Cause, ...]) -> None:
@@ -166,14 +168,14 @@ class WorkQueue(Generic[Key]):
             return
         self._dirty[key] = None
         self.adds += 1
-        if key not in self._processing:
-            self._put(key)
+        if key not in self._processing:  # Otherwise `done` queues it.
+            self._push(key)
 
-    def _put(self, key: Key) -> None:
+    def _push(self, key: Key) -> None:
         self._queue.append((key, self._loop.now_ns))
         self._wake_one()
 
-    def _ripen(self, key: Key) -> None:
+    def _add_delayed(self, key: Key) -> None:
         self._add(key, self._delayed.pop(key).causes)
 
     async def _wait(self) -> None:
@@ -183,7 +185,7 @@ class WorkQueue(Generic[Key]):
             await waiter
         except asyncio.CancelledError:
             if waiter.done() and not waiter.cancelled():
-                self._wake_one()  # Another worker has taken the key for which this one was woken.
+                self._wake_one()  # This worker was woken but then cancelled, so wake another one for the key.
             raise
 
     def _wake_one(self) -> None:

@@ -22,9 +22,11 @@ from kubesim.api.http_requests import HttpRequest, http_request
 from kubesim.api.resources import Resource
 from kubesim.api.session import Session
 from kubesim.api.wire import Request, Response, WatchEvent, WatchStream
-from kubesim.client.kubeconfig.access import Access, of_cluster, of_user
-from kubesim.client.kubeconfig.credentials import PORTS, Credentials, proxy_of, tls_context
+from kubesim.client.kubeconfig.access import Access, cluster_fields, user_fields
+from kubesim.client.kubeconfig.credentials import Credentials
 from kubesim.client.kubeconfig.loading import Entry, KubeconfigError
+from kubesim.client.kubeconfig.proxy import PORTS, proxy_of
+from kubesim.client.kubeconfig.tls import tls_context
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.session import Lines
 from kubesim.sim.clock import wall_now
@@ -153,8 +155,8 @@ def access_of(login: Login, own: Access | None) -> Access:
     file = Path("the kubeconfig")
     cluster = {key: str(value) if isinstance(value, bool) else value for key, value in login.cluster.items()}
     try:
-        access = own or Access("", "", login.user_name, **of_cluster(Entry(cluster, file), cluster["server"]))
-        user = of_user(Entry(login.user, file), login.user_name, is_secure=access.server.startswith("https"))
+        access = own or Access("", "", login.user_name, **cluster_fields(Entry(cluster, file), cluster["server"]))
+        user = user_fields(Entry(login.user, file), login.user_name, is_secure=access.server.startswith("https"))
     except KubeconfigError as error:
         raise KubectlError(str(error)) from None
     if login.user.get("client-certificate-data") == OWN_CERTIFICATE:

@@ -1,14 +1,23 @@
-"""The simulation: virtual time, seeded randomness, network, hosts, faults and the trace. Imports no other package."""
+"""The simulation kernel: virtual time, seeded randomness, the network, hosts, faults and the trace.
+
+Components are ordinary asyncio code. They run on an event loop whose clock jumps to the next timer, and take all
+randomness from one seed, so a run is fast and reproducible. This package imports no other part of kubesim.
+
+Read simulation.py first, then `SimLoop._run_once` in loop.py, then host.py, network.py and faults.py. Skip the other
+files at first: they support operator tests (threads.py, orders.py), the browser version (turns.py) and served clusters
+(wall_timers.py), or are optimizations (handles.py, handover.py).
+"""
 
 from kubesim.sim.chance import Chance
 from kubesim.sim.clock import Clock, parse_timestamp
 from kubesim.sim.errors import DeadlockError, LivelockError, PollingError, SimulationError, StalledError
 from kubesim.sim.faults import Faults, UnknownTargetError
+from kubesim.sim.handover import Handover
 from kubesim.sim.host import Host, Process, State
 from kubesim.sim.loop import NANOSECONDS_PER_SECOND, Mode, SimLoop
 from kubesim.sim.network import Network, NetworkError
 from kubesim.sim.simulation import Simulation, collecting_rarely, resume, run, virtual_loop
-from kubesim.sim.tasks import Handover, Tasks, next_turn
+from kubesim.sim.tasks import Tasks, next_turn
 from kubesim.sim.trace import CAUSES, Cause, Origin, Record, Trace, because, merge_causes
 
 __all__ = [

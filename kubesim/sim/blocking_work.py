@@ -1,4 +1,4 @@
-"""Work that blocks, such as waiting for a disk, done beside the loop."""
+"""Runs blocking or CPU-heavy work outside the event loop, in a thread or in a process pool."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ Result = TypeVar("Result")
 
 
 async def off_loop(work: Callable[[], Result]) -> Result:
-    """Runs `work` in a thread while the loop goes on.
+    """Runs `work` in a thread while the loop continues.
 
-    On virtual time the loop waits for it instead: with nothing else to do, time would jump to the next timer.
+    In virtual time it runs `work` directly, because an idle loop would jump to the next timer.
     """
     loop = asyncio.get_running_loop()
     if isinstance(loop, SimLoop) and loop.mode is Mode.VIRTUAL:
@@ -25,11 +25,8 @@ async def off_loop(work: Callable[[], Result]) -> Result:
     return await loop.run_in_executor(None, work)
 
 
-# Processes for many simulations at once.
-
-
 def process_pool(workers: int) -> futures.ProcessPoolExecutor:
-    """A pool whose workers end when this process does, also if it is killed: else they would wait for work for ever."""
+    """A process pool whose workers exit with this process, even if it is killed."""
     return futures.ProcessPoolExecutor(workers, initializer=_end_with_parent)
 
 

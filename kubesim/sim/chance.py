@@ -1,7 +1,7 @@
-"""Everything random, from one seed.
+"""The source of all randomness: seeded streams for the simulation, and unseeded secrets for real sockets.
 
-Each component draws from a stream of its own, named after it, so that one more draw in the scheduler does
-not change the names of Pods. Streams are derived with SHA-256: Python's `hash` differs per process.
+Each component has its own named stream, so an extra draw in the scheduler does not change the names of Pods. Streams
+are derived with SHA-256, because Python's `hash` differs between processes.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ class Chance:
         self._streams: dict[str, Random] = {}
 
     def stream(self, name: str) -> Random:
-        """The stream called `name`: the same object at every call, the same numbers for every run of the seed."""
+        """Returns the stream called `name`. It produces the same numbers in every run with the same seed."""
         stream = self._streams.get(name)
         if stream is None:
             digest = sha256(f"{self.seed}/{name}".encode()).digest()
@@ -31,35 +31,35 @@ class Chance:
         return stream
 
     def uid(self, _of: str = "", /) -> str:
-        """A UUID of version 4, as the apiserver gives to every new object (of "Pod/default/web", say)."""
+        """Generates a version 4 UUID for a new object, such as "Pod/default/web"."""
         bits = self.stream("uid").getrandbits(128)
         bits = (bits & ~(0xF << 76) & ~(0x3 << 62)) | (0x4 << 76) | (0x2 << 62)
         text = f"{bits:032x}"
         return f"{text[:8]}-{text[8:12]}-{text[12:16]}-{text[16:20]}-{text[20:]}"
 
     def name_suffix(self, length: int = NAME_SUFFIX_LENGTH) -> str:
-        """What follows `metadata.generateName`."""
+        """Generates the suffix for `metadata.generateName`."""
         return "".join(self.stream("name").choices(NAME_ALPHABET, k=length))
 
     def generated_name(self, _kind: str, _namespace: str, prefix: str, /) -> str:
-        """The name of a new object of a kind and namespace that came with a `metadata.generateName`."""
+        """Generates the name of a new object that has `metadata.generateName`."""
         return prefix + self.name_suffix()
 
     def recorded_node(self, _uid: str, /) -> str:
-        """Which node the Pod of this uid got, if a recording is played; else ""."""
+        """During a replay, the node to which this Pod was bound in the recording; otherwise ""."""
         return ""
 
 
-# Secrets that guard real sockets: the only chance that comes from the operating system and from no seed.
+# Secrets protect real sockets, so they come from the operating system and not from the seed.
 
 SECRET_BYTES = 32
 
 
 def new_secret() -> str:
-    """An unguessable text for an address or a cookie."""
+    """Generates an unguessable token for a URL or a cookie."""
     return secrets.token_urlsafe(SECRET_BYTES)
 
 
 def new_salt(size: int) -> bytes:
-    """So many bytes, to store beside the hash of a password."""
+    """Generates a password salt of `size` bytes."""
     return secrets.token_bytes(size)

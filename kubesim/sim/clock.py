@@ -1,7 +1,7 @@
-"""Reading the time: virtual nanoseconds inside, RFC 3339 dates where an object shows them.
+"""The clock: virtual nanoseconds internally, and RFC 3339 timestamps in API objects.
 
-Virtual runs begin at 2024-01-13T09:00:00Z, so that two runs of one seed print the same dates. Nothing
-outside `kubesim.sim` reads the machine's clock.
+Virtual runs start at 2024-01-13T09:00:00Z, so two runs with the same seed print the same timestamps. No code outside
+`kubesim.sim` reads the system clock.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ UNIX_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 class Clock:
-    """The virtual time of one simulation, and the date that it stands for.
+    """The virtual time of one simulation, and the corresponding date.
 
-    Kubernetes writes two kinds of dates: `metav1.Time` in whole seconds (`timestamp`) and
-    `metav1.MicroTime` (`micro_timestamp`). A date of a second is cut, not rounded, as Go does.
+    Kubernetes has two timestamp formats: `metav1.Time` in whole seconds (`timestamp`) and `metav1.MicroTime`
+    (`micro_timestamp`). Both are truncated, not rounded, as in Go.
     """
 
     def __init__(self, loop: SimLoop, epoch: datetime = VIRTUAL_EPOCH) -> None:
         self._loop = loop
         self._epoch_ns = int((epoch - UNIX_EPOCH).total_seconds()) * NANOSECONDS_PER_SECOND
         self._skew_ns = 0
-        self._cached: tuple[int, str] = (-1, "")  # A moment, and its date in whole seconds;
-        self._cached_micro: tuple[int, str] = (-1, "")  # and in microseconds.
+        self._cached: tuple[int, str] = (-1, "")  # The last time that was formatted, in whole seconds.
+        self._cached_micro: tuple[int, str] = (-1, "")  # The same in microseconds.
 
     def now_ns(self) -> int:
         """Virtual nanoseconds since the run began."""
@@ -40,7 +40,7 @@ class Clock:
         return self._loop.now_ns / NANOSECONDS_PER_SECOND
 
     def unix_ns(self) -> int:
-        """Nanoseconds since 1970 that the virtual now stands for (on a machine with a skewed clock: its belief)."""
+        """The current virtual time in nanoseconds since 1970, including this clock's skew."""
         return self._epoch_ns + self._loop.now_ns + self._skew_ns
 
     def unix_seconds(self) -> float:
@@ -48,13 +48,13 @@ class Clock:
         return self.unix_ns() / 1e9
 
     def of_a_machine(self) -> Clock:
-        """A clock of a machine's own: it runs as this one does, but may be set wrong."""
+        """Creates a clock for a host. It runs at the same rate, but can be skewed separately."""
         clock = Clock(self._loop)
         clock._epoch_ns = self._epoch_ns
         return clock
 
     def set_skew(self, seconds: float) -> None:
-        """From here on this clock is `seconds` ahead of the true time (negative: behind)."""
+        """Sets this clock `seconds` ahead of the true time, or behind it if negative."""
         self._skew_ns = round(seconds * NANOSECONDS_PER_SECOND)
 
     def timestamp(self) -> str:
@@ -73,7 +73,7 @@ class Clock:
         return self._cached_micro[1]
 
     def since(self, timestamp: str) -> float:
-        """Seconds from a date in an object until now."""
+        """The seconds that have passed since an RFC 3339 timestamp."""
         return (self.unix_ns() - parse_timestamp_ns(timestamp)) / NANOSECONDS_PER_SECOND
 
 
@@ -88,7 +88,7 @@ def date_of(unix_ns: int) -> datetime:
     return datetime.fromtimestamp(unix_ns // NANOSECONDS_PER_SECOND, UTC)
 
 
-@lru_cache(maxsize=256)  # Every machine has a clock of its own, and all ask for the same second.
+@lru_cache(maxsize=256)  # Every host has its own clock, and all format the same second.
 def format_seconds(unix_seconds: int) -> str:
     """A whole second since 1970 as RFC 3339 in UTC."""
     return (UNIX_EPOCH + timedelta(seconds=unix_seconds)).replace(tzinfo=None).isoformat() + "Z"
@@ -96,7 +96,7 @@ def format_seconds(unix_seconds: int) -> str:
 
 @lru_cache(maxsize=4096)
 def parse_timestamp_ns(timestamp: str) -> int:
-    """Nanoseconds since 1970 of an RFC 3339 date; ValueError if it is none."""
+    """Parses an RFC 3339 timestamp into nanoseconds since 1970. Raises ValueError if it is invalid."""
     moment = datetime.fromisoformat(timestamp)
     if moment.tzinfo is None:
         raise ValueError(f"{timestamp!r} has no time zone: an RFC 3339 date ends in Z or an offset")
@@ -110,7 +110,7 @@ def parse_timestamp(timestamp: str) -> float:
 
 
 def wall_now() -> datetime:
-    """The machine's own date and time: for certificates of a served cluster, and its first moment."""
+    """The real date and time, for a served cluster's certificates and start time."""
     return datetime.now(UTC)
 
 
@@ -120,5 +120,5 @@ def wall_seconds() -> float:
 
 
 def computing_seconds() -> float:
-    """How long this process has computed, however busy the machine is."""
+    """The CPU time of this process, which does not depend on the system's load."""
     return wall.process_time()

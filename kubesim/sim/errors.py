@@ -1,10 +1,10 @@
-"""What can go wrong with a simulation itself, as opposed to what goes wrong inside it.
+"""Errors of the simulation itself, as opposed to failures inside the simulated cluster.
 
 SimulationError
-├── DeadlockError     nothing is ready and no timer is set: every task waits for another
-├── LivelockError     a million callbacks at one instant: a task retries without letting time pass
-│   └── PollingError  a client repeats one request without letting time pass
-└── StalledError      an expectation waits, and for a long virtual time only heartbeats were written
+├── DeadlockError     no task is runnable and no timer is set
+├── LivelockError     a million callbacks at one instant: a task retries without sleeping
+│   └── PollingError  a client repeats one request without sleeping
+└── StalledError      an expectation is unmet, and only heartbeats have been written for a long time
 """
 
 from __future__ import annotations
@@ -13,24 +13,25 @@ NAMES_SHOWN_MAX = 8
 
 
 class SimulationError(Exception):
-    """The run cannot go on. The message names the waiting tasks."""
+    """The simulation cannot continue."""
 
 
 class DeadlockError(SimulationError):
-    """Nothing will ever happen again, yet tasks wait."""
+    """Tasks are waiting, but nothing can ever wake them."""
 
     def __init__(self, waiting: tuple[str, ...]) -> None:
         self.waiting = waiting
-        super().__init__(f"deadlock: nothing is ready and no timer is set; waiting: {shorten(waiting)}")
+        super().__init__(f"deadlock: no task can run and no timer is set; waiting: {shorten(waiting)}")
 
 
 class LivelockError(SimulationError):
-    """Callbacks keep making callbacks while time stands still."""
+    """Callbacks keep scheduling callbacks, so virtual time cannot advance."""
 
     def __init__(self, now_ns: int, waiting: tuple[str, ...]) -> None:
         self.waiting = waiting
         super().__init__(
-            f"livelock: a million callbacks ran at virtual second {now_ns / 1e9:.3f}; alive: {shorten(waiting)}"
+            f"livelock: a million callbacks ran at virtual second {now_ns / 1e9:.3f} without time advancing. "
+            f"Look for a loop that retries without sleeping; running tasks: {shorten(waiting)}"
         )
 
 
@@ -47,12 +48,12 @@ class PollingError(LivelockError):
 
 
 class StalledError(SimulationError):
-    """Time passes, but nothing that matters happens."""
+    """Virtual time advances, but the cluster makes no progress."""
 
     def __init__(self, waiting_for: str, quiet_seconds: float) -> None:
         super().__init__(
-            f"stalled: {waiting_for} still waits, and for {quiet_seconds / 60:.0f} virtual minutes "
-            "nothing but heartbeats was written"
+            f"stalled: {waiting_for} is still waiting, and for {quiet_seconds / 60:.0f} virtual minutes "
+            "only heartbeats have been written"
         )
 
 

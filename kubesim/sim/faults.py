@@ -1,8 +1,6 @@
-"""The fault verbs: all faults are injected here.
+"""Fault injection for hosts, processes, disks and network links.
 
-crash, stop, restart, pause, resume: a host or a process. skew: the clock of a host. corrupt, wipe, fill, free: its
-disk. partition, repair, hold, release, slow, drop: a link, both ways unless said. lag: the watches of a host or a
-process. Every verb writes a `fault` record into the trace and is the cause of what it sets off.
+Every fault adds a `fault` record to the trace.
 """
 
 from __future__ import annotations
@@ -15,15 +13,21 @@ from kubesim.sim.trace import Trace, because
 
 
 class UnknownTargetError(LookupError):
-    """A fault names something that does not exist; the message lists what does."""
+    """The target of a fault does not exist. The message lists the valid targets."""
 
     def __init__(self, name: str, known: list[str]) -> None:
         self.name = name
-        super().__init__(f'there is no "{name}" to act upon; there is {", ".join(known) or "nothing"}')
+        super().__init__(f'unknown fault target "{name}"; valid targets: {", ".join(known) or "none"}')
 
 
 class Faults:
-    """Acts upon the hosts, processes and links of one simulation."""
+    """Injects faults into one simulation.
+
+    * A host or a process: `crash`, `stop`, `restart`, `pause`, `resume`, `lag`.
+    * A host's clock: `skew`.
+    * A host's disk: `corrupt`, `wipe`, `fill`, `free`.
+    * A network link, in both directions by default: `partition`, `hold`, `slow`, `drop`, `release`, `repair`.
+    """
 
     def __init__(self, network: Network, trace: Trace) -> None:
         self._network = network
@@ -31,87 +35,87 @@ class Faults:
         self.hosts: dict[str, Host] = {}
 
     def targets(self) -> list[str]:
-        """Every name that a verb accepts, sorted."""
+        """Returns the sorted names of all hosts and processes."""
         return sorted({*self.hosts, *(name for host in self.hosts.values() for name in host.processes)})
 
     def crash(self, name: str) -> None:
-        """Kills a host or a process at once, without a shutdown."""
+        """Kills a host or a process immediately, without a graceful shutdown."""
         target = self.find(name)
-        self._say("crash", name)
+        self._record("crash", name)
         target.crash()
 
     async def stop(self, name: str) -> None:
-        """Ends a host or a process in good order."""
+        """Shuts down a host or a process gracefully."""
         target = self.find(name)
-        self._say("stop", name)
+        self._record("stop", name)
         with because(f"fault stop {name}"):
             await target.stop()
 
     def restart(self, name: str) -> None:
         """Starts a host or a process again after it crashed or was stopped."""
         target = self.find(name)
-        self._say("restart", name)
+        self._record("restart", name)
         with because(f"fault restart {name}"):
             target.start()
 
     def pause(self, name: str) -> None:
-        """A host or a process freezes: nothing it says leaves it and nothing reaches it, until `resume`.
+        """Holds all messages to and from a host or a process until `resume`.
 
-        Its own work goes on, unseen by others.
+        It appears frozen to others, but its own tasks keep running.
         """
         self.find(name)
-        self._say("pause", name)
+        self._record("pause", name)
         self._hold([(name, ANY), (ANY, name)])
 
     def resume(self, name: str) -> None:
-        """Messages held meanwhile arrive, in both directions."""
+        """Ends a `pause`, and delivers the held messages in both directions."""
         self.find(name)
-        self._say("resume", name)
+        self._record("resume", name)
         self._release([(name, ANY), (ANY, name)])
 
     def skew(self, host: str, seconds: float) -> None:
-        """The clock of a host is `seconds` ahead of the true time (negative: behind); 0 sets it right."""
+        """Sets a host's clock `seconds` ahead of the true time, or behind it if negative. 0 removes the skew."""
         if host not in self.hosts:
             raise UnknownTargetError(host, sorted(self.hosts))
-        self._say("skew", host, seconds=seconds)
+        self._record("skew", host, seconds=seconds)
         self.hosts[host].clock.set_skew(seconds)
 
     def corrupt(self, host: str) -> None:
-        """A part of the disk of a host cannot be read any more, which shows at the next start."""
+        """Corrupts part of a host's disk. The damage is detected at the next start."""
         disk = self._disk(host)
-        self._say("corrupt", host)
+        self._record("corrupt", host)
         disk.corrupt()
 
     def wipe(self, host: str) -> None:
-        """The disk of a host is replaced by an empty one."""
+        """Replaces a host's disk with an empty one."""
         disk = self._disk(host)
-        self._say("wipe", host)
+        self._record("wipe", host)
         disk.wipe()
 
     def fill(self, host: str) -> None:
-        """There is no room on the disk of a host for anything more, until `free`."""
+        """Fills a host's disk, so that writes fail until `free`."""
         disk = self._disk(host)
-        self._say("fill", host)
+        self._record("fill", host)
         disk.fill()
 
     def free(self, host: str) -> None:
-        """Frees the disk of a host."""
+        """Frees the disk space that `fill` used."""
         disk = self._disk(host)
-        self._say("free", host)
+        self._record("free", host)
         disk.free()
 
     def partition(self, source: str, target: str, *, one_way: bool = False) -> None:
-        """Messages from `source` to `target` are lost from here on, and back, unless `one_way`."""
+        """Drops all messages between `source` and `target`; with `one_way`, only those from `source`."""
         directions = self._directions(source, target, one_way)
-        self._say("partition", source, target=target, one_way=one_way)
+        self._record("partition", source, target=target, one_way=one_way)
         for a, b in directions:
             self._network.link(a, b).partitioned = True
         self._network.tidy()
 
     def repair(self, source: str, target: str) -> None:
-        """Undoes every rule between the two, in both directions; held messages arrive."""
+        """Removes all network faults between the two, in both directions, and delivers the held messages."""
         self.release(source, target)
-        self._say("repair", source, target=target)
+        self._record("repair", source, target=target)
         for a, b in self._directions(source, target, False):
             link = self._network.link(a, b)
             link.partitioned = False
@@ -120,44 +124,44 @@ class Faults:
         self._network.tidy()
 
     def hold(self, source: str, target: str, *, one_way: bool = False) -> None:
-        """Messages wait on the way until `release`."""
+        """Holds the messages between `source` and `target` until `release`."""
         directions = self._directions(source, target, one_way)
-        self._say("hold", source, target=target, one_way=one_way)
+        self._record("hold", source, target=target, one_way=one_way)
         self._hold(directions)
 
     def release(self, source: str, target: str) -> None:
-        """Held messages arrive, in the order in which they were sent."""
+        """Delivers the held messages in the order in which they were sent."""
         for a, b in self._release(self._directions(source, target, False)):
-            self._say("release", a, target=b)
+            self._record("release", a, target=b)
 
     def slow(self, source: str, target: str, latency_seconds: float, *, one_way: bool = False) -> None:
-        """Every message takes `latency_seconds` longer."""
+        """Adds `latency_seconds` to every message between `source` and `target`."""
         directions = self._directions(source, target, one_way)
-        self._say("slow", source, target=target, latency_seconds=latency_seconds, one_way=one_way)
+        self._record("slow", source, target=target, latency_seconds=latency_seconds, one_way=one_way)
         for a, b in directions:
             self._network.link(a, b).latency_seconds = latency_seconds
         self._network.tidy()
 
     def drop(self, source: str, target: str, probability: float, *, one_way: bool = False) -> None:
-        """A message is lost with `probability` (0 to 1)."""
+        """Drops each message between `source` and `target` with `probability` (0 to 1)."""
         directions = self._directions(source, target, one_way)
-        self._say("drop", source, target=target, probability=probability, one_way=one_way)
+        self._record("drop", source, target=target, probability=probability, one_way=one_way)
         for a, b in directions:
             self._network.link(a, b).loss = probability
         self._network.tidy()
 
     def lag(self, name: str, seconds: float) -> None:
-        """What `name` watches reaches it up to `seconds` late, each resource by itself; 0 ends that.
+        """Delays the watch events for `name` by up to `seconds`, independently per resource. 0 removes the lag.
 
-        Its requests are answered at once, so its caches do not show yet what it has just written.
+        Requests are not delayed, so its informer caches are stale and may not show its own writes yet.
         """
         self.find(name)
-        self._say("lag", name, seconds=seconds)
+        self._record("lag", name, seconds=seconds)
         self._network.link(ANY, name).lag_seconds = seconds
         self._network.tidy()
 
     def find(self, name: str) -> Host | Process:
-        """The host or process called `name`; UnknownTargetError if there is none."""
+        """Returns the host or process called `name`. Raises UnknownTargetError if there is none."""
         if name in self.hosts:
             return self.hosts[name]
         for host in self.hosts.values():
@@ -178,7 +182,7 @@ class Faults:
         self._network.tidy()
 
     def _release(self, directions: list[tuple[str, str]]) -> list[tuple[str, str]]:
-        """Lets everything go that is held in these directions; the result is where that was anything."""
+        """Delivers the messages held in these directions, and returns the directions that were held."""
         freed = []
         for a, b in directions:
             link = self._network.link(a, b)
@@ -196,5 +200,5 @@ class Faults:
                 self.find(name)
         return [(source, target)] if one_way else [(source, target), (target, source)]
 
-    def _say(self, verb: str, name: str, **fields: object) -> None:
+    def _record(self, verb: str, name: str, **fields: object) -> None:
         self._trace.emit("fault", verb=verb, name=name, **fields)

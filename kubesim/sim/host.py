@@ -1,7 +1,7 @@
-"""Machines and the processes on them: what crashes together.
+"""Simulated hosts and the processes that run on them.
 
-A process is one component (a scheduler, a kubelet). Crashing it is a power cut: its endpoint goes silent
-first, then its tasks are cancelled, so whatever its cleanup code would write never leaves it.
+A process is one component, such as the scheduler or a kubelet. A crash first takes its network endpoint down and then
+cancels its tasks, so nothing that its cleanup code sends is delivered.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ class State(Enum):
     """What a process is doing."""
 
     RUNNING = "running"
-    STOPPED = "stopped"  # Asked to end, and ended in good order.
+    STOPPED = "stopped"  # Shut down gracefully.
     CRASHED = "crashed"
 
 
 class Disk(Protocol):
-    """What a machine keeps when its power fails, as far as faults can strike it."""
+    """The fault injection interface of a host's persistent storage."""
 
     def corrupt(self) -> None:
-        """A part of it can no longer be read: what needs it does not start any more."""
+        """Makes part of the disk unreadable, so that a process that needs it fails to start."""
         ...
 
     def wipe(self) -> None:
@@ -46,7 +46,7 @@ class Disk(Protocol):
 
 
 class Process:
-    """One component on a host; `name` is also its endpoint. `main` makes a fresh one at every start."""
+    """One component on a host. `name` is also its network endpoint, and `main` is called at every start."""
 
     def __init__(
         self,
@@ -62,7 +62,7 @@ class Process:
         self._main = main
         self._shutdown = shutdown
         self._tasks = Tasks(name)
-        self.life = Life()  # Of its present or last run.
+        self.life = Life()  # Identifies the current or last run.
 
     @property
     def is_running(self) -> bool:
@@ -70,7 +70,7 @@ class Process:
         return self.state is State.RUNNING
 
     def start(self) -> None:
-        """Starts it; nothing happens if it runs already, or if its machine is off (it starts with that)."""
+        """Starts the process. Does nothing if it is already running or its host is powered off."""
         if self.state is State.RUNNING or self.host.network.is_down(self.host.name):
             return
         self.host.network.attach(self.name, self.host.name)
@@ -84,7 +84,7 @@ class Process:
             LIFE.reset(token)
 
     def crash(self) -> None:
-        """Power off: nothing that it still does leaves the process."""
+        """Kills the process. Nothing that it sends afterwards is delivered."""
         self.life.is_over = True
         self.host.network.take_down(self.name)
         self._tasks.cancel()
@@ -100,7 +100,7 @@ class Process:
 
 
 class Host:
-    """A machine with a name, an address, a clock of its own, and its processes in order of start."""
+    """A machine with a name, an address, its own clock, and its processes in start order."""
 
     def __init__(self, name: str, address: str, network: Network, clock: Clock) -> None:
         self.name = name
@@ -108,10 +108,10 @@ class Host:
         self.clock = clock
         self.network = network
         self.processes: dict[str, Process] = {}
-        self.disk: Disk | None = None  # None: faults of disks have no meaning for this machine.
-        self.on_shutdown: list[Callable[[], Awaitable[None]]] = []  # What holds up an orderly shutdown.
+        self.disk: Disk | None = None  # None if this host does not support disk faults.
+        self.on_shutdown: list[Callable[[], Awaitable[None]]] = []  # Hooks that delay a graceful shutdown.
         self.on_power_on: list[Callable[[], None]] = []
-        self.on_power_off: list[Callable[[], None]] = []  # What has no process and still ends with the machine.
+        self.on_power_off: list[Callable[[], None]] = []  # Stops things that are not processes, at power-off.
         network.attach(name, name)
 
     def add(
@@ -128,11 +128,11 @@ class Host:
 
     @property
     def is_on(self) -> bool:
-        """Whether the machine has power."""
+        """Whether the host is powered on."""
         return not self.network.is_down(self.name)
 
     def start(self) -> None:
-        """Boots: every process starts, in order."""
+        """Boots the host and starts its processes in order."""
         self.network.bring_up(self.name)
         for process in self.processes.values():
             process.start()
@@ -140,14 +140,14 @@ class Host:
             begin()
 
     def crash(self) -> None:
-        """The power fails: the host goes silent, then everything on it dies."""
+        """Cuts the power: the host becomes unreachable, then all its processes crash."""
         self.network.take_down(self.name)
         for process in self.processes.values():
             process.crash()
         self._power_off()
 
     async def stop(self) -> None:
-        """An orderly shutdown, last started first, after every delay in `on_shutdown` has ended."""
+        """Shuts down gracefully: waits for the `on_shutdown` hooks, then stops the processes in reverse order."""
         for delay in self.on_shutdown:
             await delay()
         for process in reversed(self.processes.values()):

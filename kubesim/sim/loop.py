@@ -1,17 +1,17 @@
-"""An asyncio event loop whose time is a number under the user's control.
+"""An asyncio event loop that runs in virtual time.
 
-Plain `asyncio.sleep`, `asyncio.timeout` and `loop.call_at` work unchanged on it; only the meaning of
-"later" differs. It has three modes, and may change between them while it runs:
+`asyncio.sleep`, `asyncio.timeout` and `loop.call_at` work unchanged. The loop has three modes, and can switch between
+them while it runs:
 
 * *virtual*: when nothing is ready, time jumps to the next timer. Minutes pass in milliseconds.
-* *paced*: N virtual seconds per real second, with sockets served in between.
-* *paused*: time stands still (or runs to a limit set by `step`); what needs no time still happens.
+* *paced*: N virtual seconds pass per real second, and sockets are served in between.
+* *paused*: time stops, or advances up to a limit set by `step`. Work that takes no time still runs.
 
-Time is an integer of nanoseconds from 0. Timers of one instant fire in the order in which they were
-made: asyncio itself compares only the time, so its order of ties depends on the heap.
+Time is an integer number of nanoseconds from 0. Timers for the same instant fire in creation order; in plain asyncio
+their order depends on the heap.
 
-This relies on CPython internals (`_scheduled`, `_ready`, `_selector`, `_run_once`) that have been stable
-from 3.11 to 3.14; `SUPPORTED_PYTHONS` guards them and tests/sim/test_loop.py exercises them.
+This relies on CPython internals (`_scheduled`, `_ready`, `_selector`, `_run_once`) that have been stable from 3.11 to
+3.14; `SUPPORTED_PYTHONS` guards them and tests/sim/test_loop.py exercises them.
 """
 
 from __future__ import annotations
@@ -20,14 +20,15 @@ import asyncio
 import sys
 import time as wall
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from concurrent.futures import Executor
-from contextvars import Context, ContextVar, copy_context
+from contextvars import Context, ContextVar
 from enum import Enum
 from heapq import heapify, heappop, heappush
 from typing import Any, Self, TypeVar, TypeVarTuple
 
 from kubesim.sim.errors import DeadlockError, LivelockError
+from kubesim.sim.handles import FastHandle, FastTimerHandle
 from kubesim.sim.orders import Order
 
 Arguments = TypeVarTuple("Arguments")
@@ -38,8 +39,8 @@ SUPPORTED_PYTHONS = ((3, 11), (3, 12), (3, 13), (3, 14))
 CALLBACKS_PER_INSTANT_MAX = 1_000_000
 VIRTUAL_ROUNDS_BETWEEN_POLLS = 4096
 CANCELLED_TIMERS_MAX = 100
-ANSWER_SECONDS_MAX = 5.0  # Real ones.
-WAIT_SECONDS_MAX = 24 * 3600.0  # A selector refuses to wait for months.
+ANSWER_SECONDS_MAX = 5.0  # Real seconds.
+WAIT_SECONDS_MAX = 24 * 3600.0  # A selector rejects very long timeouts.
 OWNER: ContextVar[object] = ContextVar("kubesim_threads", default=None)  # See `kubesim.sim.threads`.
 
 
@@ -65,10 +66,10 @@ class SimLoop(asyncio.SelectorEventLoop):
     _timer_cancelled_count: int
 
     def __new__(cls, **_: object) -> Self:
-        """Refuses a Python whose internals are unknown to us, before a loop is half made."""
+        """Rejects an unsupported Python version before the loop is partly initialized."""
         if sys.version_info[:2] not in SUPPORTED_PYTHONS:
             raise RuntimeError(
-                f"kubesim's clock knows CPython 3.11 to 3.14, this is {sys.version.split()[0]}; "
+                f"kubesim supports CPython 3.11 to 3.14, but this is {sys.version.split()[0]}; "
                 "use one of those, or check kubesim/sim/loop.py against this version"
             )
         return super().__new__(cls)
@@ -81,14 +82,14 @@ class SimLoop(asyncio.SelectorEventLoop):
         self._limit_ns: int | None = None  # Paused: time may run up to here, and no further.
         self._timers: list[Timer] = []  # A heap. asyncio's own, `_scheduled`, stays empty.
         self._serial = 0
-        self._at_end: list[Soon] = []  # What waits for the end of the present instant.
+        self._at_end: list[FastHandle] = []  # Callbacks for the end of the current instant.
         self._callbacks_this_instant = 0
         self._rounds_until_poll = VIRTUAL_ROUNDS_BETWEEN_POLLS
         self._pace_origin = (0, 0)  # (virtual ns, wall ns) of the last change of pace.
         self._work_takes_time = True  # Paced: also while callbacks run, not only while nothing is ready.
         self._order = order
         self._threads = 0  # How many threads work for this loop now.
-        # Whether an answer from outside of this process is due. Unless time is paced, it stands still for that.
+        # Whether a response from another process is pending. Unless the loop is paced, time waits for it.
         self.is_awaiting: Callable[[], bool] = lambda: False
         self.polls_first = False  # Whether sockets are read before time passes: both their ends are in this process.
 
@@ -103,12 +104,12 @@ class SimLoop(asyncio.SelectorEventLoop):
     # -- time -----------------------------------------------------------------------------------------
 
     def time(self) -> float:
-        """Virtual seconds since the loop began, as asyncio wants them; `now_ns` is the exact value."""
+        """Virtual seconds since the loop started, as a float for asyncio. `now_ns` is the exact value."""
         return self.now_ns / NANOSECONDS_PER_SECOND
 
     @property
     def reaches_outside(self) -> bool:
-        """Whether a component may call a real server: not while time jumps."""
+        """Whether components may call real servers, which is not possible in virtual mode."""
         return self.mode is not Mode.VIRTUAL
 
     @property
@@ -122,10 +123,10 @@ class SimLoop(asyncio.SelectorEventLoop):
         *args: *Arguments,
         context: Context | None = None,
     ) -> asyncio.Handle:
-        """As asyncio's, without its debugging: this is the most called function of a run."""
+        """Like asyncio's, but without debug checks: this is the most frequently called function."""
         if self._closed:  # type: ignore[attr-defined]
             self._check_closed()  # type: ignore[attr-defined]
-        handle = Soon(callback, args, self, context)
+        handle = FastHandle(callback, args, self, context)
         self._ready.append(handle)
         return handle
 
@@ -146,7 +147,7 @@ class SimLoop(asyncio.SelectorEventLoop):
         *args: *Arguments,
         context: Context | None = None,
     ) -> asyncio.TimerHandle:
-        """Runs `callback` after `delay` seconds; exact also when the run is so old that a float of its time is not."""
+        """Runs `callback` after `delay` seconds. Uses integers, so it stays exact in very long runs."""
         when_ns = self.now_ns + round(delay * NANOSECONDS_PER_SECOND)
         return self.call_at_ns(when_ns, callback, *args, context=context)
 
@@ -156,40 +157,40 @@ class SimLoop(asyncio.SelectorEventLoop):
         """Like `call_at`, exact to the nanosecond."""
         if self._closed:  # type: ignore[attr-defined]
             self._check_closed()  # type: ignore[attr-defined]
-        handle = Later(when_ns / NANOSECONDS_PER_SECOND, callback, args, self, context)
+        handle = FastTimerHandle(when_ns / NANOSECONDS_PER_SECOND, callback, args, self, context)
         self._serial += 1
         heappush(self._timers, (when_ns, self._serial, handle))
         return handle
 
     def call_at_end_of_instant(self, callback: Callable[..., object], *args: Any) -> None:
         """Runs `callback` once nothing else is left to do at the present time."""
-        self._at_end.append(Soon(callback, args, self, None))
+        self._at_end.append(FastHandle(callback, args, self, None))
 
     def call_in_background(self, callback: Callable[[], object]) -> None:
         """Runs `callback` soon. It is a short piece of work that must not affect the simulation on this loop."""
         self.call_soon(callback)
 
     def close(self) -> None:
-        """Forgets all timers, and closes as asyncio's does."""
+        """Drops all timers and closes the loop."""
         self._timers.clear()
         self._at_end.clear()
         super().close()
 
     def virtual(self) -> None:
-        """From here on time jumps to the next timer whenever nothing is ready."""
+        """Switches to virtual mode: time jumps to the next timer whenever nothing is ready."""
         self._advance_paced()
         self.mode = Mode.VIRTUAL
         self._limit_ns = None
-        self._callbacks_this_instant = 0  # While time stood still, many were fine.
+        self._callbacks_this_instant = 0  # While time was paused, any number of callbacks was legitimate.
 
     def pace(self, speed: float, *, work_takes_time: bool = True) -> None:
-        """From here on `speed` virtual seconds pass per real second.
+        """Switches to paced mode: `speed` virtual seconds pass per real second.
 
-        Without `work_takes_time` they pass only while the loop waits for something, so that, as in virtual mode,
-        whatever happens at one instant happens at that instant, however slow the machine is.
+        If `work_takes_time` is false, time passes only while the loop is idle. As in virtual mode, the timing of events
+        then does not depend on the speed of the machine.
         """
         if not speed > 0:
-            raise ValueError(f"a speed is more than 0 virtual seconds per second, not {speed}")
+            raise ValueError(f"the speed must be more than 0 virtual seconds per second, not {speed}")
         self._advance_paced()
         self.mode = Mode.PACED
         self._limit_ns = None
@@ -198,28 +199,28 @@ class SimLoop(asyncio.SelectorEventLoop):
         self._pace_origin = (self.now_ns, wall.monotonic_ns())
 
     def pause(self) -> None:
-        """Time stands still; requests that need none are still answered."""
+        """Stops time. Requests that take no virtual time are still served."""
         self._advance_paced()
         self.mode = Mode.PAUSED
         self._limit_ns = None
 
     def step(self, nanoseconds: int) -> None:
-        """While paused: lets time jump from timer to timer until `nanoseconds` from now, then stand still."""
+        """Advances a paused clock by `nanoseconds`, firing the timers on the way."""
         assert self.mode is Mode.PAUSED, "only a paused clock can be stepped"
         self._limit_ns = (self._limit_ns or self.now_ns) + nanoseconds
 
     def run_in_executor(
         self, executor: Executor | None, func: Callable[[*Arguments], Result], *args: *Arguments
     ) -> asyncio.Future[Result]:
-        """As asyncio's. Unless time is paced, it stands still until the thread is done."""
+        """Runs `func` in a thread. Unless the loop is paced, time stops until the thread is done."""
         future = super().run_in_executor(executor, func, *args)
-        if OWNER.get() is None:  # Else the thread takes turns with this loop.
+        if OWNER.get() is None:  # Otherwise the thread is scheduled cooperatively; see threads.py.
             self._threads += 1
             future.add_done_callback(self._thread_is_done)
         return future
 
     async def shutdown_default_executor(self, timeout: float | None = None) -> None:
-        """As asyncio's, which waits in one more thread: that is no deadlock, and no time passes meanwhile."""
+        """Stops time while asyncio waits for the executor, so that the wait is not reported as a deadlock."""
         del timeout
         self._threads += 1
         try:
@@ -230,35 +231,37 @@ class SimLoop(asyncio.SelectorEventLoop):
     def _thread_is_done(self, _: asyncio.Future[Any]) -> None:
         self._threads -= 1
 
-    # -- the turn of the loop -------------------------------------------------------------------------
+    # -- one loop iteration ---------------------------------------------------------------------------
 
     def _run_once(self) -> None:
-        """One turn: move time if nothing is ready, then run what is ready now (not what that makes ready)."""
+        """One iteration: advances time if nothing is ready, then runs the ready callbacks."""
         if self._ready:
             self._rounds_until_poll -= 1
             if self.mode is not Mode.VIRTUAL:
                 self._poll(0)
                 self._advance_paced()
                 self._release_due()
-            elif self._rounds_until_poll <= 0:  # A poll is a system call; a rare one is enough to hear a signal.
+            elif self._rounds_until_poll <= 0:  # Polling is a system call; doing it rarely is enough for signals.
                 self._poll(0)
         elif (
-            self.mode is not Mode.PACED and (self._threads or self.polls_first or self.is_awaiting()) and self._hears()
+            self.mode is not Mode.PACED
+            and (self._threads or self.polls_first or self.is_awaiting())
+            and self._wait_for_io()
         ):
-            pass  # An answer from outside came. Had time jumped meanwhile, its request would have timed out.
+            pass  # An external response arrived. A jump in time would have made its request time out.
         elif self._at_end and not (self._timers and self._timers[0][0] <= self.now_ns):
             self._ready.extend(self._at_end)
             self._at_end.clear()
         elif self.mode is Mode.VIRTUAL:
-            self._jump()
+            self._jump_to_next_timer()
         elif self.mode is Mode.PACED:
             self._wait_paced()
         else:
             self._wait_paused()
         self._run_ready()
 
-    def _jump(self) -> None:
-        """Virtual mode: to the next timer, whenever that is."""
+    def _jump_to_next_timer(self) -> None:
+        """Virtual mode: advances time to the next timer."""
         if (when_ns := self._next_timer_ns()) is None:
             self._poll(0)  # A signal handler or another thread may have something for us.
             if not self._ready and not self._stopping:  # type: ignore[attr-defined]
@@ -285,7 +288,7 @@ class SimLoop(asyncio.SelectorEventLoop):
         self._release_due()
 
     def _wait_paused(self) -> None:
-        """Paused: only sockets and already due timers act, unless a step granted some time."""
+        """Paused mode: serves sockets and due timers, and advances time only as far as `step` allows."""
         when_ns = self._next_timer_ns()
         limit_ns = self._limit_ns if self._limit_ns is not None else self.now_ns
         if when_ns is not None and when_ns <= limit_ns:
@@ -297,8 +300,8 @@ class SimLoop(asyncio.SelectorEventLoop):
         self._limit_ns = None
         self._poll(None)
 
-    def _hears(self) -> bool:
-        """Waits for the selector for a limited time: then time goes on, so that time-outs can fire."""
+    def _wait_for_io(self) -> bool:
+        """Waits for external I/O and returns whether any arrived. The wait is limited so that timeouts can fire."""
         self._poll(ANSWER_SECONDS_MAX if self._threads or self.is_awaiting() else 0)
         return bool(self._ready)
 
@@ -355,7 +358,7 @@ class SimLoop(asyncio.SelectorEventLoop):
             self._timer_cancelled_count = 0
 
     def _run_ready(self) -> None:
-        """Runs what is ready, and on virtual time what that makes ready: nothing can come from outside meanwhile."""
+        """Runs the ready callbacks. In virtual mode it continues with newly ready ones, without polling sockets."""
         self._run_round()
         while self._ready and self.mode is Mode.VIRTUAL and not self._stopping:  # type: ignore[attr-defined]
             self._rounds_until_poll -= 1
@@ -365,7 +368,7 @@ class SimLoop(asyncio.SelectorEventLoop):
 
     def _run_round(self) -> None:
         ready = self._ready
-        count = len(ready)  # What these make ready waits for the next round, or one busy task could starve sockets.
+        count = len(ready)  # Newly ready callbacks wait for the next round, or a busy task could starve sockets.
         self._callbacks_this_instant += count
         if self._callbacks_this_instant > CALLBACKS_PER_INSTANT_MAX and self.mode is Mode.VIRTUAL:
             self._callbacks_this_instant = 0  # Tasks that are cancelled now may clean up.
@@ -377,7 +380,7 @@ class SimLoop(asyncio.SelectorEventLoop):
             handle = popleft()
             if handle._cancelled:
                 continue
-            try:  # As Handle._run does, without the call.
+            try:  # Handle._run, inlined for speed.
                 handle._context.run(handle._callback, *handle._args)  # type: ignore[attr-defined]
             except (SystemExit, KeyboardInterrupt):
                 raise
@@ -385,7 +388,7 @@ class SimLoop(asyncio.SelectorEventLoop):
                 self._report(handle, error)
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        """As asyncio's, but for what 3.14 adds: an answer is no failure because its `shield` was given up meanwhile."""
+        """Ignores the report that Python 3.14 adds when a future fails after its `shield` was cancelled."""
         if not context.get("message", "").endswith("exception in shielded future"):
             super().call_exception_handler(context)
 
@@ -397,59 +400,3 @@ class SimLoop(asyncio.SelectorEventLoop):
 def waiting_tasks(loop: asyncio.AbstractEventLoop) -> tuple[str, ...]:
     """The names of all unfinished tasks of `loop`, sorted."""
     return tuple(sorted(task.get_name() for task in asyncio.all_tasks(loop)))
-
-
-# The callbacks of the loop: asyncio's own handles, without what they do for debugging.
-#
-# A run makes millions of them. asyncio's ask their loop at every turn for its debug mode, which costs more than the
-# rest of making one.
-
-
-def nothing() -> None:
-    """Replaces the callback of a cancelled timer, so that the old one can be freed."""
-
-
-class Soon(asyncio.Handle):
-    """A callback that is ready: asyncio's handle, made without asking for debug mode."""
-
-    __slots__ = ()
-
-    def __init__(
-        self, callback: Callable[..., object], args: Sequence[Any], loop: Any, context: Context | None
-    ) -> None:
-        self._context = copy_context() if context is None else context
-        self._loop = loop
-        self._callback = callback
-        self._args = args
-        self._cancelled = False
-        self._repr = None
-        self._source_traceback = None
-
-
-class Later(asyncio.TimerHandle):
-    """A timer; the same."""
-
-    __slots__ = ()
-
-    def __init__(
-        self, when: float, callback: Callable[..., object], args: Sequence[Any], loop: Any,
-        context: Context | None,
-    ) -> None:  # fmt: skip
-        self._context = copy_context() if context is None else context
-        self._loop = loop
-        self._callback = callback
-        self._args = args
-        self._cancelled = False
-        self._repr = None
-        self._source_traceback = None
-        self._when = when
-        self._scheduled = True
-
-    def cancel(self) -> None:
-        """As asyncio's, without its debugging: every `asyncio.sleep` that is over cancels its timer once more."""
-        if not self._cancelled:
-            self._cancelled = True
-            self._callback = nothing
-            self._args = ()
-            if self._scheduled:
-                self._loop._timer_cancelled_count += 1

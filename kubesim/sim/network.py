@@ -1,13 +1,12 @@
-"""Messages between named endpoints, and everything that can go wrong with them.
+"""The simulated network: messages between named endpoints, and the faults that affect them.
 
-An endpoint ("apiserver", "kubelet/node-1", "scheduler") stands on a host ("control-plane", "node-1"). A rule
-lies on a directed link between two hosts or endpoints, so a partition can be one-way. Without rules a
-message crosses in no virtual time and without touching the loop's timers.
+An endpoint ("apiserver", "kubelet/node-1") runs on a host ("control-plane", "node-1"). Fault rules apply to a directed
+link between two hosts or endpoints, so a partition can be one-way. Without rules, a message takes no virtual time.
 
-A lost message is silent, as on a real network: the sender waits until its own deadline.
+As on a real network, a sender is not notified of a lost message: it waits until its own deadline.
 
-A process that crashed sends nothing, even if another of its name was started before its cleanup code ran:
-the context variable `LIFE` says which of them a task belongs to.
+A crashed process cannot send anything, even if it is restarted before its cleanup code runs. The context variable
+`LIFE` identifies the run of the process that a task belongs to.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ LIFE: ContextVar[Life | None] = ContextVar("kubesim_life", default=None)  # None
 
 
 class NetworkError(Exception):
-    """The other side cannot be reached. `definite`: whether the message surely had no effect."""
+    """The peer is unreachable. `definite` is true if the message certainly had no effect."""
 
     def __init__(self, message: str, *, definite: bool) -> None:
         super().__init__(message)
@@ -50,17 +49,17 @@ class Link:
     latency_seconds: float = 0.0
     partitioned: bool = False
     loss: float = 0.0  # Probability from 0 to 1 that a message is dropped.
-    lag_seconds: float = 0.0  # Events of watches, and they alone, come up to so much later.
+    lag_seconds: float = 0.0  # The maximum extra delay of watch events; other messages are not affected.
     held: asyncio.Future[None] | None = None  # Messages wait here, in order, until released.
 
     def is_plain(self) -> bool:
-        """Whether the link does nothing, so that it can be forgotten."""
+        """Whether the link has no fault rules."""
         return not (self.latency_seconds or self.partitioned or self.loss or self.held or self.lag_seconds)
 
 
 @dataclass(slots=True)
 class Endpoint:
-    """Something that can be reached: where it stands and what answers."""
+    """A reachable endpoint: its host and its request handler."""
 
     host: str
     handler: Handler | None = None
@@ -75,13 +74,13 @@ class Network:
     _links: dict[tuple[str, str], Link] = field(default_factory=dict)
     _down: dict[str, None] = field(default_factory=dict)  # Hosts and endpoints that are dead.
     _observers: dict[Callable[[], None], None] = field(default_factory=dict)
-    # True while no rule exists and every host is up: a crossing costs nothing and may be left out. Asked at each step.
+    # True while there are no rules and every host is up. Hot paths check it to skip the network entirely.
     is_free: bool = True
     # Why the API server may not call the URL of a webhook on the real network; "" if it may.
     host_call_refusal: Callable[[dict[str, Any]], str] = lambda _webhook: ""
 
     def attach(self, name: str, host: str, handler: Handler | None = None) -> None:
-        """Makes an endpoint known; `handler` answers `request`s to it."""
+        """Registers an endpoint; `handler` serves the requests to it."""
         self._endpoints[name] = Endpoint(host, handler)
 
     def detach(self, name: str) -> None:
@@ -97,18 +96,18 @@ class Network:
         self._observers.clear()
 
     def take_down(self, name: str) -> None:
-        """A host or endpoint dies: nothing leaves it, and what is sent to it is lost."""
+        """Takes a host or endpoint down: all messages from and to it are lost."""
         self._down[name] = None
         self.changed()
 
     def bring_up(self, name: str) -> None:
-        """A host or endpoint is reachable again."""
+        """Makes a host or endpoint reachable again."""
         if name in self._down:
             del self._down[name]
             self.changed()
 
     def link(self, source: str, target: str) -> Link:
-        """The rules from `source` to `target` (hosts, endpoints or `*`), made when missing.
+        """Returns the rules from `source` to `target` (hosts, endpoints or `*`), creating the link if needed.
 
         Call `tidy` after changing them.
         """
@@ -116,16 +115,15 @@ class Network:
         return self._links.setdefault((source, target), Link())
 
     def tidy(self) -> None:
-        """Rules changed: drops links without any, so that traffic is free again, and calls the observers."""
+        """Removes links that have no rules left, and notifies the observers."""
         for key in [key for key, link in self._links.items() if link.is_plain()]:
             del self._links[key]
         self.changed()
 
     def subscribe(self, observer: Callable[[], None]) -> Callable[[], None]:
-        """Calls `observer` after every change of a rule, of a host or of an endpoint; the result undoes it.
+        """Calls `observer` after every change to a rule, host or endpoint. Returns a function that unsubscribes.
 
-        A connection needs it: a message is lost or not when it is sent, but a connection that nothing is
-        sent on dies later, when a keep-alive is not answered.
+        Connections need this, because an idle connection also breaks when its keep-alive fails.
         """
         self._observers[observer] = None
         return lambda: self._observers.pop(observer, None)
@@ -160,12 +158,12 @@ class Network:
         )
 
     def is_down(self, name: str) -> bool:
-        """Whether an endpoint, or the host that it stands on, is dead."""
+        """Whether an endpoint or its host is down."""
         endpoint = self._endpoints.get(name)
         return name in self._down or (endpoint is not None and endpoint.host in self._down)
 
     def refuses(self, source: str, target: str) -> bool:
-        """Whether `source` hears "connection refused" at once: `target` is dead, but its host lives and is reached."""
+        """Whether `source` gets "connection refused": `target` is down, but its host is up and reachable."""
         endpoint = self._endpoints.get(target)
         return (
             target in self._down
@@ -191,12 +189,12 @@ class Network:
         return not (self.is_down(source) or self.is_down(target))
 
     def lag(self, source: str, target: str) -> float:
-        """How many seconds later than an answer the events of a watch arrive this time."""
+        """Draws the extra delay, in seconds, for the next batch of watch events."""
         longest = max((link.lag_seconds for link in self._rules(source, target)), default=0.0)
         return longest * self.random.random() if longest else 0.0
 
     async def request(self, source: str, target: str, message: Any) -> Any:
-        """Sends `message` and waits for the answer: forever if either is lost, so bring a deadline."""
+        """Sends `message` and waits for the response. Waits forever if either is lost, so set a deadline."""
         if not await self.cross(source, target):
             await lost()
         endpoint = self._endpoints.get(target)
@@ -225,5 +223,5 @@ class Network:
 
 
 async def lost() -> None:
-    """Never returns: the silence after a lost message. Only the sender's deadline ends it."""
+    """Waits forever, as the sender of a lost message does, until its deadline cancels the wait."""
     await asyncio.get_running_loop().create_future()

@@ -1,9 +1,9 @@
-"""Other orders of the callbacks that are ready at the same time, to search for races.
+"""Strategies that reorder simultaneously ready callbacks, to search for race conditions.
 
-A loop without an order runs callbacks as they became ready. `RandomOrder` shuffles them. `PriorityOrder` gives every
-task a random priority and runs only the highest (PCT): with d changes of priority it finds each race that needs d+1
-ordered events with a known probability. `DelayedOrder` holds one wake-up of a process back, so that trying its
-wake-ups one after the other is exhaustive up to one delay.
+By default callbacks run in the order in which they became ready. `RandomOrder` shuffles them. `PriorityOrder` gives
+every task a random priority and runs the highest (PCT): with d priority changes, it finds each race that needs d+1
+ordered events with a known probability. `DelayedOrder` delays one wake-up of a process, so trying each wake-up in turn
+is an exhaustive search with one delay.
 
 Papers: Burckhardt et al., A randomized scheduler with probabilistic guarantees of finding bugs, ASPLOS 2010; Emmi et
 al., Delay-bounded scheduling, POPL 2011.
@@ -20,13 +20,13 @@ from typing import Protocol
 
 from kubesim.sim.network import LIFE, Life
 
-MOMENTS_MAX = 30_000  # Turns of a run in which a priority may change.
-TURNS_IN_A_ROW_MAX = 200  # Then a task that waits for others by polling lets them run.
-ROUNDS_HELD_MAX = 10_000  # Then a wake-up comes although something is ready: it may be a task that polls for it.
+MOMENTS_MAX = 30_000  # The number of loop iterations in which a priority may change.
+TURNS_IN_A_ROW_MAX = 200  # After this many, a task that busy-waits for others is deprioritized.
+ROUNDS_HELD_MAX = 10_000  # After this many rounds the wake-up is released, as a task may be busy-waiting for it.
 
 
 class Order(Protocol):
-    """Arranges what is ready."""
+    """A strategy for ordering ready callbacks."""
 
     def arrange(self, ready: deque[asyncio.Handle]) -> int:
         """Puts the callbacks in order, in place; returns how many of them run before this is called again."""
@@ -34,13 +34,13 @@ class Order(Protocol):
 
 
 class RandomOrder:
-    """Shuffles what is ready."""
+    """Shuffles the ready callbacks."""
 
     def __init__(self, random: Random) -> None:
         self._random = random
 
     def arrange(self, ready: deque[asyncio.Handle]) -> int:
-        """All of them, shuffled."""
+        """Shuffles all callbacks and runs them all."""
         self._random.shuffle(ready)
         return len(ready)
 
@@ -51,14 +51,14 @@ class PriorityOrder:
     def __init__(self, random: Random, changes: int = 2) -> None:
         self._random = random
         self._priorities: dict[object, float] = {}
-        self._moments = {int(MOMENTS_MAX ** random.random()) for _ in range(changes)}  # Early ones are as likely.
+        self._moments = {int(MOMENTS_MAX ** random.random()) for _ in range(changes)}  # Log-uniform.
         self._turn = 0
         self._lowest = 0.0
         self._running: object = None
         self._in_a_row = 0
 
     def arrange(self, ready: deque[asyncio.Handle]) -> int:
-        """One callback: the first of the task that has the highest priority."""
+        """Runs one callback: the first one of the task with the highest priority."""
         self._turn += 1
         index, task = self._highest(ready)
         if task is not None:
@@ -95,9 +95,9 @@ class PriorityOrder:
 
 
 class DelayedOrder:
-    """Holds wake-up `number` of a process back until nothing else is ready; `turns` counts its wake-ups.
+    """Delays wake-up `number` of a process until nothing else is ready. `turns` counts its wake-ups.
 
-    `life` returns the present run of that process, None while there is none.
+    `life` returns the current run of that process, or None if it is not running.
     """
 
     def __init__(self, number: int = 0) -> None:
@@ -105,10 +105,10 @@ class DelayedOrder:
         self.life: Callable[[], Life | None] = lambda: None
         self._number = number
         self._held: asyncio.Handle | None = None
-        self._rounds = 0  # For which it was held.
+        self._rounds = 0  # How many rounds the wake-up has been delayed.
 
     def arrange(self, ready: deque[asyncio.Handle]) -> int:
-        """All but the one that is held back."""
+        """Runs all callbacks except the delayed one."""
         life = self.life()
         if life is not None:
             for handle in tuple(ready):  # A thread may add to it meanwhile.
@@ -129,7 +129,7 @@ class DelayedOrder:
 
 
 def is_first_step(handle: asyncio.Handle) -> bool:
-    """Whether a task begins here. Programs rely on asyncio, which begins tasks in the order in which they are made."""
+    """Whether this callback starts a task. Programs rely on asyncio starting tasks in creation order."""
     task = getattr(handle._callback, "__self__", None)  # type: ignore[attr-defined]
     program = task.get_coro() if isinstance(task, asyncio.Task) else None
     return inspect.iscoroutine(program) and inspect.getcoroutinestate(program) == inspect.CORO_CREATED

@@ -1,6 +1,6 @@
-"""One simulated world: time, chance, network, faults and the trace, handed to every component.
+"""`Simulation` bundles the clock, randomness, network, faults and trace; `run` runs a coroutine in virtual time.
 
-Nothing here is global, so two simulations can live in one process, one after the other or on two loops.
+There is no global state, so one process can run several simulations, in sequence or on separate loops.
 """
 
 from __future__ import annotations
@@ -28,11 +28,14 @@ Result = TypeVar("Result")
 
 
 class Simulation:
-    """The services of the simulated world for its components. Make it inside a running `SimLoop`."""
+    """The environment that every component receives. Create it inside a running `SimLoop`.
+
+    Its attributes are `loop`, `clock`, `chance` (seeded randomness), `network`, `faults` and `trace`.
+    """
 
     def __init__(self, seed: int = 0, *, epoch: datetime = VIRTUAL_EPOCH, chance: Chance | None = None) -> None:
         loop = asyncio.get_running_loop()
-        assert isinstance(loop, SimLoop), "a Simulation lives on a SimLoop: use kubesim.sim.run, or kubesim.notebook"
+        assert isinstance(loop, SimLoop), "a Simulation needs a SimLoop: use kubesim.sim.run, or kubesim.notebook"
         self.loop = loop
         self.clock = Clock(loop, epoch)
         self.chance = chance or Chance(seed)
@@ -41,12 +44,12 @@ class Simulation:
         self.faults = Faults(self.network, self.trace)
 
     def add_host(self, name: str, address: str) -> Host:
-        """A machine of this world, with a clock of its own; faults can act upon it."""
+        """Adds a host, which has its own clock and can be the target of faults."""
         host = self.faults.hosts[name] = Host(name, address, self.network, self.clock.of_a_machine())
         return host
 
     def on(self, host: Host) -> Simulation:
-        """This world as a component on `host` sees it: with that machine's clock."""
+        """Returns a view of this simulation that uses the clock of `host`."""
         view = copy(self)
         view.clock = host.clock
         return view
@@ -55,20 +58,19 @@ class Simulation:
 def run(
     main: Callable[[], Coroutine[Any, Any, Result]], *, permute_seed: int | None = None, order: Order | None = None
 ) -> Result:
-    """Runs `main()` on a fresh virtual loop until it returns, as `asyncio.run` would on real time.
+    """Runs `main()` on a new virtual-time loop and returns its result, like `asyncio.run`.
 
-    `permute_seed` shuffles what is ready at the same time; `order` arranges it in another way.
-
-    An error in a background task or a callback ends the run and is raised: nothing fails unheard.
+    `permute_seed` shuffles callbacks that are ready at the same time; `order` sets another ordering strategy. An
+    unhandled exception in a background task or a callback ends the run and is raised.
     """
     if asyncio._get_running_loop() is not None:
-        raise RuntimeError("an event loop runs here already, as in a notebook: use kubesim.notebook.Cluster")
+        raise RuntimeError("an event loop is already running, as in a notebook: use kubesim.notebook.Cluster")
     failures: list[BaseException] = []
 
     async def guarded() -> Result:
         task = asyncio.current_task()
         assert task is not None
-        asyncio.get_running_loop().set_exception_handler(_ender(task, failures))
+        asyncio.get_running_loop().set_exception_handler(_cancel_on_error(task, failures))
         return await main()
 
     with collecting_rarely(), asyncio.Runner(loop_factory=lambda: virtual_loop(permute_seed, order)) as runner:
@@ -83,23 +85,23 @@ def run(
 
 
 def virtual_loop(permute_seed: int | None = None, order: Order | None = None) -> SimLoop:
-    """A loop that begins at 0; with a seed it shuffles what is ready at the same time."""
+    """Creates a loop at time 0. With a seed, it shuffles callbacks that are ready at the same time."""
     if permute_seed is not None:
         order = RandomOrder(Chance(permute_seed).stream("permute"))
     return SimLoop(order=order)
 
 
 def resume(loop: SimLoop, work: Coroutine[Any, Any, Result]) -> Result:
-    """Runs `work` to its end on a loop that stands still; everything else on it goes on meanwhile, and then waits.
+    """Runs a stopped loop, including all its other tasks, until `work` completes.
 
-    Like `run` it raises an error in a background task or a callback.
+    Like `run`, it raises an unhandled exception from a background task or a callback.
     """
     if loop.is_running():
         work.close()
-        raise RuntimeError("this cluster's time runs already: in an async test, await this instead")
+        raise RuntimeError("this cluster's event loop is already running: in an async test, await this instead")
     failures: list[BaseException] = []
     task = loop.create_task(work)
-    loop.set_exception_handler(_ender(task, failures))
+    loop.set_exception_handler(_cancel_on_error(task, failures))
     try:
         result = loop.run_until_complete(task)
     except asyncio.CancelledError:
@@ -112,17 +114,17 @@ def resume(loop: SimLoop, work: Coroutine[Any, Any, Result]) -> Result:
 
 @contextmanager
 def collecting_rarely() -> Iterator[None]:
-    """Lets Python look for unreachable cycles less often.
+    """Makes the garbage collector run less often.
 
-    A run keeps its history, so its heap grows and hardly anything on it dies; looking through all of it again
-    and again would cost a quarter of the time.
+    A run keeps its history, so the heap grows and little of it is garbage. Scanning it at the default rate would take a
+    quarter of the run time.
     """
     thresholds = gc.get_threshold()
     was_enabled = gc.isenabled()
     if was_enabled and thresholds[0] == ALLOCATIONS_BETWEEN_COLLECTIONS:
-        yield  # Around many runs. To freeze again would hide the garbage of the earlier ones.
+        yield  # Nested use. Freezing again would keep the garbage of earlier runs alive.
         return
-    gc.freeze()  # What is imported is there to stay.
+    gc.freeze()  # Imported modules never become garbage.
     gc.set_threshold(ALLOCATIONS_BETWEEN_COLLECTIONS, 50, 100)
     gc.enable()
     try:
@@ -134,7 +136,7 @@ def collecting_rarely() -> Iterator[None]:
         gc.unfreeze()
 
 
-def _ender(
+def _cancel_on_error(
     task: asyncio.Task[Any], failures: list[BaseException]
 ) -> Callable[[asyncio.AbstractEventLoop, dict[str, Any]], None]:
     """An exception handler that ends `task` at the first exception that no task has caught."""

@@ -1,24 +1,21 @@
-"""Tasks in order: what `asyncio.TaskGroup` does, without its sets.
+"""A deterministic replacement for `asyncio.TaskGroup`.
 
-asyncio keeps tasks in a set, so the order in which a group's tasks are cancelled depends on where they lie
-in memory. A run must not.
+asyncio keeps tasks in a set, so the order in which a group cancels them depends on memory addresses.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine, Generator
-from contextvars import copy_context
+from collections.abc import Coroutine, Generator
 from types import TracebackType, coroutine
 from typing import Any, Self
 
-from kubesim.sim.loop import SimLoop
 from kubesim.sim.network import LIFE
 
 
 @coroutine
 def next_turn() -> Generator[None, None, None]:
-    """Lets every task that is ready run first, as `asyncio.sleep(0)` does at three times the cost."""
+    """Yields to all other ready tasks, like `asyncio.sleep(0)` but three times faster."""
     yield
 
 
@@ -29,13 +26,12 @@ def settle(future: asyncio.Future[None]) -> None:
 
 
 class Tasks:
-    """A group of named background tasks that end together, cancelled in order of creation.
+    """A group of named background tasks, which are cancelled in creation order when the `async with` block ends.
 
-    A task that fails is a bug of ours: the loop's exception handler is called at once, and `kubesim.sim.run` ends the
-    run with that error.
+    An exception in a task goes to the loop's exception handler immediately, and `kubesim.sim.run` raises it.
 
-    Tasks belong to the process that made the group, whichever process causes one: what a timer of a kubelet that has
-    crashed wakes in its successor is the successor's work, and is not lost with the dead one's messages.
+    Tasks belong to the simulated process that created the group, regardless of which process spawns them. So a task
+    that is spawned from a crashed kubelet's timer, in its successor's group, can still send messages.
     """
 
     def __init__(self, name: str) -> None:
@@ -55,11 +51,11 @@ class Tasks:
             finally:
                 LIFE.reset(token)
         self._tasks[task] = None
-        task.add_done_callback(self._ended)
+        task.add_done_callback(self._on_task_done)
         return task
 
     def cancel(self) -> None:
-        """Asks all tasks to end, in order of creation; does not wait."""
+        """Cancels all tasks in creation order, without waiting for them."""
         for task in list(self._tasks):
             task.cancel()
 
@@ -68,7 +64,7 @@ class Tasks:
         self.cancel()
         while self._tasks:
             task = next(iter(self._tasks))
-            await asyncio.wait((task,))  # Unlike awaiting the task, raises only what is meant for us.
+            await asyncio.wait((task,))  # Unlike `await task`, this does not raise the task's exception.
             self._tasks.pop(task, None)
 
     def __len__(self) -> int:
@@ -82,55 +78,8 @@ class Tasks:
     ) -> None:
         await self.stop()
 
-    def _ended(self, task: asyncio.Task[Any]) -> None:
+    def _on_task_done(self, task: asyncio.Task[Any]) -> None:
         self._tasks.pop(task, None)
         if not task.cancelled() and (error := task.exception()) is not None:
             message = f"task {task.get_name()} failed"
             task.get_loop().call_exception_handler({"message": message, "exception": error, "task": task})
-
-
-# Handing what arrives to a callback: the cheap half of waiting for a stream.
-#
-# A task that awaits each batch of a stream costs a future, a wake-up and the resumption of all its coroutines, for
-# every event of every watcher. While nothing unusual happens it can instead wait once, and let every batch be handed
-# over by one callback: in the same turn of the loop in which the task would have been woken, and in its context.
-
-
-class Handover:
-    """Calls `take` in the turn after every `wake`, until `take` says False, fails, or the waiting task is cancelled."""
-
-    __slots__ = ("_context", "_is_due", "_loop", "_take", "_waiter")
-
-    def __init__(self, loop: SimLoop, take: Callable[[], bool]) -> None:
-        self._loop = loop
-        self._take = take
-        self._context = copy_context()
-        self._waiter = loop.create_future()
-        self._is_due = False
-
-    async def wait(self) -> None:
-        """Returns when `take` said False or `end` was called; raises what `take` raised."""
-        await self._waiter
-
-    def wake(self) -> None:
-        """Called when a batch has arrived."""
-        if not self._is_due:
-            self._is_due = True
-            self._loop.call_soon(self._run, context=self._context)
-
-    def end(self) -> None:
-        """Ends the handover."""
-        if not self._waiter.done():
-            self._waiter.set_result(None)
-
-    def _run(self) -> None:
-        self._is_due = False
-        if self._waiter.done():
-            return
-        try:
-            goes_on = self._take()
-        except Exception as error:  # It belongs to the task that waits, which raises it.
-            self._waiter.set_exception(error)
-        else:
-            if not goes_on:
-                self.end()

@@ -1,11 +1,11 @@
-"""Threads that take turns with a SimLoop, so that blocking code lives in virtual time.
+"""Cooperatively scheduled threads, which let blocking code run in virtual time.
 
-They are real threads, but only one runs at a time, and the loop stands still meanwhile. A thread keeps its turn until
-it would block: in a sleep, at a lock, at a socket, or in the selector of an event loop of its own. There it `wait`s
-instead, and the SimLoop gives it its next turn. So the machine's scheduler decides nothing, and a seed is one run.
+They are real threads, but only one runs at a time, and the SimLoop waits meanwhile. A thread keeps its turn until it
+would block: in a sleep, on a lock, on a socket or in the selector of its own event loop. There it calls `wait`, and the
+SimLoop schedules its next turn. The operating system's scheduler decides nothing, so runs are reproducible.
 
-`REPLACED` lists the blocking calls of the standard library with what stands in for each. Races between two lines of
-Python that do not block are not explored.
+`REPLACED` maps the blocking calls of the standard library to their replacements. Races between two non-blocking lines
+of Python are not explored.
 """
 
 from __future__ import annotations
@@ -27,17 +27,17 @@ from typing import Any
 from kubesim.sim.loop import NANOSECONDS_PER_SECOND, OWNER, SimLoop
 from kubesim.sim.network import LIFE
 
-TURN_SECONDS_MAX = 120.0  # Real ones.
-# What never rests takes that long for so many rounds or turns.
+TURN_SECONDS_MAX = 120.0  # Real seconds.
+# A busy-waiting thread is charged POLLS_SECONDS of virtual time after POLLS_MAX polls or turns.
 POLLS_MAX = 1000
 POLLS_SECONDS = 0.001
-LAST_WAITS_MAX = 200  # Of a killed thread. One that catches every error is then left asleep.
+LAST_WAITS_MAX = 200  # A killed thread that keeps catching `Killed` is suspended forever after this many waits.
 
 Call = Callable[..., Any]
 
 
 class Killed(asyncio.CancelledError):
-    """Raised where a thread waits when its process ends; like a cancellation, `except Exception` lets it pass."""
+    """Raised in a waiting thread when its process ends. Like a cancellation, `except Exception` does not catch it."""
 
 
 class BlockedError(RuntimeError):
@@ -45,7 +45,7 @@ class BlockedError(RuntimeError):
 
 
 class Threads:
-    """The threads of one simulated process. `switched` puts in place what that process sees during a turn."""
+    """The threads of one simulated process. The context manager `switched` installs its environment for each turn."""
 
     def __init__(self, loop: SimLoop, switched: Callable[[], AbstractContextManager[object]] = nullcontext) -> None:
         self.loop = loop
@@ -73,7 +73,7 @@ class Threads:
             self.ready.popleft().resume()
 
     def join(self) -> None:
-        """Waits for the other threads that are no daemons, as Python does at the end of a program."""
+        """Waits for the other non-daemon threads, as Python does at exit."""
         while others := [each for each in self.alive if not each.thread.daemon and each is not running()]:
             others[0].thread.join()
 
@@ -86,13 +86,13 @@ class Threads:
 
 
 def owner() -> Threads | None:
-    """The process whose code is running, if its threads take turns."""
+    """The threads of the current simulated process, if they are scheduled cooperatively."""
     found = OWNER.get()
     return found if isinstance(found, Threads) and found.life is LIFE.get() else None
 
 
 def running() -> Turns | None:
-    """The calling thread, if it takes turns."""
+    """The calling thread, if it is scheduled cooperatively."""
     return getattr(threading.current_thread(), "kubesim_turns", None)
 
 
@@ -113,7 +113,7 @@ class Turns:
         threads.alive.append(self)
 
     def live(self, run: Callable[[], None]) -> None:
-        """The whole life of the thread."""
+        """The thread's main function: waits for the first turn, then calls `run`."""
         self._go.acquire()
         try:
             run()
@@ -147,7 +147,7 @@ class Turns:
 
     def wait(self, seconds: float | None = None, file: int | None = None, event: int = EVENT_READ) -> None:
         """Ends the turn until `wake`, until the virtual seconds are over, or until the file is ready."""
-        self._die_if_killed()
+        self._raise_if_killed()
         loop = self.threads.loop
         self.polls = 0
         add = loop.add_reader
@@ -156,7 +156,7 @@ class Turns:
             add = loop.add_writer
             remove = loop.remove_writer
         timer = None
-        if seconds is not None:  # Rounded up: what wakes a little early would wait for 0 ns again and again.
+        if seconds is not None:  # Round up: a thread that wakes early would wait for 0 ns in an endless loop.
             timer = loop.call_at_ns(loop.now_ns + math.ceil(seconds * NANOSECONDS_PER_SECOND), self.wake)
         if file is not None:
             add(file, self._wake_for_file, file, remove)
@@ -167,13 +167,13 @@ class Turns:
             timer.cancel()
         if file is not None:
             remove(file)
-        self._die_if_killed()
+        self._raise_if_killed()
 
     def _wake_for_file(self, file: int, remove: Callable[[int], object]) -> None:
         remove(file)  # The turn may be delayed, and a file that stays ready would keep time from passing until then.
         self.wake()
 
-    def _die_if_killed(self) -> None:
+    def _raise_if_killed(self) -> None:
         if self.threads.is_killed:
             self._last_waits += 1
             if self._last_waits > LAST_WAITS_MAX:
@@ -183,7 +183,7 @@ class Turns:
 
 
 class Lock:
-    """A lock at which a thread ends its turn. A library may keep one after the run, so it works for any thread."""
+    """A lock that ends the thread's turn instead of blocking. It also works in ordinary threads, after the run."""
 
     def __init__(self) -> None:
         self._real = allocate_lock()
@@ -193,7 +193,7 @@ class Lock:
         return getattr(self._real, name)
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
-        """As that of `threading.Lock`; the time-out is in virtual seconds."""
+        """Like `threading.Lock.acquire`, with the timeout in virtual seconds."""
         thread = running()
         threads = owner()
         if threads is None or not blocking:
@@ -215,7 +215,7 @@ class Lock:
         return True
 
     def release(self, *_: object) -> None:
-        """Lets those that wait try again, in order."""
+        """Releases the lock, and wakes the waiting threads in order."""
         self._real.release()
         for thread in self._waiting:
             thread.wake()
@@ -224,19 +224,19 @@ class Lock:
     __exit__ = release
 
 
-# -- what stands in for the standard library: each is given the process and the real call ------------------------------
+# -- replacements for the standard library; each receives the process's threads and the original function --
 
 
 def start(threads: Threads, real: Call, thread: threading.Thread) -> None:
-    """The first turn of a new thread is part of its starter's, which may wait for it without blocking."""
+    """Starts a thread and runs its first turn immediately, because the caller may busy-wait for it."""
     turns = Turns(threads, thread)
     run = thread.run
     context = copy_context()
     vars(thread).update(kubesim_turns=turns, run=lambda: context.run(turns.live, run))
-    # Python itself is not to wait for it at its end.
+    # Python must not wait for this thread at exit.
     is_daemon = thread.daemon
     thread.daemon = True
-    token = OWNER.set(None)  # The real start really has to wait.
+    token = OWNER.set(None)  # The original `start` must block on a real lock.
     try:
         real(thread)
     finally:
@@ -256,10 +256,10 @@ def join(_: Threads, real: Call, thread: threading.Thread, timeout: float | None
 
 
 def submit(threads: Threads, _: Call, pool: Any, work: Call, /, *arguments: Any, **named: Any) -> futures.Future[Any]:
-    """A thread for each call, since a pool may outlive the process. As many work at once as the pool allows."""
+    """Starts one thread per call, because a pool may outlive the process. The pool's worker limit still applies."""
     future: futures.Future[Any] = futures.Future()
     workers = threads.workers.setdefault(pool, threading.Semaphore(pool._max_workers))
-    submitted = Lock()  # The caller goes on first.
+    submitted = Lock()  # Lets the caller continue first.
 
     def run() -> None:
         try:
@@ -278,17 +278,17 @@ def submit(threads: Threads, _: Call, pool: Any, work: Call, /, *arguments: Any,
 
 
 def sleep(_: Threads, real: Call, seconds: float) -> None:
-    """In virtual time."""
+    """Sleeps in virtual time."""
     (real if (thread := running()) is None else thread.wait)(seconds)
 
 
 def monotonic(threads: Threads, real: Callable[[], float]) -> float:
-    """Virtual time, by which an event loop in a thread sets its timers, too."""
+    """Returns virtual time, which an event loop in a thread also uses for its timers."""
     return real() if running() is None else threads.loop.time()
 
 
 def select(_: Threads, real: Call, selector: Any, timeout: float | None = None) -> Any:
-    """Where an event loop in a thread rests. A selector is a file itself, which is ready when it has events."""
+    """Ends the turn when a thread's event loop is idle. A selector is itself a file, readable when it has events."""
     thread = running()
     if thread is None:
         return real(selector, timeout)

@@ -1,13 +1,12 @@
-"""What happened, and because of what: the one trace that narrator, `why`, report and recordings read.
+"""The trace of a simulation: what happened and why. The narration, `why`, reports and recordings read it.
 
-Two things are kept. *Records* are facts that are no object: a fault was injected, a Pod was considered and
-did not fit, a scenario step began. *Origins* name, for every revision of the store, its writer and what
-that writer was reacting to. They live here and never in the object, so a recording of a real cluster and
-one of ours hold the same objects.
+*Records* are events that are not API objects: a fault was injected, a Pod did not fit, a scenario step started.
+*Origins* give the writer of each revision and what it was reacting to. They are kept here and not in the objects, so
+simulated objects look the same as those of a real cluster.
 
-A cause is the revision that a component reacted to (an int), or words for what has none: "timer
-node-lifecycle/monitor", "step 2", "fault crash node-2". The context variable `CAUSES` carries them along
-the await chain; a work queue sets it for the key that it hands out.
+A cause is either a revision (an int) or a description such as "timer node-lifecycle/monitor", "step 2" or "fault crash
+node-2". The context variable `CAUSES` propagates causes along the await chain; a work queue sets it for each key that
+it returns.
 """
 
 from __future__ import annotations
@@ -46,7 +45,7 @@ class Trace:
         self._now_ns = now_ns
         self.records: list[Record] = []
         self.origins: dict[int, Origin] = {}
-        # Node -> from when to when heartbeats came all the time (virtual ns), of those that the store has forgotten.
+        # Node -> intervals (virtual ns) of uninterrupted heartbeats that have been compacted out of the store.
         self.heartbeats: dict[str, list[tuple[int, int]]] = {}
         self.details: set[str] = set()  # Events to record in full. Only used for membership.
         self._observers: list[Callable[[Record], None]] = []
@@ -63,19 +62,19 @@ class Trace:
         self.origins[revision] = Origin(self._now_ns(), by, causes)
 
     def forget_origins_below(self, revision: int) -> None:
-        """After a compaction: what cannot be read any more needs no reason."""
+        """Drops the origins of compacted revisions."""
         for old in [known for known in self.origins if known < revision]:
             del self.origins[old]
 
     def subscribe(self, observer: Callable[[Record], None]) -> Callable[[], None]:
-        """Calls `observer` with every later record; the result undoes it."""
+        """Calls `observer` with every later record. Returns a function that unsubscribes."""
         self._observers.append(observer)
         return lambda: self._observers.remove(observer)
 
 
 @contextmanager
 def because(*causes: Cause) -> Iterator[None]:
-    """What is written inside was caused by `causes` (at most the last 16 are kept)."""
+    """Attributes the writes inside the block to `causes`. At most the last 16 are kept."""
     token = CAUSES.set(merge_causes(causes))
     try:
         yield
@@ -84,5 +83,5 @@ def because(*causes: Cause) -> Iterator[None]:
 
 
 def merge_causes(causes: Iterable[Cause]) -> tuple[Cause, ...]:
-    """Without repeats, the latest `CAUSES_MAX`."""
+    """Removes duplicates, and keeps the last `CAUSES_MAX` causes."""
     return tuple(dict.fromkeys(causes))[-CAUSES_MAX:]

@@ -1,8 +1,8 @@
-"""A loop that never waits: its caller gives it a turn now and then, as a browser's worker must.
+"""An event loop that never blocks, for the browser version: its caller runs it in short turns.
 
-A turn ends only when nothing is left to do at the present instant, and callbacks run in the order of virtual mode. So
-the run does not depend on how time was cut into turns: what comes from outside between two turns can be noted with
-its virtual time, and played again to the same end.
+A turn ends only when all work for the current instant is done, and callbacks run in the same order as in virtual mode.
+So the run does not depend on how it is divided into turns. Input between two turns can be recorded with its virtual
+time and replayed with the same result.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from concurrent.futures import Executor
 
 from kubesim.sim.loop import NANOSECONDS_PER_SECOND, Arguments, Mode, Result, SimLoop
 
-TURN_SECONDS = 0.03  # Real ones: so long a key may wait. A slow machine then has slow time, and misses no timer.
+TURN_SECONDS = 0.03  # Real seconds, the maximum input latency. On a slow machine time slows down; no timer is skipped.
 
 
 class TurnLoop(SimLoop):
-    """Paced or paused, it runs only within `turn` and `run_to`; on virtual time it is any `SimLoop`."""
+    """When paced or paused, runs only inside `turn` and `run_to`. In virtual mode it behaves like any `SimLoop`."""
 
     _paced_until_ns = 0
     _is_replaying = False
@@ -32,11 +32,11 @@ class TurnLoop(SimLoop):
 
     @property
     def reaches_outside(self) -> bool:
-        """Never: its run depends only on its inputs, and those may be a stranger's."""
+        """Always false: a run must depend only on its inputs, which may be untrusted."""
         return False
 
     def turn(self, passed_seconds: float) -> float:
-        """Does what became due in so many real seconds. The result is the real seconds until more is due."""
+        """Runs the work due in `passed_seconds` of real time. Returns the real seconds until more is due."""
         passed_ns = int(passed_seconds * self.speed * NANOSECONDS_PER_SECOND) if self.mode is Mode.PACED else 0
         self._paced_until_ns = self.now_ns + passed_ns
         self._is_replaying = False
@@ -51,7 +51,7 @@ class TurnLoop(SimLoop):
         return (when_ns - self.now_ns) / self.speed / NANOSECONDS_PER_SECOND
 
     def run_to(self, until_ns: int) -> None:
-        """Does everything up to and at that virtual time, however long it takes."""
+        """Runs all work up to and including that virtual time, however long it takes."""
         self._paced_until_ns = until_ns
         self._is_replaying = True
         self._deadline = math.inf
@@ -65,13 +65,13 @@ class TurnLoop(SimLoop):
             self._background.append(callback)
 
     def virtual(self) -> None:
-        """As a `SimLoop`'s. There are no more turns, so the background work becomes ready."""
+        """Switches to virtual mode. There are no more turns, so the background work is scheduled now."""
         super().virtual()
         while self._background:
             self.call_soon(self._background.popleft())
 
     def pace(self, speed: float, *, work_takes_time: bool = False) -> None:
-        """As a `SimLoop`'s; only the time that `turn` is given counts."""
+        """Switches to paced mode. Time advances only by the amount passed to `turn`."""
         assert not work_takes_time, "this loop's time does not depend on the machine"
         super().pace(speed, work_takes_time=False)
 
@@ -81,7 +81,7 @@ class TurnLoop(SimLoop):
         func: Callable[[*Arguments], Result],
         *args: *Arguments,
     ) -> asyncio.Future[Result]:
-        """Without a thread: outside of all tasks and as if no loop ran, so that `func` may run one of its own."""
+        """Runs `func` without a thread, outside any task and running loop, so that it can run its own loop."""
         future: asyncio.Future[Result] = self.create_future()
 
         def work() -> None:
@@ -113,10 +113,10 @@ class TurnLoop(SimLoop):
             self._ready.extend(self._at_end)
             self._at_end.clear()
         else:
-            self._go_on()
+            self._advance()
 
-    def _go_on(self) -> None:
-        """Nothing is ready: on to the next timer, or the turn is over."""
+    def _advance(self) -> None:
+        """Advances to the next timer, or ends the turn. Called when nothing is ready."""
         when_ns = self._next_timer_ns()
         until_ns = self._until_ns()
         if when_ns is not None and when_ns <= self.now_ns:

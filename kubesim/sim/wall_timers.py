@@ -1,28 +1,23 @@
-"""Timers in real seconds for what lives outside of the simulation: connections, TLS, patient clients.
+"""Real-time timers for things outside the simulation, such as connections and TLS handshakes.
 
-A `SimLoop` calls back in virtual time, which may run a thousand times faster than the wall clock, or stand still.
-A socket must not time out because of that. One thread sleeps until the next deadline and hands the callback to
-the loop. Nothing of a virtual run uses this.
+Virtual time may run a thousand times faster than the wall clock or be paused, and neither should affect a socket's
+timeout. One thread sleeps until the next deadline and passes the callback to the loop. Virtual runs do not use this.
 """
 
 from __future__ import annotations
 
 import asyncio
-import os
 import threading
 import time as wall
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from heapq import heappop, heappush
-from typing import Any, TypeVar
+from typing import Any
 
-from kubesim.sim.clock import wall_now
-from kubesim.sim.loop import SimLoop
-from kubesim.sim.simulation import Simulation, run
 from kubesim.sim.tasks import settle
 
 
 class WallTimer:
-    """One callback that is due; what `call_later` of an event loop would return."""
+    """The handle of a scheduled callback, like `asyncio.TimerHandle`."""
 
     __slots__ = ("_arguments", "_callback", "_cancelled", "_when")
 
@@ -79,7 +74,7 @@ class WallTimers:
         return self.call_at(wall_time() + seconds, callback, *arguments)
 
     async def sleep(self, seconds: float) -> None:
-        """Lets real seconds pass."""
+        """Sleeps for real seconds."""
         future = self._loop.create_future()
         timer = self.call_later(seconds, settle, future)
         try:
@@ -88,7 +83,7 @@ class WallTimers:
             timer.cancel()
 
     def stop(self) -> None:
-        """No timer fires from now on."""
+        """Stops the thread and drops all pending timers."""
         with self._changed:
             self._stopped = True
             self._heap.clear()
@@ -114,29 +109,3 @@ class WallTimers:
 def wall_time() -> float:
     """A monotonic reading of the machine's clock."""
     return wall.monotonic()
-
-
-# A world whose time is the wall clock's: for components that talk to an apiserver outside of the simulation.
-#
-# Leases, back-offs and dates must agree with those of other clients, so the loop is paced at one virtual second per
-# second, and virtual time 0 stands for the moment in which it began.
-
-Result = TypeVar("Result")
-PIDS_MAX = 1 << 22
-
-
-def run_in_wall_time(main: Callable[[Simulation], Coroutine[None, None, Result]]) -> Result:
-    """Runs `main` in such a world; as `run`, it ends at the first exception that no task has caught."""
-
-    async def begin() -> Result:
-        loop = asyncio.get_running_loop()
-        assert isinstance(loop, SimLoop), "sim.run makes one"
-        now = wall_now()
-        # Two processes must not draw the same identities, even if they begin in the same instant.
-        seed = int(now.timestamp() * 1_000_000) * PIDS_MAX + os.getpid()
-        sim = Simulation(seed, epoch=now.replace(microsecond=0))
-        await asyncio.sleep(now.microsecond / 1_000_000)  # A clock begins at a full second; on virtual time: a jump.
-        loop.pace(1.0)
-        return await main(sim)
-
-    return run(begin)

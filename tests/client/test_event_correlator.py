@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from kubesim.client.events import EventCorrelator
+from kubesim.client.events_cache import EventCorrelator
 from kubesim.sim import Simulation
 
 OLD, NEW = "web-7866ccff64", "web-57dbd5bc75"

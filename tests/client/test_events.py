@@ -11,7 +11,7 @@ import pytest
 from kubesim.api.errors import ForbiddenError
 from kubesim.api.resources import EVENTS, PODS
 from kubesim.client import WARNING, Client, Effect, EventRecorder, FaultyTransport, InProcessTransport, Rule
-from kubesim.client.events import EventCorrelator, LruCache
+from kubesim.client.events_cache import EventCorrelator, LruCache
 from kubesim.sim import Simulation, Tasks, because
 
 Pod = Callable[..., Any]

@@ -125,7 +125,7 @@ async def test_indices_find_objects_without_looking_at_the_others(sim: Simulatio
         assert pods.keys() == ("team/b", "default/c", "default/d")
         pods.add_index("name", lambda stored: [stored.name])  # Later: finds what is there.
         assert names(pods.by_index("name", "d")) == ["d"]
-        with pytest.raises(AssertionError, match="have an index name already"):
+        with pytest.raises(AssertionError, match="already have an index name"):
             pods.add_index("name", lambda stored: [stored.name])
 
 

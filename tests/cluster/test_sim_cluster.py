@@ -69,7 +69,7 @@ async def test_waiting_for_what_nobody_works_on_is_an_error_of_its_own(cluster: 
     with pytest.raises(StalledError) as caught:
         await cluster.run_until(lambda: False, timeout_seconds=7200, what="a miracle")
     assert str(caught.value) == (
-        "stalled: a miracle still waits, and for 30 virtual minutes nothing but heartbeats was written"
+        "stalled: a miracle is still waiting, and for 30 virtual minutes only heartbeats have been written"
     )
     assert cluster.sim.clock.now() == 10.0 + 30 * 60
 
@@ -119,7 +119,7 @@ async def test_the_compacted_past_is_gone(cluster: SimCluster) -> None:
 
 async def test_a_fault_on_nobody_lists_who_there_is(cluster: SimCluster) -> None:
     """Teaches: a name that is wrong is found at once."""
-    with pytest.raises(UnknownTargetError, match='there is no "node-9" to act upon; there is apiserver, '):
+    with pytest.raises(UnknownTargetError, match='unknown fault target "node-9"; valid targets: apiserver, '):
         cluster.faults.crash("node-9")
 
 

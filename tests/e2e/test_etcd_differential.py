@@ -30,7 +30,7 @@ from kubesim.etcd.grpc.client import GrpcClient
 from kubesim.etcd.grpc.served_member import MemberGroup, ServedMember
 from kubesim.etcd.grpc.server import LOOPBACK, EtcdServer
 from kubesim.sim import Simulation
-from kubesim.sim.wall_timers import run_in_wall_time
+from kubesim.sim.real_time import run_in_wall_time
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
 

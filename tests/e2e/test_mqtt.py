@@ -112,7 +112,7 @@ def test_a_fault_sent_over_the_bus_happens_and_is_answered(
     assert answer(watcher, "4")["ok"] is True
     until(lambda: watcher.heard("/nodes/node-1/status")[-1].fields["ready"] == "Unknown", "the node to be Unknown")
     command(broker, "fault", {"id": "5", "crash": "node-7", "token": "sesame"})
-    assert answer(watcher, "5")["error"].startswith('there is no "node-7" to act upon; there is ')
+    assert answer(watcher, "5")["error"].startswith('unknown fault target "node-7"; valid targets: ')
     rows = json.loads(cluster.kubesim("classroom", broker.url(), "-o", "json"))
     assert [(row["cluster"], row["nodesDown"], row["mode"]) for row in rows] == [("kubesim", ["node-1"], "paused")]
 

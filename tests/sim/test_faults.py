@@ -161,7 +161,9 @@ async def test_slow_and_drop_can_be_taken_back(sim: Simulation) -> None:
 async def test_an_unknown_target_is_refused_with_a_sentence(sim: Simulation) -> None:
     """Teaches: the message says what there is, and nothing happened."""
     world = World(sim)
-    message = r'there is no "node-9" to act upon; there is apiserver, control-plane, kubelet/node-1, node-1, scheduler$'
+    message = (
+        r'unknown fault target "node-9"; valid targets: apiserver, control-plane, kubelet/node-1, node-1, scheduler$'
+    )
     with pytest.raises(UnknownTargetError, match=message):
         world.faults.crash("node-9")
     with pytest.raises(UnknownTargetError):

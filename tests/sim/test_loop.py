@@ -201,7 +201,9 @@ def test_a_livelock_names_who_is_alive(monkeypatch: pytest.MonkeyPatch) -> None:
         await asyncio.sleep(2.5)
         await asyncio.create_task(spin(), name="spinner")
 
-    with pytest.raises(LivelockError, match=r"at virtual second 2.500; alive: .*spinner"):
+    with pytest.raises(
+        LivelockError, match=r"at virtual second 2.500 without time advancing.*running tasks: .*spinner"
+    ):
         run(main)
 
 
@@ -225,7 +227,7 @@ def test_an_unknown_python_is_refused_with_a_sentence(
 ) -> None:
     """Teaches: the loop relies on CPython internals, so it says which versions it knows."""
     monkeypatch.setattr(sys, "version_info", version)
-    with pytest.raises(RuntimeError, match=r"knows CPython 3.11 to 3.14, this is .*; use one of those"):
+    with pytest.raises(RuntimeError, match=r"supports CPython 3.11 to 3.14, but this is .*; use one of those"):
         SimLoop()
 
 

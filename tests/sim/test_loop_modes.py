@@ -76,7 +76,7 @@ async def test_the_pace_may_change_while_running(sim: Simulation) -> None:
 async def test_a_pace_is_more_than_nothing(sim: Simulation) -> None:
     """Teaches: to stop time, pause it."""
     for speed in (0.0, -1.0, float("nan")):
-        with pytest.raises(ValueError, match="a speed is more than 0"):
+        with pytest.raises(ValueError, match="the speed must be more than 0"):
             sim.loop.pace(speed)
 
 

@@ -49,7 +49,7 @@ def test_a_simulation_needs_a_loop_of_ours() -> None:
     async def main() -> None:
         Simulation()
 
-    with pytest.raises(AssertionError, match=r"a Simulation lives on a SimLoop: use kubesim.sim.run"):
+    with pytest.raises(AssertionError, match=r"a Simulation needs a SimLoop: use kubesim.sim.run"):
         asyncio.run(main())
 
 

@@ -1,6 +1,6 @@
-"""The transport to an apiserver in another process: HTTP/1.1 with JSON, TLS, and the credentials of a kubeconfig.
+"""The transport to an API server in another process: HTTP/1.1 with JSON, TLS and kubeconfig credentials.
 
-Needs aiohttp, which takes longer to import than a whole virtual run: only those who go out import this.
+Importing aiohttp takes longer than a whole virtual run, so import this package only where it is needed.
 Upstream: k8s.io/client-go/rest.
 """
 

@@ -1,7 +1,9 @@
-"""Sessions over HTTP: a log is a stream of bytes, exec and attach are WebSockets with a byte for the channel.
+"""Streaming sessions over HTTP: logs, exec, attach and port-forward.
 
-Upstream: k8s.io/client-go/tools/remotecommand/websocket.go. Port-forward is a WebSocket for each connection. Left out:
-proxy, which no code here uses against an external cluster.
+A log is a byte stream. Exec and attach are WebSockets in which the first byte of a message is the channel. Port-forward
+uses one WebSocket per connection.
+
+Upstream: k8s.io/client-go/tools/remotecommand/websocket.go. Left out: the proxy subresource.
 """
 
 from __future__ import annotations
@@ -23,8 +25,8 @@ PROTOCOLS = ("v5.channel.k8s.io", "v4.channel.k8s.io")
 MESSAGE_BYTES_MAX = 4 << 20
 
 
-class Way(Protocol):
-    """What a session needs of its transport."""
+class SessionTransport(Protocol):
+    """The part of the HTTP transport that a session needs."""
 
     proxy: str | None
     server_hostname: str | None
@@ -34,45 +36,45 @@ class Way(Protocol):
         ...
 
     def url(self, path: str, query: list[tuple[str, str]]) -> URL:
-        """Where a path is."""
+        """The URL of a path."""
         ...
 
     async def stream(self, http: HttpRequest) -> aiohttp.ClientResponse:
-        """An answer whose body is read as it comes."""
+        """Sends a request and returns a streaming response."""
         ...
 
 
-async def connect(way: Way, pool: aiohttp.ClientSession, tasks: Tasks, request: Request) -> Session:
-    """Connects to a process in a container, or to its log; `tasks` carry what is said."""
+async def connect(transport: SessionTransport, pool: aiohttp.ClientSession, tasks: Tasks, request: Request) -> Session:
+    """Connects to a process in a container, or to its log. The data is copied by tasks in `tasks`."""
     agent = {"User-Agent": request.user_agent}
     forwards = request.subresource == "portforward"
     query = [("ports", str(request.body["port"]))] if forwards else session_query(request.body)
     ours, theirs = session_pair()
     if request.subresource == "log":
-        response = await way.stream(HttpRequest("GET", path_of(request), query, agent, None))
-        tasks.spawn(carry_log(response, theirs), "log")
+        response = await transport.stream(HttpRequest("GET", path_of(request), query, agent, None))
+        tasks.spawn(copy_log(response, theirs), "log")
         return ours
     if request.subresource not in ("exec", "attach", "portforward"):
-        raise MethodNotSupportedError(f"{request.subresource} is not carried to a cluster of somebody else")
-    headers = await way.headers(agent)
+        raise MethodNotSupportedError(f"{request.subresource} is not supported on an external cluster")
+    headers = await transport.headers(agent)
     try:
         socket = await pool.ws_connect(
-            way.url(path_of(request), query), protocols=PROTOCOLS, headers=headers, max_msg_size=MESSAGE_BYTES_MAX,
-            proxy=way.proxy, server_hostname=way.server_hostname,
+            transport.url(path_of(request), query), protocols=PROTOCOLS, headers=headers, max_msg_size=MESSAGE_BYTES_MAX,
+            proxy=transport.proxy, server_hostname=transport.server_hostname,
         )  # fmt: skip
     except aiohttp.WSServerHandshakeError as error:
-        # A refused handshake does not keep what the server said. Asked without an upgrade it refuses in words.
-        await way.stream(HttpRequest("GET", path_of(request), query, agent, None))
+        # aiohttp discards the body of a failed handshake. Repeat it without the upgrade to get the error.
+        await transport.stream(HttpRequest("GET", path_of(request), query, agent, None))
         raise error_of(error.status, b"") from None
     except (aiohttp.ClientError, TimeoutError, OSError) as error:
-        raise TransportError(f"no session with {request.name}: {error}", definite=False) from None
-    tasks.spawn((hear_port if forwards else hear)(socket, theirs), "session")
-    tasks.spawn(say(socket, theirs), "session")
+        raise TransportError(f"cannot open a session to {request.name}: {error}", definite=False) from None
+    tasks.spawn((receive_port_data if forwards else receive_output)(socket, theirs), "session")
+    tasks.spawn(send_input(socket, theirs), "session")
     return ours
 
 
-async def carry_log(response: aiohttp.ClientResponse, session: Session) -> None:
-    """All that is printed, until the log or the interest in it ends."""
+async def copy_log(response: aiohttp.ClientResponse, session: Session) -> None:
+    """Copies a log to the session until the log ends or the session is closed."""
     try:
         while data := await response.content.readany():
             session.send(STDOUT, data)
@@ -80,13 +82,13 @@ async def carry_log(response: aiohttp.ClientResponse, session: Session) -> None:
             if session.incoming.is_closed:
                 return
     except (aiohttp.ClientError, TimeoutError, OSError):
-        return  # What came is all that there is.
+        return  # A broken connection ends the log.
     finally:
         session.finish()
         response.close()
 
 
-async def hear(socket: aiohttp.ClientWebSocketResponse, session: Session) -> None:
+async def receive_output(socket: aiohttp.ClientWebSocketResponse, session: Session) -> None:
     """Receives the output of the process."""
     try:
         async for message in socket:
@@ -98,8 +100,8 @@ async def hear(socket: aiohttp.ClientWebSocketResponse, session: Session) -> Non
         session.close()
 
 
-async def hear_port(socket: aiohttp.ClientWebSocketResponse, session: Session) -> None:
-    """Receives what a port says on channel 0, and what went wrong on 1; each begins with the number of the port."""
+async def receive_port_data(socket: aiohttp.ClientWebSocketResponse, session: Session) -> None:
+    """Receives port-forward data (channel 0) and errors (channel 1). Each channel starts with the port number."""
     begun: set[int] = set()
     try:
         async for message in socket:
@@ -114,11 +116,11 @@ async def hear_port(socket: aiohttp.ClientWebSocketResponse, session: Session) -
         session.close()
 
 
-async def say(socket: aiohttp.ClientWebSocketResponse, session: Session) -> None:
+async def send_input(socket: aiohttp.ClientWebSocketResponse, session: Session) -> None:
     """Sends input to the process, until the session is closed or the process has ended."""
     while (frame := await session.receive()) is not None:
         if frame.channel == CLOSE and socket.protocol != PROTOCOLS[0]:
-            continue  # v4 cannot say that nothing more comes.
+            continue  # v4 cannot close a single channel.
         try:
             await socket.send_bytes(bytes((frame.channel,)) + frame.data)
         except (aiohttp.ClientError, OSError):

@@ -1,8 +1,9 @@
-"""The transport itself: one pool of connections to one apiserver, as one user.
+"""The HTTP transport: one connection pool to one API server, as one user.
 
-A refusal that says when to come back (429 or 5xx with Retry-After) is obeyed, ten times at most. What the connection
-does wrong becomes a TransportError, which says whether the request may have had its effect; no error of aiohttp goes
-further. Connections live in real time: use it on a paced loop, and set its speed in `patience`.
+A 429 or 5xx response with Retry-After is retried up to ten times. Every connection error becomes a TransportError,
+which says whether the request may have taken effect; no aiohttp exception escapes. Connections use real time: run the
+transport on a paced loop, and set `patience` to the loop's speed.
+
 Left out: HTTP/2 and its pings, protobuf.
 """
 
@@ -10,7 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from urllib.parse import urlsplit
 
@@ -18,20 +19,22 @@ import aiohttp
 from multidict import CIMultiDict
 from yarl import URL
 
-from kubesim.api.errors import ApiError, TransportError
-from kubesim.api.http_answers import error_of, event_of, response_of, warnings_of
+from kubesim.api.errors import TransportError
+from kubesim.api.http_answers import error_of, response_of, warnings_of
 from kubesim.api.http_requests import HttpRequest, http_request
-from kubesim.api.resources import Resource
 from kubesim.api.session import Session
-from kubesim.api.wire import Request, Response, WatchEvent, WatchStream
+from kubesim.api.wire import Request, Response, WatchStream
 from kubesim.client.http.sessions import connect
+from kubesim.client.http.watch import HttpWatch
 from kubesim.client.kubeconfig import Access, KubeconfigError
-from kubesim.client.kubeconfig.credentials import Credentials, Pair, proxy_of, tls_context
+from kubesim.client.kubeconfig.credentials import Credentials, Pair
+from kubesim.client.kubeconfig.proxy import proxy_of
+from kubesim.client.kubeconfig.tls import tls_context
 from kubesim.sim import Tasks
 
 CONNECT_SECONDS = 10.0
 REQUEST_SECONDS = 60.0
-WATCH_GRACE_SECONDS = 30.0  # A server that has not ended a watch so long after its time is not there any more.
+WATCH_GRACE_SECONDS = 30.0  # A server that has not ended a watch this long after its timeout is unreachable.
 RETRIES_MAX = 10
 RETRY_SECONDS_MAX = 30
 ANSWER_BYTES_MAX = 1 << 30
@@ -40,9 +43,9 @@ OnReachable = Callable[[TransportError | None], None]
 
 
 class HttpTransport:
-    """Reaches the apiserver of `access`. Make it inside a running loop, and `close` it in the end.
+    """Connects to the API server of `access`. Create it inside a running loop, and `close` it when done.
 
-    `on_reachable` is called with a TransportError when the apiserver is lost, with None when it is reached again.
+    `on_reachable` is called with a TransportError when the server becomes unreachable, and with None when it recovers.
     """
 
     def __init__(self, access: Access) -> None:
@@ -56,26 +59,26 @@ class HttpTransport:
         self._watches: dict[HttpWatch, None] = {}
         self.on_reachable: OnReachable | None = None
         self.is_reachable = True
-        self.patience = 1.0  # Seconds of the loop per real second: how long things take is measured in real ones.
+        self.patience = 1.0  # Loop seconds per real second; scales the timeouts, which are in real seconds.
         self._closed = False
         self._tasks = Tasks("http")
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch."""
+        """Sends a request with any verb except watch."""
         response = await self._send(http_request(request), REQUEST_SECONDS)
         try:
             body = await response.read()
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
-            raise self._lost(error, definite=False) from None
+            raise self._transport_error(error, definite=False) from None
         finally:
             response.release()
         return response_of(request, response.status, body, warnings_of(response.headers.getall("Warning", [])))
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
+        """Starts a watch."""
         seconds = request.options.timeout_seconds
-        patience = None if seconds is None else seconds + WATCH_GRACE_SECONDS
-        response = await self._send(http_request(request), patience)
+        timeout_seconds = None if seconds is None else seconds + WATCH_GRACE_SECONDS
+        response = await self._send(http_request(request), timeout_seconds)
         stream = HttpWatch(response, request.resource, lambda ended: self._watches.pop(ended, None))
         self._watches[stream] = None
         return stream
@@ -86,19 +89,19 @@ class HttpTransport:
         return await connect(self, session, self._tasks, request)
 
     async def read(self, path: str, query: list[tuple[str, str]] | None = None) -> bytes:
-        """GET of a page that is no resource: /version, /readyz, /openapi/v3."""
+        """Sends a GET request for a non-resource path such as /version, /readyz or /openapi/v3."""
         response = await self._send(
             HttpRequest("GET", path, query or [], {"Accept": "application/json"}, None), REQUEST_SECONDS
         )
         try:
             return await response.read()
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
-            raise self._lost(error, definite=True) from None
+            raise self._transport_error(error, definite=True) from None
         finally:
             response.release()
 
     async def close(self) -> None:
-        """Hangs up."""
+        """Closes all watches and connections."""
         self._closed = True
         for stream in list(self._watches):
             stream.close()
@@ -115,19 +118,19 @@ class HttpTransport:
             raise TransportError(str(error), definite=True) from None
 
     def url(self, path: str, query: list[tuple[str, str]]) -> URL:
-        """Where that is. What is escaped in the path stays so."""
+        """Returns the URL of a path, which must already be escaped."""
         base = self._base
         return base.with_path(base.raw_path.rstrip("/") + path, encoded=True).with_query(query)
 
     async def stream(self, http: HttpRequest) -> aiohttp.ClientResponse:
-        """An answer whose body is read as it comes, for as long as it takes."""
+        """Sends a request without a timeout, and returns a streaming response."""
         return await self._send(http, None)
 
     # -- one exchange -----------------------------------------------------------------------------------
 
     async def _send(self, http: HttpRequest, seconds: float | None) -> aiohttp.ClientResponse:
-        """Sends until the answer is a success; raises what it says if it is a refusal."""
-        asked_anew = False
+        """Sends a request with retries. Returns a successful response, or raises the server's error."""
+        refreshed_credentials = False
         for attempt in range(RETRIES_MAX + 1):
             response = await self._exchange(http, seconds)
             if response.status < 400:
@@ -135,11 +138,11 @@ class HttpTransport:
             try:
                 body = await response.read()
             except (aiohttp.ClientError, TimeoutError, OSError) as error:
-                raise self._lost(error, definite=False) from None
+                raise self._transport_error(error, definite=False) from None
             finally:
                 response.release()
-            if response.status == 401 and not asked_anew and self._credentials.refused():
-                asked_anew = True
+            if response.status == 401 and not refreshed_credentials and self._credentials.refused():
+                refreshed_credentials = True
                 continue
             pause_seconds = retry_after(response)
             if pause_seconds is None or attempt == RETRIES_MAX:
@@ -159,12 +162,12 @@ class HttpTransport:
                 proxy=self.proxy, server_hostname=self.server_hostname,
             )  # fmt: skip
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
-            raise self._lost(error, definite=never_left(error) or http.method == "GET") from None
+            raise self._transport_error(error, definite=was_never_sent(error) or http.method == "GET") from None
         self._report_reachable(None)
         return response
 
     async def _open(self) -> aiohttp.ClientSession:
-        """The pool; a new one when the certificate is another."""
+        """Returns the connection pool, and replaces it if the client certificate has changed."""
         if self._closed:
             raise TransportError("the connection is closed", definite=True)
         try:
@@ -173,7 +176,7 @@ class HttpTransport:
                 return self._session
             self.proxy = proxy_of(self.access, os.environ) or None
             context = tls_context(self.access, *pair) if self._base.scheme == "https" else False
-        except KubeconfigError as error:  # A program that hands out credentials may fail at any time.
+        except KubeconfigError as error:  # An exec plugin can fail at any time.
             lost = TransportError(str(error), definite=True)
             self._report_reachable(lost)
             raise lost from None
@@ -187,9 +190,9 @@ class HttpTransport:
             await old.close()
         return self._session
 
-    def _lost(self, error: Exception, *, definite: bool) -> TransportError:
+    def _transport_error(self, error: Exception, *, definite: bool) -> TransportError:
         """Turns a connection error into a TransportError, and reports the loss."""
-        lost = TransportError(words_of(error, self.access), definite=definite)
+        lost = TransportError(describe_error(error, self.access), definite=definite)
         self._report_reachable(lost)
         return lost
 
@@ -202,7 +205,7 @@ class HttpTransport:
 
 
 def retry_after(response: aiohttp.ClientResponse) -> float | None:
-    """How many seconds the server wants us to wait before we ask again; None if it does not say so."""
+    """The seconds to wait before a retry, from the Retry-After header; None if the request is not to be retried."""
     if response.status != 429 and response.status < 500:
         return None
     with suppress(ValueError):
@@ -211,16 +214,16 @@ def retry_after(response: aiohttp.ClientResponse) -> float | None:
     return None
 
 
-def never_left(error: Exception) -> bool:
-    """Whether nothing of the request has reached the server."""
+def was_never_sent(error: Exception) -> bool:
+    """Whether the request failed before any of it reached the server."""
     return isinstance(
         error, aiohttp.ClientConnectorError | aiohttp.ClientProxyConnectionError | aiohttp.ClientHttpProxyError
         | aiohttp.ConnectionTimeoutError | aiohttp.InvalidURL,
     )  # fmt: skip
 
 
-def words_of(error: Exception, access: Access) -> str:
-    """One sentence about a connection that failed."""
+def describe_error(error: Exception, access: Access) -> str:
+    """Describes a connection error in one sentence."""
     where = access.address
     if isinstance(error, aiohttp.ClientConnectorCertificateError):
         inner = error.certificate_error
@@ -231,9 +234,9 @@ def words_of(error: Exception, access: Access) -> str:
     if isinstance(error, aiohttp.ClientConnectorDNSError):
         return f"dial {where}: lookup {urlsplit(access.server).hostname}: no such host"
     if isinstance(error, aiohttp.ClientProxyConnectionError):
-        return f"the proxy {access.proxy_url or 'of the environment'} cannot be reached"
+        return f"the proxy {access.proxy_url or 'from the environment'} cannot be reached"
     if isinstance(error, aiohttp.ClientHttpProxyError):
-        return f"the proxy {access.proxy_url or 'of the environment'} refused with code {error.status}"
+        return f"the proxy {access.proxy_url or 'from the environment'} refused with code {error.status}"
     if isinstance(error, aiohttp.ClientConnectorError):
         number = error.os_error.errno
         why = os.strerror(number).lower() if number else str(error.os_error)
@@ -241,66 +244,3 @@ def words_of(error: Exception, access: Access) -> str:
     if isinstance(error, TimeoutError):
         return f"no answer from {where} in time"
     return f"the connection to {where} was lost ({str(error) or type(error).__name__})"
-
-
-# The receiving end of a watch over HTTP: lines of JSON in chunks as they come.
-#
-# Upstream: k8s.io/apimachinery/pkg/watch/streamwatcher.go.
-
-
-class HttpWatch:
-    """One watch. What the last chunk left unfinished waits for the next."""
-
-    def __init__(
-        self, response: aiohttp.ClientResponse, resource: Resource, ended: Callable[[HttpWatch], None]
-    ) -> None:
-        self._response = response
-        self._resource = resource
-        self._ended = ended
-        self._rest = b""
-        self._error: ApiError | TransportError | None = None  # Raised after the events that came before it.
-        self._closed = False
-
-    async def next(self) -> Sequence[WatchEvent]:
-        """Waits for events; empty when the server ended the watch."""
-        while not self._closed:
-            if self._error is not None:
-                self.close()
-                raise self._error
-            if chunk := await self._read():
-                *lines, self._rest = (self._rest + chunk).split(b"\n")
-                if events := self._events(lines):
-                    return events
-        return ()
-
-    def close(self) -> None:
-        """Stops watching."""
-        if not self._closed:
-            self._closed = True
-            self._response.close()
-            self._ended(self)
-
-    def _events(self, lines: Sequence[bytes]) -> list[WatchEvent]:
-        events: list[WatchEvent] = []
-        for line in lines:
-            if not line.strip():
-                continue
-            try:
-                events.append(event_of(line, self._resource))
-            except (ApiError, TransportError) as error:
-                self._error = error
-                break
-        return events
-
-    async def _read(self) -> bytes:
-        """Some bytes; none when the watch is over, in whatever way."""
-        try:
-            chunk = await self._response.content.readany()
-        except (aiohttp.ClientError, TimeoutError, OSError) as error:
-            if not self._closed:  # Otherwise it broke because this side closed it.
-                words = str(error) or type(error).__name__
-                self._error = TransportError(f"a watch of {self._resource.plural} broke: {words}", definite=False)
-            return b""
-        if not chunk:
-            self.close()
-        return chunk

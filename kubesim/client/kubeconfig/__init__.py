@@ -1,7 +1,7 @@
 """Kubeconfig files: clusters, users and contexts.
 
-Files are found, read and merged as kubectl does it (`loading`), and a context of the result becomes an `Access`:
-everything that a transport must know (`access`). Credentials that a program hands out are in `exec_plugin`.
+`loading` finds, reads and merges the files as kubectl does. `access` resolves one context into an `Access`, which has
+everything that a transport needs. `exec_plugin` runs credential plugins.
 Upstream: k8s.io/client-go/tools/clientcmd.
 """
 

@@ -1,10 +1,10 @@
-"""Resolves a context of a kubeconfig: the apiserver's address, the trusted authority, and the user.
+"""Resolves a kubeconfig context into the API server's address, its certificate authority and the user's credentials.
 
-Files that are named are read at once, except a token's, which may be renewed while we run. What contradicts itself is
-refused, as kubectl refuses it. Over plain HTTP, which is not encrypted, no credential is sent: only the impersonation
-headers. A server without a scheme is reached over plain HTTP.
-Left out: compression.
-Upstream: k8s.io/client-go/tools/clientcmd/{client_config,validation}.go.
+Referenced files are read immediately, except for a token file, which may be rotated later. Conflicting settings are
+rejected, as in kubectl. A server without a scheme uses plain HTTP. Over plain HTTP no credentials are sent, only the
+impersonation headers.
+
+Left out: compression. Upstream: k8s.io/client-go/tools/clientcmd/{client_config,validation}.go.
 """
 
 from __future__ import annotations
@@ -16,12 +16,11 @@ from typing import Any
 from urllib.parse import urlsplit
 
 import msgspec
-import orjson
 
 from kubesim.api import go_yaml
 from kubesim.api.files import read_file
+from kubesim.client.kubeconfig.auth_provider import token_of
 from kubesim.client.kubeconfig.loading import Entry, Fields, Kubeconfig, KubeconfigError, text
-from kubesim.sim.clock import wall_now
 
 EXEC_VERSIONS = ("client.authentication.k8s.io/v1", "client.authentication.k8s.io/v1beta1")
 INTERACTIVE_MODES = ("Never", "IfAvailable", "Always")
@@ -29,7 +28,7 @@ PLUGIN_EXTENSION = "client.authentication.k8s.io/exec"  # The cluster's extensio
 
 
 class ExecConfig(msgspec.Struct, frozen=True):
-    """A program that hands out credentials."""
+    """The configuration of an exec credential plugin."""
 
     api_version: str
     command: str
@@ -50,7 +49,7 @@ class Impersonation(msgspec.Struct, frozen=True):
 
 
 class Access(msgspec.Struct, frozen=True):
-    """One cluster, as one user. `authority`, `certificate` and `key` are PEM; "" means none."""
+    """The connection settings for one cluster and user. `authority`, `certificate` and `key` are PEM, or empty."""
 
     context: str
     cluster: str
@@ -70,9 +69,9 @@ class Access(msgspec.Struct, frozen=True):
     password: str = ""
     exec: ExecConfig | None = None
     impersonation: Impersonation | None = None
-    profile: str = ""  # The folder of the profile, if `kubesim start` wrote this context.
+    profile: str = ""  # The profile's directory, if `kubesim start` wrote this context.
     provider: str = ""  # The program that wrote this context, if an extension names it (minikube does).
-    is_sandboxed: bool = False  # The client is a simulated shell: every request says so in SANDBOX_HEADER.
+    is_sandboxed: bool = False  # The client is a simulated shell, so every request has the SANDBOX_HEADER.
 
     @property
     def address(self) -> str:
@@ -81,13 +80,15 @@ class Access(msgspec.Struct, frozen=True):
 
 
 def access_of(config: Kubeconfig, context: str = "") -> Access:
-    """The context of that name, or the current one."""
+    """Resolves the named context, or the current context."""
     name = context or config.current_context
     if not name:
-        raise KubeconfigError(f"{config.where()} has no current context; name one with --context{known(config)}")
+        raise KubeconfigError(
+            f"{config.where()} has no current context; name one with --context{available_contexts(config)}"
+        )
     entry = config.contexts.get(name)
     if entry is None:
-        raise KubeconfigError(f'there is no context "{name}" in {config.where()}{known(config)}')
+        raise KubeconfigError(f'there is no context "{name}" in {config.where()}{available_contexts(config)}')
     cluster_name = text(entry.fields, "cluster", entry.file)
     user_name = text(entry.fields, "user", entry.file)
     cluster = config.clusters.get(cluster_name)
@@ -96,7 +97,7 @@ def access_of(config: Kubeconfig, context: str = "") -> Access:
     user = config.users.get(user_name) if user_name else Entry({}, entry.file)
     if user is None:
         raise KubeconfigError(f'context "{name}" names the user "{user_name}", which {entry.file} does not have')
-    of_the_cluster = of_cluster(cluster, cluster_name)
+    cluster_settings = cluster_fields(cluster, cluster_name)
     return Access(
         context=name,
         cluster=cluster_name,
@@ -104,23 +105,23 @@ def access_of(config: Kubeconfig, context: str = "") -> Access:
         namespace=text(entry.fields, "namespace", entry.file) or "default",
         profile=extension_of(entry.fields, "profile"),
         provider=extension_of(entry.fields, "provider") or extension_of(cluster.fields, "provider"),
-        **of_the_cluster,
-        **of_user(user, user_name, is_secure=urlsplit(of_the_cluster["server"]).scheme == "https"),
+        **cluster_settings,
+        **user_fields(user, user_name, is_secure=urlsplit(cluster_settings["server"]).scheme == "https"),
     )
 
 
-def known(config: Kubeconfig) -> str:
-    """The contexts that there are, for a message."""
+def available_contexts(config: Kubeconfig) -> str:
+    """Lists the available contexts, for an error message."""
     return f"; there is {', '.join(config.contexts)}" if config.contexts else "; there is none"
 
 
-def of_cluster(entry: Entry, name: str) -> Fields:
+def cluster_fields(entry: Entry, name: str) -> Fields:
     """The fields of `Access` that come from a cluster."""
     fields, file = entry
     server = text(fields, "server", file)
     parts = urlsplit(server if "://" in server else f"http://{server}")
     if not server or parts.scheme not in ("http", "https") or not parts.hostname:
-        raise KubeconfigError(f'cluster "{name}" in {file}: server {server!r} is no URL of an apiserver')
+        raise KubeconfigError(f'cluster "{name}" in {file}: server {server!r} is not a valid API server URL')
     authority = content(entry, "certificate-authority", f'cluster "{name}"')
     insecure = text(fields, "insecure-skip-tls-verify", file).lower() == "true"
     if authority and insecure:
@@ -140,7 +141,7 @@ def of_cluster(entry: Entry, name: str) -> Fields:
     }
 
 
-def of_user(entry: Entry, name: str, *, is_secure: bool) -> Fields:
+def user_fields(entry: Entry, name: str, *, is_secure: bool) -> Fields:
     """The fields of `Access` that come from a user. An exec plugin runs only if there are no other credentials."""
     fields, file = entry
     what = f'user "{name}"'
@@ -164,21 +165,21 @@ def of_user(entry: Entry, name: str, *, is_secure: bool) -> Fields:
         return {"impersonation": acts_as}
     if "auth-provider" in fields and not token and not token_file:
         token = token_of(fields["auth-provider"], what, file)
-    is_known = bool(token or token_file or username or password or certificate)
+    has_credentials = bool(token or token_file or username or password or certificate)
     return {
         "certificate": certificate,
         "key": key,
-        "token": "" if token_file else token,  # The file wins: what it holds may be newer.
-        "token_file": resolved(file, token_file) if token_file else None,
+        "token": "" if token_file else token,  # The file takes precedence, because it may be newer.
+        "token_file": resolve_path(file, token_file) if token_file else None,
         "username": username,
         "password": password,
-        "exec": None if is_known else plugin,
+        "exec": None if has_credentials else plugin,
         "impersonation": acts_as,
     }
 
 
 def content(entry: Entry, key: str, what: str) -> bytes:
-    """A PEM that is given as data or as a file; data wins."""
+    """Reads a PEM value from inline data or from a file. Inline data takes precedence."""
     fields, file = entry
     if data := text(fields, f"{key}-data", file):
         try:
@@ -189,12 +190,12 @@ def content(entry: Entry, key: str, what: str) -> bytes:
     if not path:
         return b""
     try:
-        return read_file(resolved(file, path))
+        return read_file(resolve_path(file, path))
     except OSError as error:
         raise KubeconfigError(f"{what} in {file}: unable to read {key} {path} ({error.strerror})") from None
 
 
-def resolved(file: Path, path: str) -> Path:
+def resolve_path(file: Path, path: str) -> Path:
     """A path in a kubeconfig is relative to that file."""
     return file.parent / Path(path).expanduser()
 
@@ -213,7 +214,7 @@ def plugin_of(plugin: object, what: str, file: Path) -> ExecConfig:
     if mode not in INTERACTIVE_MODES:
         raise KubeconfigError(f"{what} in {file}: exec.interactiveMode must be {', '.join(INTERACTIVE_MODES)}")
     if "/" in command and not Path(command).is_absolute():
-        command = str(resolved(file, command))
+        command = str(resolve_path(file, command))
     variables = [item for item in plugin.get("env") or () if isinstance(item, dict)]
     return ExecConfig(
         api_version=version,
@@ -227,7 +228,7 @@ def plugin_of(plugin: object, what: str, file: Path) -> ExecConfig:
 
 
 def plugin_config(entry: Entry, cluster: str) -> Any:
-    """What the cluster's extension for exec plugins has, as JSON has it: the file is read again, now with its types."""
+    """The cluster's extension for exec plugins. Reads the file again, because the first pass loads only strings."""
     extensions = entry.fields.get("extensions") or ()
     if not any(isinstance(each, dict) and each.get("name") == PLUGIN_EXTENSION for each in extensions):
         return None
@@ -237,7 +238,7 @@ def plugin_config(entry: Entry, cluster: str) -> Any:
 
 
 def impersonation(fields: Fields, what: str, file: Path) -> Impersonation | None:
-    """as, as-groups, as-uid, as-user-extra."""
+    """Parses the fields as, as-groups, as-uid and as-user-extra."""
     user = text(fields, "as", file)
     uid = text(fields, "as-uid", file)
     groups = fields.get("as-groups") or ()
@@ -261,41 +262,3 @@ def extension_of(fields: Fields, key: str) -> str:
         if isinstance(content, dict) and isinstance(content.get(key), str):
             return str(content[key])
     return ""
-
-
-# The token of a user's `auth-provider`: of those only oidc is left in v1.36; gcp and azure became exec plugins.
-#
-# Left out: renewing the id-token with the refresh-token, which kubectl does, and writes into the file. Upstream:
-# k8s.io/client-go/plugin/pkg/client/auth/oidc.
-
-REMOVED = ("azure", "gcp")
-EXPIRY_MARGIN_SECONDS = 10
-
-
-def token_of(provider: object, what: str, file: Path) -> str:
-    """The token that a provider stands for."""
-    name = text(provider, "name", file) if isinstance(provider, dict) else ""
-    if name in REMOVED:
-        raise KubeconfigError(
-            f"{what} in {file}: the {name} auth-provider is gone since Kubernetes 1.26; use an exec plugin"
-        )
-    if not isinstance(provider, dict) or name != "oidc":
-        raise KubeconfigError(f'{what} in {file}: no auth-provider found for name "{name}"')
-    config = provider.get("config")
-    fields = config if isinstance(config, dict) else {}
-    token = text(fields, "id-token", file)
-    if token and expiry_of(token) > wall_now().timestamp() + EXPIRY_MARGIN_SECONDS:
-        return token
-    if text(fields, "refresh-token", file):
-        raise KubeconfigError(f"{what} in {file}: the id-token of oidc has expired; any kubectl command renews it")
-    raise KubeconfigError(f"{what} in {file}: no valid id-token, and cannot refresh without refresh-token")
-
-
-def expiry_of(token: str) -> float:
-    """When a JSON Web Token ends, in seconds since 1970; 0 if it is none, or does not say."""
-    parts = token.split(".")
-    try:
-        claims = orjson.loads(base64.urlsafe_b64decode(parts[1] + "==")) if len(parts) == 3 else {}
-        return float(claims["exp"])
-    except (binascii.Error, orjson.JSONDecodeError, KeyError, TypeError, ValueError):
-        return 0.0

@@ -1,9 +1,9 @@
-"""Credentials from a program: `aws eks get-token`, `gke-gcloud-auth-plugin` and their kin.
+"""Exec credential plugins, such as `aws eks get-token` and `gke-gcloud-auth-plugin`.
 
-The program finds in $KUBERNETES_EXEC_INFO what is asked for, and prints an ExecCredential with a token, a client
-certificate, or both. The answer is kept until it expires, or until the apiserver says 401. What it writes to standard
-error the user sees at once: a login may say there which page to open.
-Upstream: k8s.io/client-go/plugin/pkg/client/auth/exec/exec.go. Left out: the cache that several clients share.
+The plugin reads the request from $KUBERNETES_EXEC_INFO and prints an ExecCredential with a token, a client certificate
+or both. The credential is cached until it expires or the API server returns 401. The plugin's standard error goes
+directly to the user, because a login may print a URL there.
+Upstream: k8s.io/client-go/plugin/pkg/client/auth/exec/exec.go. Left out: the cache shared between clients.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from kubesim.sim.clock import UNIX_EPOCH, wall_now
 
 
 class Issued(msgspec.Struct, frozen=True):
-    """What the program handed out."""
+    """The credential that a plugin returned."""
 
     token: str = ""
     certificate: bytes = b""
@@ -45,13 +45,13 @@ class ExecPlugin:
         self._config = config
         self._access = access
         self._issued: Issued | None = None
-        self._asking = asyncio.Lock()  # Ten requests at once ask once.
+        self._lock = asyncio.Lock()  # Concurrent requests run the plugin only once.
 
     async def credential(self) -> Issued:
         """The cached credential, or a new one."""
-        async with self._asking:
+        async with self._lock:
             if self._issued is None or not self._issued.is_fresh():
-                self._issued = await self._ask()
+                self._issued = await self._run_plugin()
             return self._issued
 
     def forget(self, refused: Issued) -> None:
@@ -59,7 +59,7 @@ class ExecPlugin:
         if self._issued is refused:
             self._issued = None
 
-    async def _ask(self) -> Issued:
+    async def _run_plugin(self) -> Issued:
         config = self._config
         interactive = config.interactive_mode != "Never" and sys.stdin.isatty()
         if config.interactive_mode == "Always" and not interactive:
@@ -78,12 +78,12 @@ class ExecPlugin:
                 f'user "{self._access.user}": exec plugin: executable {config.command} cannot be run '
                 f"({error.strerror}){hint}"
             ) from None
-        printed, _ = await process.communicate()
+        output, _ = await process.communicate()
         if process.returncode:
             raise KubeconfigError(
                 f"getting credentials: exec: executable {config.command} failed with exit code {process.returncode}"
             )
-        return parse(printed, config)
+        return parse(output, config)
 
     def _environment(self, *, interactive: bool) -> dict[str, str]:
         spec: Object = {"interactive": interactive}
@@ -98,15 +98,15 @@ class ExecPlugin:
         return {**os.environ, **dict(self._config.env), "KUBERNETES_EXEC_INFO": orjson.dumps(info).decode()}
 
 
-def parse(printed: bytes, config: ExecConfig) -> Issued:
-    """An ExecCredential."""
+def parse(output: bytes, config: ExecConfig) -> Issued:
+    """Parses the ExecCredential that a plugin printed."""
     problem = f"exec plugin {config.command}"
     try:
-        answer = orjson.loads(printed) if printed.lstrip().startswith(b"{") else go_yaml.load(printed)
+        answer = orjson.loads(output) if output.lstrip().startswith(b"{") else go_yaml.load(output)
     except (ValueError, yaml.YAMLError):
-        raise KubeconfigError(f"{problem}: what it printed is neither JSON nor YAML") from None
+        raise KubeconfigError(f"{problem}: its output is neither JSON nor YAML") from None
     if not isinstance(answer, dict) or answer.get("kind") != "ExecCredential":
-        raise KubeconfigError(f"{problem}: what it printed is no ExecCredential")
+        raise KubeconfigError(f"{problem}: its output is not an ExecCredential")
     if answer.get("apiVersion") != config.api_version:
         raise KubeconfigError(
             f"{problem} is configured to use API version {config.api_version}, "
@@ -122,11 +122,14 @@ def parse(printed: bytes, config: ExecConfig) -> Issued:
     if bool(certificate) != bool(key):
         raise KubeconfigError(f"{problem} returned only certificate or key, not both")
     return Issued(
-        str(status.get("token") or ""), certificate.encode(), key.encode(), end_of(status.get("expirationTimestamp"))
+        str(status.get("token") or ""),
+        certificate.encode(),
+        key.encode(),
+        parse_expiry(status.get("expirationTimestamp")),
     )
 
 
-def end_of(date: object) -> datetime | None:
+def parse_expiry(date: object) -> datetime | None:
     """The expiry date; None if there is none. An unreadable date counts as expired."""
     if not date:
         return None
@@ -138,5 +141,5 @@ def end_of(date: object) -> datetime | None:
 
 
 def encoded(content: bytes) -> str:
-    """As a kubeconfig embeds a file; "" for nothing."""
+    """Encodes a file as base64, as a kubeconfig embeds it."""
     return base64.b64encode(content).decode() if content else ""

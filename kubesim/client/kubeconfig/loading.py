@@ -1,10 +1,10 @@
-"""Finds kubeconfig files, reads them, and merges several into one.
+"""Finds, reads and merges kubeconfig files.
 
-With --kubeconfig only that file counts, and it must exist. Else all files of $KUBECONFIG count, those that do not
-exist left out, else ~/.kube/config. Of entries with the same name in several files the first counts, and so does the
-first current-context. A path in a file is relative to that file.
+With --kubeconfig, only that file is used, and it must exist. Otherwise the existing files in $KUBECONFIG are merged, or
+~/.kube/config is used. The first file to define a name or the current-context wins. Paths are relative to the file that
+contains them.
 
-Every scalar is read as text: a password that looks like a number keeps its letters.
+Every scalar is read as a string, so a password that looks like a number is preserved.
 Upstream: k8s.io/client-go/tools/clientcmd/loader.go.
 """
 
@@ -33,7 +33,7 @@ class TextLoader(go_yaml.Loader):
 
 
 class Entry(NamedTuple):
-    """One cluster, user or context, and the file that it stands in."""
+    """One cluster, user or context, and the file that defines it."""
 
     fields: Fields
     file: Path
@@ -54,7 +54,7 @@ class Kubeconfig(NamedTuple):
 
 
 def load(given: Path | None = None, environment: Mapping[str, str] = os.environ) -> Kubeconfig:
-    """Reads what counts: the given file, else $KUBECONFIG, else ~/.kube/config."""
+    """Loads the given file, or else the files in $KUBECONFIG, or else ~/.kube/config."""
     files = candidates(given, environment)
     merged = Kubeconfig("", {}, {}, {}, ())
     for file in files:
@@ -71,7 +71,7 @@ def load(given: Path | None = None, environment: Mapping[str, str] = os.environ)
 
 
 def candidates(given: Path | None, environment: Mapping[str, str]) -> tuple[Path, ...]:
-    """The files that count, in order."""
+    """The files to load, in order of precedence."""
     if given is not None:
         return (given.expanduser().absolute(),)
     named = [part for part in environment.get("KUBECONFIG", "").split(os.pathsep) if part]
@@ -81,10 +81,10 @@ def candidates(given: Path | None, environment: Mapping[str, str]) -> tuple[Path
 
 
 def read(file: Path, *, must_exist: bool) -> Fields | None:
-    """One file; None if there is none, or nothing in it."""
+    """Reads one file; None if it is missing or empty."""
     try:
         if file.stat().st_size > FILE_BYTES_MAX:
-            raise KubeconfigError(f"{file} is no kubeconfig: it is larger than 16 MB")
+            raise KubeconfigError(f"{file} is not a kubeconfig: it is larger than 16 MB")
         content = go_yaml.load(read_file(file).decode(), TextLoader)
     except FileNotFoundError:
         if must_exist:
@@ -104,7 +104,7 @@ def read(file: Path, *, must_exist: bool) -> Fields | None:
 
 
 def merge(merged: Kubeconfig, content: Fields, file: Path) -> Kubeconfig:
-    """What is known already wins over what comes later."""
+    """Merges a file into the configuration. Earlier files take precedence."""
     return Kubeconfig(
         merged.current_context or text(content, "current-context", file),
         {**section(content, "clusters", file), **merged.clusters},
@@ -115,7 +115,7 @@ def merge(merged: Kubeconfig, content: Fields, file: Path) -> Kubeconfig:
 
 
 def section(content: Fields, name: str, file: Path) -> dict[str, Entry]:
-    """The entries of a section by name; the first of a name counts."""
+    """The entries of a section by name. The first entry with a name wins."""
     found: dict[str, Entry] = {}
     items = content.get(name) or []
     if not isinstance(items, list):
@@ -136,13 +136,9 @@ def text(fields: Fields, key: str, file: Path) -> str:
     if value is None:
         return ""
     if not isinstance(value, str):
-        raise KubeconfigError(f"{file}: {key} must be a text")
+        raise KubeconfigError(f"{file}: {key} must be a string")
     return value
 
 
-# -- errors --------------------------------------------------------------------------------------------
-# The error of an unusable kubeconfig, in one sentence for the user.
-
-
 class KubeconfigError(Exception):
-    """The message says which file, which entry, and what to do."""
+    """A kubeconfig is unusable. The message names the file and the entry, and says what to do."""

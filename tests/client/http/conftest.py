@@ -16,7 +16,7 @@ from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
 from kubesim.etcd import Member
 from kubesim.sim import Simulation
-from kubesim.sim.wall_timers import run_in_wall_time
+from kubesim.sim.real_time import run_in_wall_time
 
 ADMIN = ClientCertificate("kubernetes-admin", ("system:masters",))
 Test = Callable[[Client], Coroutine[Any, Any, None]]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubesim.client.kubeconfig import Access, KubeconfigError
-from kubesim.client.kubeconfig.credentials import proxy_of
+from kubesim.client.kubeconfig.proxy import proxy_of
 
 # What minikube's handbook tells people behind a proxy to set.
 MINIKUBE = "localhost,127.0.0.1,10.96.0.0/12,192.168.59.0/24,192.168.49.0/24,192.168.39.0/24"

@@ -19,7 +19,7 @@ from kubesim.client.kubeconfig import Access
 from kubesim.etcd import Member
 from kubesim.serve.service.certificates import ensure, server_context
 from kubesim.sim import Simulation
-from kubesim.sim.wall_timers import run_in_wall_time
+from kubesim.sim.real_time import run_in_wall_time
 
 Test = Callable[[Access], Coroutine[Any, Any, None]]
 

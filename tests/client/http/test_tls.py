@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from kubesim.client.kubeconfig import Access, KubeconfigError
-from kubesim.client.kubeconfig.credentials import tls_context
+from kubesim.client.kubeconfig.tls import tls_context
 
 ACCESS = Access("main", "c", "jane", "https://10.0.0.1:6443")
 
@@ -63,7 +63,7 @@ def test_what_is_no_certificate_and_what_does_not_belong_together_is_refused() -
     """Teaches: garbage in a kubeconfig has a name."""
     certificate, _ = pair(-HOUR, HOUR)
     _, other = pair(-HOUR, HOUR)
-    with pytest.raises(KubeconfigError, match=r'^user "jane": the client certificate is no certificate$'):
+    with pytest.raises(KubeconfigError, match=r'^user "jane": the client certificate is not a valid PEM certificate$'):
         tls_context(ACCESS, b"x", b"y")
     with pytest.raises(KubeconfigError, match=r'^user "jane": the client certificate or its key cannot be used'):
         tls_context(ACCESS, certificate, other)

@@ -32,7 +32,7 @@ from kubesim.client.http import HttpTransport
 from kubesim.client.informer import Informers
 from kubesim.client.kubeconfig import Access, ExecConfig, Impersonation
 from kubesim.sim import Simulation, Tasks, because
-from kubesim.sim.wall_timers import run_in_wall_time
+from kubesim.sim.real_time import run_in_wall_time
 
 Served = Callable[..., None]
 

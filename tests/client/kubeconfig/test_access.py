@@ -116,8 +116,8 @@ def test_what_a_cluster_says_to_plugins_keeps_its_types(write: Write) -> None:
 @pytest.mark.parametrize(
     ("cluster", "user", "words"),
     [
-        ({"server": ""}, {}, "is no URL of an apiserver"),
-        ({"server": "ftp://a"}, {}, "is no URL of an apiserver"),
+        ({"server": ""}, {}, "is not a valid API server URL"),
+        ({"server": "ftp://a"}, {}, "is not a valid API server URL"),
         (
             {},
             {"exec": {"apiVersion": V1, "command": "a", "interactiveMode": "Never"}, "auth-provider": oidc(expires=1)},
@@ -129,7 +129,11 @@ def test_what_a_cluster_says_to_plugins_keeps_its_types(write: Write) -> None:
         ({"proxy-url": "socks5://a"}, {}, "proxy-url 'socks5://a' must begin with http:// or https://"),
         ({}, {"token": "a", "username": "b"}, r"more than one authentication method found; found \[token basicAuth\]"),
         ({}, {"client-certificate-data": "Q0E="}, "a client certificate and its key must both be given"),
-        ({}, {"auth-provider": {"name": "gcp"}}, "gcp auth-provider is gone since Kubernetes 1.26; use an exec plugin"),
+        (
+            {},
+            {"auth-provider": {"name": "gcp"}},
+            "gcp auth-provider was removed in Kubernetes 1.26; use an exec plugin",
+        ),
         ({}, {"auth-provider": {"name": "mine"}}, 'no auth-provider found for name "mine"'),
         ({}, {"auth-provider": {"name": "oidc"}}, "no valid id-token, and cannot refresh without refresh-token"),
         ({}, {"auth-provider": oidc(expires=1, **{"refresh-token": "r"})}, "id-token of oidc has expired; any kubectl"),

@@ -14,7 +14,7 @@ from kubesim.client.kubeconfig import Access, ExecConfig, KubeconfigError
 from kubesim.client.kubeconfig.exec_plugin import ExecPlugin
 from kubesim.sim import Simulation
 from kubesim.sim.clock import wall_now
-from kubesim.sim.wall_timers import run_in_wall_time
+from kubesim.sim.real_time import run_in_wall_time
 
 V1 = "client.authentication.k8s.io/v1"
 Plugin = Callable[..., ExecPlugin]
@@ -120,9 +120,9 @@ def test_a_certificate_may_come_instead_of_a_token(plugin: Plugin) -> None:
     ("script", "config", "words"),
     [
         ("sys.exit('who are you?')", {}, "failed with exit code 1$"),
-        ("print('{hello')", {}, "what it printed is neither JSON nor YAML"),
+        ("print('{hello')", {}, "its output is neither JSON nor YAML"),
         ("print('kind: ExecCredential\\napiVersion: v9')", {}, "plugin returned version v9"),
-        ("print('[]')", {}, "what it printed is no ExecCredential"),
+        ("print('[]')", {}, "its output is not an ExecCredential"),
         (answer("{'token': 'a'}", "v9"), {}, f"is configured to use API version {V1}, plugin returned version v9"),
         (answer("None"), {}, "didn't return a status field"),
         (answer("{}"), {}, "didn't return a token or cert/key pair"),

@@ -41,7 +41,7 @@ def test_a_file_that_is_named_must_exist(tmp_path: Path) -> None:
         ("clusters: 1", "clusters must be a list"),
         ("users: [{user: {}}]", "every entry of users must have a name"),
         ("contexts: [{name: a, context: [1]}]", 'context of "a" must be a mapping'),
-        ("current-context: [1]", "current-context must be a text"),
+        ("current-context: [1]", "current-context must be a string"),
     ],
 )
 def test_what_is_no_kubeconfig_is_refused(text: str, words: str, tmp_path: Path) -> None:

@@ -28,7 +28,7 @@ from kubesim.interop.realcluster.reporting_transport import ReportingTransport
 from kubesim.kubelet import NodeConfig
 from kubesim.proxy import ProxyConfig
 from kubesim.sim import Simulation, Tasks
-from kubesim.sim.wall_timers import run_in_wall_time
+from kubesim.sim.real_time import run_in_wall_time
 
 ADMIN = ClientCertificate("kubernetes-admin", ("system:masters",))
 DEPLOYMENT = {

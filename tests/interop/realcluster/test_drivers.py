@@ -13,7 +13,7 @@ from kubesim.interop.realcluster.drivers.driver import KUBELET, LINK, NODE, run_
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.sim import Simulation
-from kubesim.sim.wall_timers import run_in_wall_time
+from kubesim.sim.real_time import run_in_wall_time
 
 Asked = Callable[[], list[str]]
 

@@ -177,7 +177,7 @@ async def test_a_part_of_the_control_plane_is_crashed_and_started_again(cluster:
         assert await browser.faults() == ["crash scheduler"]
         await browser.post("do/fault", {"restart": "scheduler"})
         code, refusal = await browser.post("do/fault", {"crash": "cheduler"})
-        assert (code, refusal["message"].partition(";")[0]) == (404, 'there is no "cheduler" to act upon')
+        assert (code, refusal["message"].partition(";")[0]) == (404, 'unknown fault target "cheduler"')
         code, refusal = await browser.post("do/fault", {"explode": "scheduler"})
         assert code == 400
         assert 'a fault has no field "explode"' in refusal["message"]

@@ -61,7 +61,7 @@ def test_a_watch_breaks_a_request_waits_and_a_node_crashes(core, kubesim_server)
 def test_a_wrong_fault_or_a_stranger_changes_nothing(core):
     """Teaches: all faults of a request are taken, or none."""
     said = ask(core, "POST", {"do": "refuse"}, {"do": "crash", "name": "node-9"})["message"]
-    assert said.startswith('the body is not a valid list of faults: there is no "node-9"')
+    assert said.startswith('the body is not a valid list of faults: unknown fault target "node-9"')
     settings = core.api_client.configuration
     with urllib3.PoolManager(ssl_context=ssl.create_default_context(cafile=settings.ssl_ca_cert)) as stranger:
         assert stranger.request("POST", settings.host + PATH, json={"do": "refuse"}).status == 401
