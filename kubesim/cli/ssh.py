@@ -77,7 +77,7 @@ async def talk(profile: Profile, address: str) -> int:
     """Carries what is typed and printed until the shell ends; returns its exit code."""
     import aiohttp
 
-    from kubesim.client.http.sessions import PROTOCOLS, hear, say
+    from kubesim.client.http.sessions import PROTOCOLS, receive_output, send_input
 
     with suppress(aiohttp.ClientError):
         async with (
@@ -85,7 +85,7 @@ async def talk(profile: Profile, address: str) -> int:
             pool.ws_connect(address, protocols=PROTOCOLS, ssl=admin_context(profile), max_msg_size=0) as socket,
         ):
             ours, theirs = session_pair()
-            tasks = [asyncio.create_task(work(socket, theirs)) for work in (hear, say)]
+            tasks = [asyncio.create_task(work(socket, theirs)) for work in (receive_output, send_input)]
             try:
                 with typed_into(ours):
                     while (frame := await ours.receive()) is not None:

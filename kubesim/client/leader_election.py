@@ -78,7 +78,7 @@ class LeaderElector:
             try:
                 async with Tasks(f"leader/{self.identity}") as tasks:
                     tasks.spawn(_run(lead), self.name)
-                    await self._retry_renewal()
+                    await self._renew()
             except asyncio.CancelledError:
                 if self._releases:
                     await self._release()

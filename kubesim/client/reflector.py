@@ -115,7 +115,7 @@ class Reflector:
 
     async def _list_and_watch(self, resource_version: str) -> None:
         await self._list(resource_version)
-        await self._handle_watch()
+        await self._watch()
 
     async def _list(self, resource_version: str) -> None:
         try:

@@ -184,7 +184,7 @@ async def test_an_unknown_target_is_refused_with_a_sentence(sim: Simulation) -> 
 
 async def test_an_empty_world_says_so() -> None:
     """Teaches: no hosts, no targets."""
-    with pytest.raises(UnknownTargetError, match=r"there is nothing$"):
+    with pytest.raises(UnknownTargetError, match=r"valid targets: none$"):
         Simulation().faults.find("node-1")
 
 
@@ -246,7 +246,7 @@ async def test_a_skewed_clock_is_wrong_on_its_own_machine_only(sim: Simulation) 
     assert sim.clock.timestamp() == "2024-01-13T09:00:00Z"
     sim.faults.skew("node-1", 0)
     assert sim.on(host).clock.timestamp() == sim.clock.timestamp()
-    with pytest.raises(UnknownTargetError, match="there is node-1"):
+    with pytest.raises(UnknownTargetError, match="valid targets: node-1"):
         sim.faults.skew("node-2", 1)
 
 

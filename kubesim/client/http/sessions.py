@@ -59,9 +59,13 @@ async def connect(transport: SessionTransport, pool: aiohttp.ClientSession, task
     headers = await transport.headers(agent)
     try:
         socket = await pool.ws_connect(
-            transport.url(path_of(request), query), protocols=PROTOCOLS, headers=headers, max_msg_size=MESSAGE_BYTES_MAX,
-            proxy=transport.proxy, server_hostname=transport.server_hostname,
-        )  # fmt: skip
+            transport.url(path_of(request), query),
+            protocols=PROTOCOLS,
+            headers=headers,
+            max_msg_size=MESSAGE_BYTES_MAX,
+            proxy=transport.proxy,
+            server_hostname=transport.server_hostname,
+        )
     except aiohttp.WSServerHandshakeError as error:
         # aiohttp discards the body of a failed handshake. Repeat it without the upgrade to get the error.
         await transport.stream(HttpRequest("GET", path_of(request), query, agent, None))

@@ -20,7 +20,14 @@ from kubesim.api.wire import ATTACH, EXEC, LOGS, POD_HTTP, PORT_FORWARD, Kubelet
 from kubesim.apiserver.kubelet_client import DIAL_SECONDS, DialError
 from kubesim.apiserver.subresources.exec_attach import QUERY_NAMES
 from kubesim.apiserver.subresources.log import KUBELET_QUERY_OPTIONS
-from kubesim.client.http.sessions import MESSAGE_BYTES_MAX, PROTOCOLS, carry_log, hear, hear_port, say
+from kubesim.client.http.sessions import (
+    MESSAGE_BYTES_MAX,
+    PROTOCOLS,
+    copy_log,
+    receive_output,
+    receive_port_data,
+    send_input,
+)
 from kubesim.serve.service import certificates
 from kubesim.serve.service.join import CONFIGURATION, HOST, KUBELET_PORT, folder_of
 from kubesim.serve.service.kubelet_spdy import REFUSAL_BYTES_MAX, SpdyStreams
@@ -107,7 +114,9 @@ async def _carry(
                 await _carry_spdy(context, node, url, call, session, opened)
                 return
             opened.set_result(None)
-            await asyncio.gather((hear_port if forwards else hear)(socket, session), say(socket, session))
+            await asyncio.gather(
+                (receive_port_data if forwards else receive_output)(socket, session), send_input(socket, session)
+            )
     except (aiohttp.ClientError, OSError, KubeletError) as error:
         if not opened.done():
             opened.set_result(_failure(address, error))
@@ -122,7 +131,7 @@ async def _carry_answer(response: aiohttp.ClientResponse, session: Session, open
     session.head = {"code": 200, "headers": {"Content-Type": response.content_type}}
     session.incoming.listen(lambda frame: response.close() if frame is None else None)  # `logs -f` was ended.
     opened.set_result(None)
-    await carry_log(response, session)
+    await copy_log(response, session)
 
 
 async def _carry_spdy(
