@@ -152,7 +152,7 @@ class Aggregation:
         if stored is not None and stored.object["spec"].get("service"):
             self._backends[name] = stored.object
         elif before is not None:
-            self._catalogue.pass_on(before["spec"]["group"], before["spec"]["version"], None)
+            self._catalogue.set_aggregated(before["spec"]["group"], before["spec"]["version"], None)
         if stored is None:
             return
         if before is None or before["spec"] != stored.object["spec"]:
@@ -198,7 +198,7 @@ class Aggregation:
             return
         availability, resources = await self._check_availability(stored.object)
         if name in self._backends:
-            self._catalogue.pass_on(spec["group"], spec["version"], resources)
+            self._catalogue.set_aggregated(spec["group"], spec["version"], resources)
         await self._update_condition(stored.object, availability)
 
     async def _check_availability(self, api_service: Object) -> tuple[Availability, tuple[Resource, ...]]:

@@ -58,10 +58,10 @@ from kubesim.apiserver.auth.users import User
 from kubesim.apiserver.boot import store_boot_objects, store_system_namespaces, sync_node_pods, sync_rbac_index
 from kubesim.apiserver.crd.catalogue import Catalogue
 from kubesim.apiserver.crd.custom_object import custom_kind, custom_registries, version_of, with_defaults
-from kubesim.apiserver.crd.serving import Definitions
+from kubesim.apiserver.crd.serving import CrdController
 from kubesim.apiserver.decoding import Decoder
 from kubesim.apiserver.kinds.builtin import kind_of
-from kubesim.apiserver.kinds.columns import Kind
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.kubelet_client import KubeletClient
 from kubesim.apiserver.registry.get import wait_until_fresh
 from kubesim.apiserver.registry.registry import CustomKind, Handler, Registry
@@ -135,7 +135,7 @@ class ApiServer:
         self._tasks = Tasks(name)
         self.catalogue = Catalogue()  # The resources for discovery, including custom resources.
         self.kubelets = KubeletClient(sim, name, lambda node: self.latest(NODES, node))
-        self._definitions = Definitions(self, self.catalogue, self._tasks)
+        self._definitions = CrdController(self, self.catalogue, self._tasks)
         self.aggregation = Aggregation(self, self.catalogue, self._tasks, run_metrics_server)
         for resource in resources:
             self.install(resource)

@@ -32,7 +32,7 @@ from kubesim.apiserver.admission.plugin import Attributes, Target
 from kubesim.apiserver.admission.policy import Invocation, PolicyPlugin, conditions_hold
 from kubesim.apiserver.admission.policy_expressions import Compiler, Variables, bindings_of, evaluate
 from kubesim.apiserver.cel import COST_MAX, Budget, EvaluationError, Program
-from kubesim.apiserver.kinds.columns import Kind
+from kubesim.apiserver.kinds.kind import Kind
 
 Compiled = Program | str
 

@@ -20,7 +20,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.auth.users import User
-from kubesim.apiserver.kinds.columns import Kind
+from kubesim.apiserver.kinds.kind import Kind
 
 CREATE = "CREATE"
 UPDATE = "UPDATE"

@@ -15,8 +15,8 @@ from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import NAMESPACES, PODS
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, Attributes, Target
-from kubesim.apiserver.pod_security import PRIVILEGED, LevelVersion, evaluate, explain, policy_of
-from kubesim.apiserver.pod_security.levels import stricter
+from kubesim.apiserver.pod_security import PRIVILEGED, LevelVersion, evaluate_pod, forbidden_detail, policy_to_evaluate
+from kubesim.apiserver.pod_security.levels import is_stricter
 
 CHECKED_SUBRESOURCES = ("", "ephemeralcontainers", "resize")
 PODS_MAX = 3000
@@ -46,7 +46,7 @@ class PodSecurity(AdmissionPlugin):
         labels = (namespace.object["metadata"].get("labels") or {}) if namespace is not None else {}
         if len(labels) <= 1:  # Fast path: most namespaces have only the kubernetes.io/metadata.name label.
             return
-        policy, _ = policy_of(labels)
+        policy, _ = policy_to_evaluate(labels)
         if policy.enforce.level == policy.warn.level == PRIVILEGED:
             return
         obj = attributes.obj
@@ -61,24 +61,24 @@ class PodSecurity(AdmissionPlugin):
             return
         metadata = obj["metadata"]
         spec = obj.get("spec") or {}
-        violations = evaluate(policy.enforce, metadata, spec)
+        violations = evaluate_pod(policy.enforce, metadata, spec)
         if violations:
-            raise attributes.refuse(f'violates PodSecurity "{policy.enforce}": {explain(violations)}')
+            raise attributes.refuse(f'violates PodSecurity "{policy.enforce}": {forbidden_detail(violations)}')
         _warn_about_violations(attributes, policy.warn, metadata, spec)
 
     def _check_namespace(self, attributes: Attributes) -> None:
         metadata = attributes.obj["metadata"]
-        policy, problems = policy_of(metadata.get("labels") or {})
+        policy, problems = policy_to_evaluate(metadata.get("labels") or {})
         if attributes.old is None:
             if problems:
                 raise invalid(NAMESPACES, metadata["name"], problems)
             return
-        old_policy, old_problems = policy_of(attributes.old["metadata"].get("labels") or {})
+        old_policy, old_problems = policy_to_evaluate(attributes.old["metadata"].get("labels") or {})
         if problems and problems != old_problems:
             raise invalid(NAMESPACES, metadata["name"], problems)
         new = policy.enforce
         old = old_policy.enforce
-        if new in (old, (PRIVILEGED, new.minor)) or (new.minor == old.minor and not stricter(new, old)):
+        if new in (old, (PRIVILEGED, new.minor)) or (new.minor == old.minor and not is_stricter(new, old)):
             return
         pods = self.in_namespace(PODS, metadata["name"])
         for warning in evaluate_pods_in_namespace(pods, metadata["name"], new):
@@ -92,9 +92,9 @@ def warn(attributes: Attributes, text: str) -> None:
 
 
 def _warn_about_violations(attributes: Attributes, wanted: LevelVersion, metadata: Object, spec: Object) -> None:
-    violations = evaluate(wanted, metadata, spec)
+    violations = evaluate_pod(wanted, metadata, spec)
     if violations:
-        warn(attributes, f'would violate PodSecurity "{wanted}": {explain(violations)}')
+        warn(attributes, f'would violate PodSecurity "{wanted}": {forbidden_detail(violations)}')
 
 
 def evaluate_pods_in_namespace(pods: Iterable[Stored], namespace: str, wanted: LevelVersion) -> list[str]:
@@ -102,7 +102,7 @@ def evaluate_pods_in_namespace(pods: Iterable[Stored], namespace: str, wanted: L
     ordered = _prioritize_pods(pods)
     names_by_reason: dict[str, list[str]] = {}
     for pod in ordered[:PODS_MAX]:
-        violations = evaluate(wanted, pod.object["metadata"], pod.object.get("spec") or {})
+        violations = evaluate_pod(wanted, pod.object["metadata"], pod.object.get("spec") or {})
         if violations:
             names_by_reason.setdefault(", ".join(each.reason for each in violations), []).append(pod.name)
     warnings = []

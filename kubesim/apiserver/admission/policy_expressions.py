@@ -36,8 +36,8 @@ from kubesim.apiserver.cel import (
 from kubesim.apiserver.cel.functions.authorization import (
     AUTHORIZER,
     RESOURCE_CHECK,
+    AccessCheck,
     Decide,
-    Question,
     authorizer,
     resource_check,
 )
@@ -172,7 +172,7 @@ def bindings_of(attributes: Attributes, namespace: Object | None, authorize: Aut
     del request["uid"]
     decide = _decider(attributes, authorize)
     api_request = attributes.context.request
-    question = Question(
+    question = AccessCheck(
         "",
         "",
         api_request.resource.group,
@@ -192,7 +192,7 @@ def bindings_of(attributes: Attributes, namespace: Object | None, authorize: Aut
 
 
 def _decider(attributes: Attributes, authorize: Authorize) -> Decide:
-    def decide(question: Question) -> str | None:
+    def decide(question: AccessCheck) -> str | None:
         user = attributes.context.user
         if question.user:
             user = service_account_user(*question.user.split(":")[2:4])

@@ -17,7 +17,7 @@ from kubesim.api.resources import PODS, SERVICE_ACCOUNTS
 from kubesim.api.services import MIRROR_POD
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.plugin import CREATE, AdmissionPlugin, Attributes, Target
-from kubesim.apiserver.validation.volumes import TOKEN_PROJECTION
+from kubesim.apiserver.validation.projections import TOKEN_PROJECTION
 
 DEFAULT_ACCOUNT = "default"
 MOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount"

@@ -28,7 +28,7 @@ from kubesim.apiserver.admission.review import admission_request, request_view
 from kubesim.apiserver.admission.webhook_call import AdmissionResponse, call_webhook
 from kubesim.apiserver.admission.webhook_errors import CallError, InvalidResponseError
 from kubesim.apiserver.cel import COST_MAX, Budget, EvaluationError, Program
-from kubesim.apiserver.kinds.columns import Kind
+from kubesim.apiserver.kinds.kind import Kind
 
 IF_NEEDED = "IfNeeded"
 DRY_RUN_SIDE_EFFECTS = ("None", "NoneOnDryRun")

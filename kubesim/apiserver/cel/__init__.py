@@ -3,19 +3,20 @@
     program = compile("self.replicas <= self.maximum", {"self": schema_type(schema)})
     program.evaluate({"self": obj["spec"]})   # True, or EvaluationError("no such key: maximum")
 
-`compile` parses, checks types as far as they are declared, and makes a function of the expression. It raises
-CompileError with cel-go's text, which Kubernetes quotes after "compilation failed: ". Evaluation knows neither
-time nor chance, and stops after COST_MAX steps.
+`compile` parses an expression, type-checks it and turns it into a Python function. It raises CompileError with cel-go's
+message, which Kubernetes quotes after "compilation failed: ". Evaluation uses no clock and no randomness, and stops
+after COST_MAX steps.
 
-The way of an expression: tokens.py, parser.py and macros.py make a tree (tree.py) of the text, checker.py gives it a
-type, evaluator.py makes it a function. All of them are loaded at the first `compile`.
+tokens.py, parser.py and macros.py build a syntax tree (tree.py), checker.py infers its type, and evaluator.py turns it
+into a function. They are loaded by the first `compile`.
 Upstream: github.com/google/cel-go, k8s.io/apiserver/pkg/cel.
 """
 
 from __future__ import annotations
 
-from kubesim.apiserver.cel.names import Budget
+from kubesim.apiserver.cel.errors import CompileError, CostExceededError, EvaluationError
 from kubesim.apiserver.cel.program import COST_MAX, Program, compile  # noqa: A004
+from kubesim.apiserver.cel.scope import Budget
 from kubesim.apiserver.cel.types import (
     BOOL,
     BYTES,
@@ -33,7 +34,6 @@ from kubesim.apiserver.cel.types import (
     optional_of,
     schema_type,
 )
-from kubesim.apiserver.cel.values import CompileError, CostExceededError, EvaluationError
 
 __all__ = [
     "BOOL", "BYTES", "COST_MAX", "DOUBLE", "DURATION", "DYN", "INT", "NULL", "STRING", "TIMESTAMP",

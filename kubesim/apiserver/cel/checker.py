@@ -1,22 +1,24 @@
-"""The checker: what type does the expression have, and what in it cannot be?
+"""The CEL type checker.
 
-It says, in cel-go's words, which names are not declared, which fields an object of known type does not have, and
-which functions do not take such arguments. A value of type dyn may be anything: only its use at run time tells.
+It infers an expression's type and reports undeclared names, unknown fields and calls without a matching overload, with
+cel-go's messages. Values of type dyn are only checked at run time.
 
 Upstream: cel-go checker/checker.go.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 
+from kubesim.apiserver.cel.errors import CompileError, EvaluationError
 from kubesim.apiserver.cel.functions import Overload
 from kubesim.apiserver.cel.functions.strings import pattern
 from kubesim.apiserver.cel.functions.times import parse_duration, parse_timestamp
 from kubesim.apiserver.cel.names import PAIR_MACROS, qualified_name, type_names
 from kubesim.apiserver.cel.tree import Call, Constant, Fold, Ident, ListNode, Node, Select, Source, Struct
-from kubesim.apiserver.cel.types import ANY, BOOL, DYN, ERROR, INT, NULL, STRING, Type, list_of, map_of, optional_of
-from kubesim.apiserver.cel.values import CompileError, EvaluationError, type_of
+from kubesim.apiserver.cel.types import ANY, BOOL, DYN, ERROR, INT, STRING, Type, list_of, map_of, optional_of
+from kubesim.apiserver.cel.unifier import Unifier
+from kubesim.apiserver.cel.values import type_of
 
 ERRORS_MAX = 100
 LITERALS = {"matches": pattern, "duration": parse_duration, "timestamp": parse_timestamp}
@@ -26,9 +28,12 @@ class Checker:
     """Checks one expression."""
 
     def __init__(
-        self, source: Source, variables: Mapping[str, Type], functions: Mapping[str, tuple[Overload, ...]],
+        self,
+        source: Source,
+        variables: Mapping[str, Type],
+        functions: Mapping[str, tuple[Overload, ...]],
         structs: Mapping[str, Type],
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._source = source
         self._scope: dict[str, Type] = {**type_names(), **variables}
         self._functions = functions
@@ -37,7 +42,7 @@ class Checker:
         self._errors: list[tuple[int, str]] = []
 
     def check(self, node: Node) -> Type:
-        """The expression's type; CompileError with all that is wrong, in the order of the text."""
+        """Returns the expression's type. Raises CompileError with all errors, in source order."""
         found = self._types.resolve(self._infer(node), final=True)
         if self._errors:
             ordered = [text for _, text in sorted(self._errors, key=lambda error: error[0])]
@@ -113,7 +118,7 @@ class Checker:
         return self._overload(node.at, name, is_member, types)
 
     def _literal(self, name: str, argument: Node | None) -> None:
-        """Literal times and patterns are read at once."""
+        """Parses literal timestamps, durations and regular expressions, so that errors are reported at compile time."""
         if name in LITERALS and isinstance(argument, Constant) and isinstance(argument.value, str):
             try:
                 LITERALS[name](argument.value)
@@ -134,8 +139,8 @@ class Checker:
                 result = DYN
         if result is not None:
             return result
-        shown = [str(self._types.resolve(one, final=True)) for one in types]
-        text = f"{shown[0]}.({', '.join(shown[1:])})" if is_member else f"({', '.join(shown)})"
+        printed = [str(self._types.resolve(one, final=True)) for one in types]
+        text = f"{printed[0]}.({', '.join(printed[1:])})" if is_member else f"({', '.join(printed)})"
         return self._fail(at, f"found no matching overload for '{name}' applied to '{text}'")
 
     def _list(self, node: ListNode) -> Type:
@@ -149,8 +154,8 @@ class Checker:
         return list_of(element)
 
     def _join(self, at: int, known: Type, found: Type) -> Type:
-        """Elements are of one kind, unless one of them may be anything."""
-        if self._types.fits(known, found):
+        """Joins element types, which must be the same unless one is dyn."""
+        if self._types.is_assignable(known, found):
             return known if self._types.resolve(found) not in ANY else DYN
         known = self._types.resolve(known, final=True)
         found = self._types.resolve(found, final=True)
@@ -162,7 +167,7 @@ class Checker:
         key = self._types.fresh()
         value = self._types.fresh()
         for entry in node.entries:
-            assert not isinstance(entry.key, str), "fields have names only in messages"
+            assert not isinstance(entry.key, str), "only message literals have field names"
             key = self._join(entry.key.at, key, self._infer(entry.key))
             found = self._infer(entry.value)
             if entry.optional:
@@ -183,15 +188,15 @@ class Checker:
             found = self._infer(entry.value)
             if entry.optional:
                 wanted = optional_of(wanted)
-            if not self._types.fits(wanted, found):
-                shown = self._types.resolve(found, final=True)
+            if not self._types.is_assignable(wanted, found):
+                printed = self._types.resolve(found, final=True)
                 self._fail(
-                    entry.at, f"expected type of field '{entry.key}' is '{wanted}' but provided type is '{shown}'"
+                    entry.at, f"expected type of field '{entry.key}' is '{wanted}' but provided type is '{printed}'"
                 )
         return type_
 
     def _struct_type(self, name: str) -> Type | None:
-        """`Object.spec.template` is a type too, wherever it is used."""
+        """Looks up a struct type. Nested names such as `Object.spec.template` are types too."""
         found = self._structs.get(name)
         root = self._structs.get(name.partition(".")[0])
         if found is None and root is not None and root.name == "Object" and root.name != name:
@@ -199,7 +204,7 @@ class Checker:
         return found
 
     def _range(self, node: Node) -> tuple[Type, Type]:
-        """What a macro's variables are: (index or key, element)."""
+        """Returns the types of a comprehension's variables: the index or key, and the element."""
         found = self._types.resolve(self._infer(node))
         if found in ANY or found.name.startswith("?"):
             return DYN, DYN
@@ -209,8 +214,8 @@ class Checker:
             return found.params[0], found.params[1]
         if found.fields is not None and found.name.startswith("Object"):
             return STRING, DYN
-        words = "cannot be range of a comprehension (must be list, map, or dynamic)"
-        return DYN, self._fail(node.at, f"expression of type '{found}' {words}")
+        message = "cannot be range of a comprehension (must be list, map, or dynamic)"
+        return DYN, self._fail(node.at, f"expression of type '{found}' {message}")
 
     def _fold(self, node: Fold) -> Type:
         key, element = self._range(node.range)
@@ -219,11 +224,11 @@ class Checker:
         outer = self._scope
         self._scope = {**outer, node.accumulator: start, node.variable: key if range_type.name == "map" else element}
         condition = self._infer(node.condition)
-        if not self._types.fits(BOOL, condition):
-            shown = self._types.resolve(condition, final=True)
-            self._fail(node.condition.at, f"expected type 'bool' but found '{shown}'")
+        if not self._types.is_assignable(BOOL, condition):
+            printed = self._types.resolve(condition, final=True)
+            self._fail(node.condition.at, f"expected type 'bool' but found '{printed}'")
         step = self._infer(node.step)
-        if not self._types.fits(start, step):
+        if not self._types.is_assignable(start, step):
             wanted, given = (self._types.resolve(one, final=True) for one in (start, step))
             self._fail(node.step.at, f"expected type '{wanted}' but found '{given}'")
         self._scope = {**outer, node.accumulator: start}
@@ -232,7 +237,7 @@ class Checker:
         return result
 
     def _pairs(self, node: Call) -> Type:
-        """The macros with two variables."""
+        """Checks a two-variable comprehension."""
         assert node.target is not None, "macros are members"
         key_name, value_name = node.arguments[:2]
         if not (isinstance(key_name, Ident) and isinstance(value_name, Ident)):
@@ -245,92 +250,10 @@ class Checker:
         macro = PAIR_MACROS[node.function]
         wanted = [*tests, body] if macro.is_test else tests
         for argument, found in zip(node.arguments[2:], wanted, strict=False):
-            if not self._types.fits(BOOL, found):
+            if not self._types.is_assignable(BOOL, found):
                 self._fail(argument.at, f"expected type 'bool' but found '{self._types.resolve(found, final=True)}'")
         if macro.is_test:
             return BOOL
         if node.function == "transformList":
             return list_of(body)
         return map_of(key, body) if node.function == "transformMap" else body
-
-
-# Which types fit where: parameters of generic functions are filled in as arguments are seen.
-#
-# Upstream: cel-go checker/types.go (isAssignable, substitute).
-
-_NOT_NULL = ("bool", "int", "uint", "double", "string", "bytes", "list", "map", "type")
-
-
-class Unifier:
-    """What is known of type variables so far."""
-
-    def __init__(self) -> None:
-        self._known: dict[str, Type] = {}
-        self._count = 0
-
-    def fresh(self) -> Type:
-        """A type of which nothing is known yet."""
-        self._count += 1
-        return Type(f"?{self._count}")
-
-    def resolve(self, type_: Type, *, final: bool = False) -> Type:
-        """The type with what is known filled in; at the end, what is unknown is dyn."""
-        if type_.name.startswith("?"):
-            known = self._known.get(type_.name)
-            if known is not None:
-                return self.resolve(known, final=final)
-            return DYN if final else type_
-        if not type_.params:
-            return type_
-        return Type(type_.name, tuple(self.resolve(param, final=final) for param in type_.params), type_.fields)
-
-    def fits(self, wanted: Type, given: Type) -> bool:
-        """Whether a value of the given type may stand where the other is wanted; learns from it if so."""
-        before = dict(self._known)
-        if self._fits(wanted, given):
-            return True
-        self._known = before
-        return False
-
-    def match(self, overload: Overload, arguments: Sequence[Type]) -> Type | None:
-        """The result's type if the overload takes these arguments."""
-        if len(arguments) != len(overload.params):
-            return None
-        names: dict[str, Type] = {}
-        before = dict(self._known)
-        for param, argument in zip(overload.params, arguments, strict=True):
-            if not self._fits(self._instance(param, names), argument):
-                self._known = before
-                return None
-        return self._instance(overload.result, names)
-
-    def _instance(self, type_: Type, names: dict[str, Type]) -> Type:
-        if type_.is_variable:
-            if type_.name not in names:
-                names[type_.name] = self.fresh()
-            return names[type_.name]
-        if not type_.params:
-            return type_
-        return Type(type_.name, tuple(self._instance(param, names) for param in type_.params))
-
-    def _fits(self, wanted: Type, given: Type) -> bool:
-        wanted = self.resolve(wanted)
-        given = self.resolve(given)
-        if wanted == given or wanted in ANY:
-            return True
-        if wanted.name.startswith("?"):
-            self._known[wanted.name] = given
-            return True
-        if given.name.startswith("?"):
-            self._known[given.name] = wanted
-            return True
-        if given in ANY:
-            return True
-        if NULL in (wanted, given):
-            other = given if wanted == NULL else wanted
-            return other.name not in _NOT_NULL
-        return wanted.name == given.name == "type" or (
-            wanted.name == given.name
-            and len(wanted.params) == len(given.params)
-            and all(map(self._fits, wanted.params, given.params))
-        )

@@ -1,4 +1,4 @@
-"""Names of properties that are no identifiers of CEL are written escaped: `self.x__dash__y`, `self.__namespace__`.
+"""Escaping of property names that are not CEL identifiers: `self.x__dash__y`, `self.__namespace__`.
 
 Upstream: k8s.io/apiserver/pkg/cel/escaping.go.
 """
@@ -19,7 +19,7 @@ _ALLOWED = re.compile(r"[A-Za-z_][A-Za-z0-9_./-]*\Z")
 
 
 def escape(name: str) -> str | None:
-    """How expressions name the property; None: they cannot."""
+    """Returns the CEL identifier for a property, or None if it cannot be escaped."""
     if name in RESERVED:
         return f"__{name}__"
     if not _ALLOWED.match(name):
@@ -28,7 +28,7 @@ def escape(name: str) -> str | None:
 
 
 def unescape(name: str) -> str:
-    """The property that an identifier means."""
+    """Returns the property name for a CEL identifier."""
     if "__" not in name:
         return name
     if name.startswith("__") and name.endswith("__") and name[2:-2] in RESERVED:

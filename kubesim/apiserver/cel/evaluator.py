@@ -1,26 +1,30 @@
-"""The evaluator: a tree becomes a function, made once and called for every object.
+"""The CEL evaluator: turns a syntax tree into a Python function once, which is then called for every object.
 
-Each node counts as one step (each turn of a loop too) and each call by the size of what it goes through; who
-takes more steps than the limit is stopped. Upstream estimates costs a little differently (cel-go
-interpreter/runtimecost.go), so the point where an expensive expression fails is near, not equal.
+Each node and each loop iteration costs one step, and a call costs more for larger arguments. Evaluation stops at the
+cost limit. Upstream computes costs slightly differently (cel-go interpreter/runtimecost.go), so an expensive expression
+fails at a similar point, but not the same one.
 
 Upstream: cel-go interpreter/{planner,interpretable}.go.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
+from kubesim.apiserver.cel.comprehensions import fold, two_variable_comprehension
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.escaping import unescape
 from kubesim.apiserver.cel.functions import Overload
 from kubesim.apiserver.cel.functions.operators import COMPARISONS
 from kubesim.apiserver.cel.functions.optionals import optional_select
-from kubesim.apiserver.cel.names import PAIR_MACROS, Evaluate, Scope, qualified_name, type_names
+from kubesim.apiserver.cel.logic import LAZY
+from kubesim.apiserver.cel.names import PAIR_MACROS, qualified_name, type_names
+from kubesim.apiserver.cel.scope import Evaluate, Scope
 from kubesim.apiserver.cel.tree import Call, Constant, Fold, Ident, ListNode, Node, Select, Struct
-from kubesim.apiserver.cel.values import CostExceededError, EvaluationError, Literal, Optional, type_of
+from kubesim.apiserver.cel.values import Literal, Optional, type_of
 
-# Operators speak for themselves when they do not know their operands.
+# These operators raise their own errors for unsupported operands.
 _OPERATORS = frozenset(
     ("_+_", "_-_", "_*_", "_/_", "_%_", "-_", "_==_", "_!=_", "@in", "_[_]", "_[?_]", "@not_strictly_false",
      *COMPARISONS)
@@ -28,14 +32,14 @@ _OPERATORS = frozenset(
 
 
 class Planner:
-    """Makes functions of nodes. `names` are the declared variables: a qualified name may be one of them."""
+    """Turns nodes into functions. `names` are the declared variables, which can be qualified names."""
 
     def __init__(self, names: Mapping[str, Any], functions: Mapping[str, tuple[Overload, ...]]) -> None:
         self._names = {*names, *type_names()}
         self._functions = functions
 
     def plan(self, node: Node) -> Evaluate:
-        """The function that gives the node's value in a scope."""
+        """Returns a function that evaluates the node in a scope."""
         if isinstance(node, Constant):
             value = node.value
             return lambda _scope: value
@@ -91,13 +95,15 @@ class Planner:
     def _pairs(self, node: Call) -> Evaluate:
         assert node.target is not None, "macros are members"
         key, value = node.arguments[:2]
-        assert isinstance(key, Ident), "the checker has seen to it"
-        assert isinstance(value, Ident), "the checker has seen to it"
+        assert isinstance(key, Ident), "the checker verified this"
+        assert isinstance(value, Ident), "the checker verified this"
         *tests, body = (self.plan(argument) for argument in node.arguments[2:])
-        return pairs(node.function, self.plan(node.target), (key.name, value.name), tests[0] if tests else None, body)
+        return two_variable_comprehension(
+            node.function, self.plan(node.target), (key.name, value.name), tests[0] if tests else None, body
+        )
 
     def _fold(self, node: Fold) -> Evaluate:
-        appended = _appended(node)
+        appended = _match_append_loop(node)
         return fold(
             node,
             self.plan(node.range),
@@ -116,14 +122,14 @@ class Planner:
         elements = [(self.plan(one), at in node.optional) for at, one in enumerate(node.elements)]
 
         def evaluate(scope: Scope) -> Any:
-            made = []
+            result = []
             for element, is_optional in elements:
                 value = element(scope)
                 if not is_optional:
-                    made.append(value)
+                    result.append(value)
                 elif value.present:
-                    made.append(value.value)
-            return made
+                    result.append(value.value)
+            return result
 
         return evaluate
 
@@ -135,7 +141,7 @@ class Planner:
         kind = node.name
 
         def evaluate(scope: Scope) -> Any:
-            made: dict[Any, Any] = {}
+            result: dict[Any, Any] = {}
             for key, value, is_optional in entries:
                 found = value(scope)
                 if is_optional:
@@ -143,10 +149,10 @@ class Planner:
                         continue
                     found = found.value
                 name = unescape(key) if isinstance(key, str) else key(scope)
-                if name in made:
+                if name in result:
                     raise EvaluationError(f"Failed with repeated key: {name}")
-                made[name] = found
-            return Literal(kind, made) if kind else made
+                result[name] = found
+            return Literal(kind, result) if kind else result
 
         return evaluate
 
@@ -194,12 +200,12 @@ def _invocation(name: str, candidates: list[Overload], arguments: list[Evaluate]
 
     def evaluate(scope: Scope) -> Any:
         values = [argument(scope) for argument in arguments]
-        scope.step(_size(values))
+        scope.step(_call_cost(values))
         for overload in candidates:
             if overload.accepts(values):
                 return overload.implementation(*values)
-        shown = ", ".join(str(type_of(value)) for value in values)
-        raise EvaluationError(f"no such overload: {name}({shown})")
+        printed = ", ".join(str(type_of(value)) for value in values)
+        raise EvaluationError(f"no such overload: {name}({printed})")
 
     return evaluate
 
@@ -207,19 +213,19 @@ def _invocation(name: str, candidates: list[Overload], arguments: list[Evaluate]
 def _operation(implementation: Callable[..., Any], arguments: list[Evaluate]) -> Evaluate:
     def evaluate(scope: Scope) -> Any:
         values = [argument(scope) for argument in arguments]
-        scope.step(_size(values))
+        scope.step(_call_cost(values))
         return implementation(*values)
 
     return evaluate
 
 
-def _size(values: list[Any]) -> int:
-    """How much there may be to go through."""
+def _call_cost(values: list[Any]) -> int:
+    """Returns the cost of a call, which grows with the size of its arguments."""
     return 1 + sum(len(value) for value in values if isinstance(value, str | bytes | list | tuple)) // 10
 
 
-def _appended(node: Fold) -> tuple[Node | None, Node] | None:
-    """(Test, element) if the loop only gathers elements into a list: that need not copy the list every time."""
+def _match_append_loop(node: Fold) -> tuple[Node | None, Node] | None:
+    """Returns (test, element) if the loop only appends to a list. That avoids copying the list in each iteration."""
     if not (isinstance(node.start, ListNode) and not node.start.elements):
         return None
     step = node.step
@@ -234,231 +240,3 @@ def _appended(node: Fold) -> tuple[Node | None, Node] | None:
         if gathers and isinstance(right, ListNode) and len(right.elements) == 1 and not right.optional:
             return test, right.elements[0]
     return None
-
-
-# Loops: what `all`, `exists`, `map`, `filter` have become, and the macros with two variables.
-#
-# Upstream: cel-go interpreter (evalFold), ext/comprehensions.go.
-
-
-def fold(
-    node: Fold, elements: Evaluate, start: Evaluate, condition: Evaluate, step: Evaluate, result: Evaluate,
-    append: tuple[Evaluate | None, Evaluate] | None,
-) -> Evaluate:  # fmt: skip
-    """The loop; `append`, if given, is (test, element) of one that only gathers."""
-    variable = node.variable
-    accumulator = node.accumulator
-
-    def gather(scope: Scope) -> Any:
-        assert append is not None, "asked before"
-        test, element = append
-        inner, names = _inner(scope)
-        gathered = []
-        for one in _elements(elements(scope)):
-            scope.step()
-            names[variable] = one
-            if test is None or test(inner):
-                gathered.append(element(inner))
-        names[accumulator] = gathered
-        return result(inner)
-
-    def loop(scope: Scope) -> Any:
-        inner, names = _inner(scope)
-        values = _elements(elements(scope))
-        names[accumulator] = start(scope)
-        for one in values:
-            scope.step()
-            names[variable] = one
-            if not condition(inner):
-                break
-            try:
-                names[accumulator] = step(inner)
-            except CostExceededError:
-                raise
-            except EvaluationError as error:
-                names[accumulator] = _Failed(error)
-        return _value(result(inner))
-
-    return loop if append is None else gather
-
-
-class _Failed:
-    """An accumulator without a value: a later element may still decide."""
-
-    __slots__ = ("error",)
-
-    def __init__(self, error: EvaluationError) -> None:
-        self.error = error
-
-
-def _value(found: Any) -> Any:
-    if isinstance(found, _Failed):
-        raise found.error
-    return found
-
-
-def _inner(scope: Scope) -> tuple[Scope, dict[str, Any]]:
-    names: dict[str, Any] = _Names(scope.names)
-    return Scope(names, scope.budget), names
-
-
-class _Names(dict[str, Any]):
-    """Names of a loop in front of those around it. Reading an accumulator that failed fails."""
-
-    __slots__ = ("_outer",)
-
-    def __init__(self, outer: Mapping[str, Any]) -> None:
-        super().__init__()
-        self._outer = outer
-
-    def __getitem__(self, name: str) -> Any:
-        if name in self:
-            return _value(super().__getitem__(name))
-        return self._outer[name]
-
-    def get(self, name: str, default: Any = None) -> Any:
-        try:
-            return self[name]
-        except KeyError:
-            return default
-
-
-def _elements(container: Any) -> list[Any]:
-    if isinstance(container, Mapping):
-        return list(container)
-    if isinstance(container, list | tuple):
-        return list(container)
-    raise EvaluationError("no such overload")
-
-
-def _pairs(container: Any) -> Iterator[tuple[Any, Any]]:
-    if isinstance(container, Mapping):
-        return iter(list(container.items()))
-    return enumerate(_elements(container))
-
-
-def pairs(macro: str, elements: Evaluate, names: tuple[str, str], test: Evaluate | None, body: Evaluate) -> Evaluate:
-    """A macro with two variables."""
-    key_name, value_name = names
-
-    def turns(scope: Scope) -> Iterator[tuple[Any, Callable[[Evaluate], Any]]]:
-        inner, bound = _inner(scope)
-        for key, value in _pairs(elements(scope)):
-            scope.step()
-            bound[key_name] = key
-            bound[value_name] = value
-            if test is None or test(inner):
-                yield key, lambda what: what(inner)
-
-    def quantify(scope: Scope) -> bool:
-        decided_by = macro == "exists"
-        failure: EvaluationError | None = None
-        for _, value_of in turns(scope):
-            try:
-                if value_of(body) is decided_by:
-                    return macro == "exists"
-            except CostExceededError:
-                raise
-            except EvaluationError as error:
-                failure = error
-        if failure is not None:
-            raise failure
-        return not decided_by
-
-    def transform(scope: Scope) -> Any:
-        if macro == "transformList":
-            return [value_of(body) for _, value_of in turns(scope)]
-        if macro == "transformMap":
-            return {key: value_of(body) for key, value_of in turns(scope)}
-        made: dict[Any, Any] = {}
-        for _, value_of in turns(scope):
-            for key, value in value_of(body).items():
-                if key in made:
-                    raise EvaluationError(f"insert failed: key '{key}' already exists")
-                made[key] = value
-        return made
-
-    if macro in ("existsOne", "exists_one"):
-        return lambda scope: sum(1 for _, value_of in turns(scope) if value_of(body) is True) == 1
-    return quantify if macro in ("all", "exists") else transform
-
-
-# `&&`, `||`, `?:`, `!`: operators that may leave an operand alone, or forgive one that fails.
-#
-# Upstream: cel-go interpreter/interpretable.go.
-
-
-def _and(left: Evaluate, right: Evaluate) -> Evaluate:
-    return _logic(left, right, decided_by=False, name="_&&_")
-
-
-def _or(left: Evaluate, right: Evaluate) -> Evaluate:
-    return _logic(left, right, decided_by=True, name="_||_")
-
-
-def _logic(left: Evaluate, right: Evaluate, *, decided_by: bool, name: str) -> Evaluate:
-    """One side may decide although the other fails, whichever comes first."""
-
-    def evaluate(scope: Scope) -> bool:
-        scope.step()
-        failure: EvaluationError | None = None
-        for side in (left, right):
-            try:
-                value: object = side(scope)
-            except CostExceededError:
-                raise
-            except EvaluationError as error:
-                failure = failure or error
-                continue
-            if value is decided_by:
-                return decided_by
-            if not isinstance(value, bool):
-                failure = failure or EvaluationError(f"no such overload: {name}")
-        if failure is not None:
-            raise failure
-        return not decided_by
-
-    return evaluate
-
-
-def _conditional(test: Evaluate, yes: Evaluate, no: Evaluate) -> Evaluate:
-    def evaluate(scope: Scope) -> Any:
-        decision = test(scope)
-        if not isinstance(decision, bool):
-            raise EvaluationError("no such overload")
-        return yes(scope) if decision else no(scope)
-
-    return evaluate
-
-
-def _not(operand: Evaluate) -> Evaluate:
-    def evaluate(scope: Scope) -> bool:
-        value = operand(scope)
-        if not isinstance(value, bool):
-            raise EvaluationError("no such overload: !_")
-        return not value
-
-    return evaluate
-
-
-def _not_strictly_false(operand: Evaluate) -> Evaluate:
-    """A loop goes on while nothing has decided: an error decides nothing."""
-
-    def evaluate(scope: Scope) -> bool:
-        try:
-            return operand(scope) is not False
-        except CostExceededError:
-            raise
-        except EvaluationError:
-            return True
-
-    return evaluate
-
-
-LAZY: dict[str, Callable[..., Evaluate]] = {
-    "_&&_": _and,
-    "_||_": _or,
-    "_?_:_": _conditional,
-    "!_": _not,
-    "@not_strictly_false": _not_strictly_false,
-}

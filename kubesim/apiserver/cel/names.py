@@ -1,13 +1,11 @@
-"""Names that mean something by themselves: types, qualified names, and the macros with two variables."""
+"""Names with a built-in meaning: type names, qualified names and two-variable macros."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from kubesim.apiserver.cel.tree import Ident, Node, Select
 from kubesim.apiserver.cel.types import DYN, Type, type_of_type
-from kubesim.apiserver.cel.values import CostExceededError
 
 _TYPE_NAMES = ("bool", "int", "uint", "double", "string", "bytes", "list", "map", "null_type", "type", "duration",
                "timestamp", "optional_type")  # fmt: skip
@@ -15,7 +13,7 @@ _LONG_NAMES = {"google.protobuf.Timestamp": "timestamp", "google.protobuf.Durati
 
 
 class PairMacro(NamedTuple):
-    """A macro such as `list.all(index, value, test)`. `is_test`: its last argument is true or false."""
+    """A macro such as `list.all(index, value, test)`. `is_test` means that its last argument is a predicate."""
 
     is_test: bool
 
@@ -46,35 +44,3 @@ def qualified_name(node: Node) -> str:
         prefix = qualified_name(node.operand)
         return f"{prefix}.{node.field}" if prefix else ""
     return ""
-
-
-# What an expression sees while it is evaluated: its variables, and how many steps it may still take.
-
-
-class Budget:
-    """Steps, shared by all that is evaluated for one purpose."""
-
-    __slots__ = ("left",)
-
-    def __init__(self, steps: int) -> None:
-        self.left = steps
-
-
-class Scope:
-    """Variables by name."""
-
-    __slots__ = ("budget", "names")
-
-    def __init__(self, names: Mapping[str, Any], budget: Budget) -> None:
-        self.names = names
-        self.budget = budget
-
-    def step(self, cost: int = 1) -> None:
-        """Counts work; CostExceededError when there was too much."""
-        budget = self.budget
-        budget.left -= cost
-        if budget.left < 0:
-            raise CostExceededError
-
-
-Evaluate: TypeAlias = Callable[[Scope], Any]

@@ -1,16 +1,16 @@
-"""From text to tree: a parser by recursive descent, one method a rule of the grammar.
+"""A recursive descent parser for CEL, with one method per grammar rule.
 
-`all`, `map`, `has` and the other macros are expanded at once (macros.py). Operators are gathered first and then put
-into a tree by precedence, where chains of `&&` and `||` become balanced trees: a thousand of them are ten deep.
+Macros such as `all`, `map` and `has` are expanded during parsing (macros.py). Operators are collected first, then
+arranged by precedence. Chains of `&&` and `||` become balanced trees, so a thousand operands are ten levels deep.
 
 Upstream: cel-go parser/parser.go and parser/gen/CEL.g4.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
+from kubesim.apiserver.cel.errors import CompileError
 from kubesim.apiserver.cel.escaping import RESERVED
+from kubesim.apiserver.cel.macros import MacroError, expand
 from kubesim.apiserver.cel.recovery import TokenReader
 from kubesim.apiserver.cel.tokens import EOF, Token, literal
 from kubesim.apiserver.cel.tree import (
@@ -18,7 +18,6 @@ from kubesim.apiserver.cel.tree import (
     Call,
     Constant,
     Entry,
-    Fold,
     Ident,
     ListNode,
     Node,
@@ -26,7 +25,6 @@ from kubesim.apiserver.cel.tree import (
     Source,
     Struct,
 )
-from kubesim.apiserver.cel.values import CompileError
 
 CODE_POINTS_MAX = 100_000
 DEPTH_MAX = 250
@@ -47,7 +45,7 @@ _NAME = frozenset(("IDENTIFIER", "ESC_IDENTIFIER"))
 
 
 def parse(text: str) -> tuple[Node, Source]:
-    """The tree of an expression; CompileError with the words of cel-go."""
+    """Parses an expression. Raises CompileError with cel-go's messages."""
     if len(text) > CODE_POINTS_MAX:
         message = f"expression code point size exceeds limit: size: {len(text)}, limit {CODE_POINTS_MAX}"
         raise CompileError(Source(text).error(NOWHERE, message)[1])
@@ -57,7 +55,7 @@ def parse(text: str) -> tuple[Node, Source]:
             tree = parser.expression(EOF)
             parser.match(EOF)
     except RecursionError:  # Python's stack is full before the limit is reached.
-        raise too_deep(parser.source) from None
+        raise recursion_limit_error(parser.source) from None
     parser.finish()
     return tree, parser.source
 
@@ -86,10 +84,10 @@ class Parser(TokenReader):
     def _go_deeper(self, levels: int = 1) -> None:
         self._depth += levels
         if self._depth > DEPTH_MAX:
-            raise too_deep(self.source)
+            raise recursion_limit_error(self.source)
 
     def _missing(self) -> Node:
-        """Stands where an error was."""
+        """Returns a placeholder node for a syntax error."""
         return Constant(self.source.end, None)
 
     def _operation(self, *follow: str, ends: bool = False) -> Node:
@@ -100,16 +98,16 @@ class Parser(TokenReader):
             while self.kind in _OPERATORS:
                 operators.append(self.take())
                 operands.append(self._unary())
-        return self._joined(operands, operators) if operators else operands[0]
+        return self._build_operator_tree(operands, operators) if operators else operands[0]
 
-    def _joined(self, operands: list[Node], operators: list[Token]) -> Node:
+    def _build_operator_tree(self, operands: list[Node], operators: list[Token]) -> Node:
         for sign, function in _LOGICAL.items():
             cuts = [index for index, operator in enumerate(operators) if operator.kind == sign]
             if cuts:
                 starts = [0, *(cut + 1 for cut in cuts)]
                 ends = [*cuts, len(operators)]
                 terms = [
-                    self._joined(operands[start : end + 1], operators[start:end])
+                    self._build_operator_tree(operands[start : end + 1], operators[start:end])
                     for start, end in zip(starts, ends, strict=True)
                 ]
                 return _balanced(function, terms, [operators[cut].at for cut in cuts])
@@ -152,7 +150,7 @@ class Parser(TokenReader):
         return tree
 
     def _member(self) -> Node:
-        """A primary and what is selected of it: `.name`, `.call()`, `[index]`."""
+        """Parses a primary followed by `.name`, `.call()` or `[index]` suffixes."""
         tree = self._primary()
         links = 0
         while self.kind in (".", "["):
@@ -298,14 +296,14 @@ class Parser(TokenReader):
         return Struct(at, name, tuple(entries))
 
     def _close(self, sign: str) -> None:
-        """The end of a list or map, which may have one comma more."""
+        """Parses the end of a list or map, which can have a trailing comma."""
         self.expect(frozenset((",", sign)))
         self.accept(",")
         self.match(sign)
 
 
-def too_deep(source: Source) -> CompileError:
-    """What is said of an expression that is nested more than it may be."""
+def recursion_limit_error(source: Source) -> CompileError:
+    """Builds the error for an expression that is nested too deeply."""
     return CompileError(source.error(NOWHERE, f"expression recursion limit exceeded: {DEPTH_MAX}")[1])
 
 
@@ -322,119 +320,3 @@ def _balanced(function: str, terms: list[Node], positions: list[int]) -> Node:
     left = _balanced(function, terms[: middle + 1], positions[:middle])
     right = _balanced(function, terms[middle + 1 :], positions[middle + 1 :])
     return Call(positions[middle], None, function, (left, right))
-
-
-# Macros: `list.all(x, x > 0)` and its kin become loops, `has(a.b)` a test, before anything is checked.
-#
-# Every node that a macro makes stands where the call's bracket does, so errors point there. Macros with two variables
-# stay calls (names.py).
-#
-# Upstream: cel-go parser/macro.go, cel/library.go (optMap, optFlatMap).
-
-_RESULT = "@result"  # No expression can name it.
-_HIDDEN = (_RESULT, "__result__")
-
-
-class MacroError(Exception):
-    """The arguments of a macro make no sense."""
-
-    def __init__(self, at: int, message: str) -> None:
-        super().__init__(message)
-        self.at = at
-        self.message = message
-
-
-def expand(at: int, target: Node | None, function: str, arguments: tuple[Node, ...]) -> Node | None:
-    """What the call becomes; None if it is no macro."""
-    if target is None:
-        return _has(at, arguments[0]) if function == "has" and len(arguments) == 1 else None
-    if function == "map" and len(arguments) == 3:
-        return _map(at, target, *arguments)
-    macro = _MACROS.get(function) if len(arguments) == 2 else None
-    return macro(at, target, *arguments) if macro else None
-
-
-def _has(at: int, argument: Node) -> Node:
-    if not isinstance(argument, Select):
-        raise MacroError(argument.at, "invalid argument to has() macro")
-    return Select(at, argument.operand, argument.field, True)
-
-
-def _variable(node: Node, message: str) -> str:
-    if not isinstance(node, Ident):
-        raise MacroError(node.at, message)
-    if node.name in _HIDDEN:
-        raise MacroError(node.at, "iteration variable overwrites accumulator variable")
-    return node.name
-
-
-def _call(at: int, function: str, *arguments: Node) -> Call:
-    return Call(at, None, function, arguments)
-
-
-def _all(at: int, target: Node, variable: Node, test: Node) -> Node:
-    name = _variable(variable, "argument must be a simple name")
-    result = Ident(at, _RESULT)
-    goes_on = _call(at, "@not_strictly_false", result)
-    return Fold(at, name, target, _RESULT, Constant(at, True), goes_on, _call(at, "_&&_", result, test), result)
-
-
-def _exists(at: int, target: Node, variable: Node, test: Node) -> Node:
-    name = _variable(variable, "argument must be a simple name")
-    result = Ident(at, _RESULT)
-    goes_on = _call(at, "@not_strictly_false", _call(at, "!_", result))
-    return Fold(at, name, target, _RESULT, Constant(at, False), goes_on, _call(at, "_||_", result, test), result)
-
-
-def _exists_one(at: int, target: Node, variable: Node, test: Node) -> Node:
-    name = _variable(variable, "argument must be a simple name")
-    result = Ident(at, _RESULT)
-    one = Constant(at, 1)
-    step = _call(at, "_?_:_", test, _call(at, "_+_", result, one), result)
-    return Fold(at, name, target, _RESULT, Constant(at, 0), Constant(at, True), step, _call(at, "_==_", result, one))
-
-
-def _gather(at: int, target: Node, variable: Node, element: Node, test: Node | None) -> Node:
-    name = _variable(variable, "argument is not an identifier")
-    result = Ident(at, _RESULT)
-    step = _call(at, "_+_", result, ListNode(at, (element,), frozenset()))
-    if test is not None:
-        step = _call(at, "_?_:_", test, step, result)
-    return Fold(at, name, target, _RESULT, ListNode(at, (), frozenset()), Constant(at, True), step, result)
-
-
-def _map(at: int, target: Node, variable: Node, *test_and_element: Node) -> Node:
-    *test, element = test_and_element
-    return _gather(at, target, variable, element, test[0] if test else None)
-
-
-def _filter(at: int, target: Node, variable: Node, test: Node) -> Node:
-    return _gather(at, target, variable, variable, test)
-
-
-def _optional(at: int, target: Node, present: Node) -> Node:
-    has_value = Call(at, target, "hasValue", ())
-    return _call(at, "_?_:_", has_value, present, _call(at, "optional.none"))
-
-
-def _bound(macro: str, at: int, target: Node, variable: Node, value: Node) -> Node:
-    """`value` with the optional's own value as the variable: a loop without a turn."""
-    if not isinstance(variable, Ident):
-        raise MacroError(variable.at, f"{macro}() variable name must be a simple identifier")
-    start = Call(at, target, "value", ())
-    name = variable.name
-    return Fold(at, "#unused", ListNode(at, (), frozenset()), name, start, Constant(at, False), variable, value)
-
-
-def _opt_map(at: int, target: Node, variable: Node, value: Node) -> Node:
-    return _optional(at, target, _call(at, "optional.of", _bound("optMap", at, target, variable, value)))
-
-
-def _opt_flat_map(at: int, target: Node, variable: Node, value: Node) -> Node:
-    return _optional(at, target, _bound("optFlatMap", at, target, variable, value))
-
-
-_MACROS: dict[str, Callable[[int, Node, Node, Node], Node]] = {
-    "all": _all, "exists": _exists, "exists_one": _exists_one, "existsOne": _exists_one, "map": _map,
-    "filter": _filter, "optMap": _opt_map, "optFlatMap": _opt_flat_map,
-}  # fmt: skip

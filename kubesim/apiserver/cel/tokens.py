@@ -1,7 +1,7 @@
-"""From text to tokens, and from literals to their values.
+"""The CEL lexer, and the parsing of literals.
 
-A token is the longest text that any rule takes. What no rule takes is an error that says how far the lexer looked:
-`a = b` has the bad token `= `. Numbers have 64 bits.
+A token is the longest match of any rule. Unmatched text is an error that includes all that the lexer read: `a = b` has
+the invalid token `= `. Numbers have 64 bits.
 
 Upstream: the lexer rules in cel-go parser/gen/CEL.g4, parser/parser.go (VisitInt and its kin), parser/unescape.go.
 """
@@ -46,7 +46,7 @@ _TOKEN = re.compile(
     |(?P<sign>==|!=|<=|>=|&&|\|\||[<>\[\]{{}}().,\-!?:+*/%])""",
     re.VERBOSE | re.DOTALL,
 )
-# The beginning of what might have become a token: the next character is the one that did not fit.
+# Matches an incomplete token. The next character is the one that caused the error.
 _PARTIAL_ESCAPE = r"(?:\\(?:[0-3][0-7]?|[xX][0-9a-fA-F]?|u[0-9a-fA-F]{0,3}|U[0-9a-fA-F]{0,7})?)?"
 _BEGUN = re.compile(
     rf"""(?:"(?:{_ESCAPE}|[^\\"\n\r])*{_PARTIAL_ESCAPE}|'(?:{_ESCAPE}|[^\\'\n\r])*{_PARTIAL_ESCAPE}
@@ -68,7 +68,7 @@ class Token(NamedTuple):
 
 
 def tokenize(text: str) -> tuple[list[Token], list[Token]]:
-    """The tokens, the end among them, and what is none."""
+    """Returns the tokens, ending with EOF, and the unrecognized pieces of text."""
     tokens = []
     unknown = []
     at = 0
@@ -89,25 +89,25 @@ def tokenize(text: str) -> tuple[list[Token], list[Token]]:
     return tokens, unknown
 
 
-def escaped(text: str) -> str:
-    """Text as errors show it, on one line."""
+def escape_whitespace(text: str) -> str:
+    """Escapes line breaks and tabs for error messages."""
     return text.replace("\n", "\\n").replace("\r", "\\r").replace("\t", "\\t")
 
 
-def shown(kinds: frozenset[str]) -> str:
-    """`{'[', ']', IDENTIFIER}`, or the only one without braces."""
+def format_token_kinds(kinds: frozenset[str]) -> str:
+    """Formats token kinds as `{'[', ']', IDENTIFIER}`, or a single one without braces."""
     names = [name if name.isupper() or name == EOF else f"'{name}'" for name in sorted(kinds, key=_ORDER.__getitem__)]
     return names[0] if len(names) == 1 else f"{{{', '.join(names)}}}"
 
 
 def literal(token: Token, negative: bool = False) -> Any:
-    """The value; ValueError with cel-go's words if there is none."""
+    """Returns the value of a literal. Raises ValueError with cel-go's message if it is invalid."""
     if token.kind in _WORDS:
         return _WORDS[token.kind]
     if token.kind == "STRING":
-        return _unquoted(token.text, _character)
+        return _unquote(token.text, _character)
     if token.kind == "BYTES":
-        return _unquoted(token.text[1:], _byte).encode("utf-8", "surrogateescape")
+        return _unquote(token.text[1:], _byte).encode("utf-8", "surrogateescape")
     if token.kind == "NUM_FLOAT":
         number = float(token.text)
         if math.isinf(number):
@@ -126,12 +126,12 @@ def literal(token: Token, negative: bool = False) -> Any:
 
 
 def _decimal(digits: str) -> int:
-    """A number of any length; Python reads only some thousand digits."""
+    """Parses digits, capping numbers above 64 bits, because Python rejects very long integer strings."""
     significant = digits.lstrip("0")
     return int(significant or "0") if len(significant) < 21 else UINT_MAX + 1
 
 
-def _unquoted(text: str, meaning: Any) -> str:
+def _unquote(text: str, meaning: Any) -> str:
     text = text.replace("\r\n", "\n").replace("\r", "\n")
     is_raw = text[0] in "rR"
     text = text[1:] if is_raw else text
@@ -150,7 +150,7 @@ def _character(escape: str) -> str:
 
 
 def _byte(escape: str) -> str:
-    """A byte; those that are no ASCII as surrogates, which the encoding turns back."""
+    """Decodes a byte escape. Non-ASCII bytes become surrogates, which encoding converts back."""
     if escape[0] in "uU":
         raise ValueError("unable to unescape string")
     code = ord(_character(escape))

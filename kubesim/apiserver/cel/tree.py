@@ -1,6 +1,6 @@
-"""The tree of a parsed expression, as the parser hands it over: macros such as `all` and `map` are expanded.
+"""The syntax tree of a CEL expression, with macros such as `all` and `map` already expanded.
 
-`at` is where in the text a node stands, in characters: an operator and a call at their sign.
+`at` is a node's character offset in the source. For an operator or a call, it is that of the symbol or parenthesis.
 
 Upstream: cel.expr.Expr (proto/cel/expr/syntax.proto).
 """
@@ -68,7 +68,7 @@ class Struct(NamedTuple):
 
 
 class Fold(NamedTuple):
-    """What every macro over lists and maps becomes: a loop with one accumulator."""
+    """A comprehension: the loop with one accumulator that list and map macros expand to."""
 
     at: int
     variable: str
@@ -83,12 +83,12 @@ class Fold(NamedTuple):
 Node: TypeAlias = Constant | Ident | Select | Call | ListNode | Struct | Fold
 
 
-NOWHERE = -1  # The position of what concerns the whole expression.
+NOWHERE = -1  # The position of an error about the whole expression.
 SNIPPET_BYTES_MAX = 16384
 
 
 class Source(NamedTuple):
-    """The text of an expression, and errors in it as cel-go draws them."""
+    """The source of an expression, which formats errors as cel-go does."""
 
     text: str
 
@@ -98,7 +98,7 @@ class Source(NamedTuple):
         return len(self.text)
 
     def error(self, at: int, message: str) -> tuple[int, str]:
-        """(Position, drawing)."""
+        """Returns the position and the formatted error, with a snippet and a caret."""
         if at == NOWHERE:
             return at, f"ERROR: <input>:-1:0: {message}"
         start = self.text.rfind("\n", 0, at) + 1
@@ -106,9 +106,9 @@ class Source(NamedTuple):
         end = self.text.find("\n", start)
         snippet = self.text[start : end if end >= 0 else None].replace("\t", " ")
         column = at - start
-        drawing = f"ERROR: <input>:{line}:{column + 1}: {message}"
+        formatted = f"ERROR: <input>:{line}:{column + 1}: {message}"
         if not snippet or len(snippet.encode()) > SNIPPET_BYTES_MAX:
-            return at, drawing
+            return at, formatted
         before = "".join("." if sign.isascii() else "\uff0e" for sign in snippet[:column])
         mark = "^" if snippet[column : column + 1].isascii() else "\uff3e"
-        return at, f"{drawing}\n | {snippet}\n | {before}{mark}"
+        return at, f"{formatted}\n | {snippet}\n | {before}{mark}"

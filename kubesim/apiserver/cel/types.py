@@ -1,6 +1,6 @@
-"""The types of expressions: what the checker knows of a value before there is one.
+"""The static types of CEL expressions.
 
-`DYN` fits everything; nothing is checked below it. Objects have fields: `object_type` makes one from its fields,
+`DYN` is compatible with every type and is not checked. Objects have fields: `object_type` builds one from its fields,
 `schema_type` from the OpenAPI schema of a custom resource. A type whose name is one capital letter is a
 parameter of a generic function.
 
@@ -85,7 +85,10 @@ def parse_type(text: str) -> Type:
     start = 0
     inner = rest[: rest.rindex(")")]
     for at, sign in enumerate(inner + ","):
-        depth += (sign == "(") - (sign == ")")
+        if sign == "(":
+            depth += 1
+        elif sign == ")":
+            depth -= 1
         if sign == "," and depth == 0:
             parts.append(parse_type(inner[start:at]))
             start = at + 1

@@ -1,4 +1,4 @@
-"""Values: JSON values are themselves; what JSON lacks is here. And what `==` and `<` mean between them.
+"""CEL values that JSON lacks, and the equality and ordering of all values.
 
 int, float, str, bool, None, list, dict (any Mapping), bytes, datetime and timedelta stand for their CEL types.
 
@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.types import (
     BOOL,
     BYTES,
@@ -50,7 +51,7 @@ class Optional:
 
 
 class Literal(dict[str, Any]):
-    """`Object.spec{…}`: fields, and the name that they were given."""
+    """A struct literal such as `Object.spec{…}`: its fields and its type name."""
 
     def __init__(self, name: str, fields: Mapping[str, Any]) -> None:
         super().__init__(fields)
@@ -58,7 +59,7 @@ class Literal(dict[str, Any]):
 
 
 class Opaque:
-    """A value of a type of Kubernetes' own (Quantity, IP …): `kind` names it, `value` is what it is."""
+    """A value of a Kubernetes library type, such as Quantity or IP. `kind` is the type's name."""
 
     __slots__ = ("kind", "value")
 
@@ -89,7 +90,7 @@ def type_of(value: Any) -> Type:
 
 
 def is_number(value: Any) -> bool:
-    """int, uint or double; a bool is none."""
+    """Whether a value is an int, uint or double. A bool is not a number."""
     return isinstance(value, int | float) and not isinstance(value, bool)
 
 
@@ -118,7 +119,7 @@ _ORDERED = (str, bytes, datetime, timedelta)
 
 
 def less(left: Any, right: Any, operator: str) -> bool:
-    """`<`, for what has an order."""
+    """`<`, for ordered types."""
     if is_number(left):
         if is_number(right):
             return bool(left < right)
@@ -133,8 +134,8 @@ def less(left: Any, right: Any, operator: str) -> bool:
     raise EvaluationError("no such overload")
 
 
-def in_range(value: int, like: Any) -> int:
-    """An integer result, if it fits into 64 bits."""
+def check_overflow(value: int, like: Any) -> int:
+    """Returns an integer result. Raises EvaluationError if it does not fit into 64 bits."""
     if isinstance(like, UInt):
         if not 0 <= value <= UINT_MAX:
             raise EvaluationError("unsigned integer overflow")
@@ -142,30 +143,3 @@ def in_range(value: int, like: Any) -> int:
     if not INT_MIN <= value <= INT_MAX:
         raise EvaluationError("integer overflow")
     return value
-
-
-# -- errors --------------------------------------------------------------------------------------------
-# What can be wrong with an expression: it does not compile, or it fails for the values at hand.
-
-
-class CompileError(Exception):
-    """The expression makes no sense. `text` is cel-go's: `ERROR: <input>:1:6: undefined field 'x'` and a drawing."""
-
-    def __init__(self, text: str) -> None:
-        super().__init__(text)
-        self.text = text
-
-
-class EvaluationError(Exception):
-    """The expression has no value for these bindings: `no such key: x`."""
-
-    def __init__(self, text: str) -> None:
-        super().__init__(text)
-        self.text = text
-
-
-class CostExceededError(EvaluationError):
-    """The expression took more steps than one may take; nothing catches it within the expression."""
-
-    def __init__(self) -> None:
-        super().__init__("operation cancelled: actual cost limit exceeded")

@@ -1,6 +1,6 @@
-"""What one server serves: the built-in kinds, those of its custom resource definitions, and those of other servers.
+"""The resources that one API server serves: built-in, custom and aggregated.
 
-Paths, discovery, OpenAPI and tables read this; the table of kinds itself is the same for every server.
+Routing, discovery, OpenAPI and tables read the catalogue. Only the built-in resources are the same for every server.
 Upstream: the discovery and OpenAPI controllers of k8s.io/apiextensions-apiserver, merged by kube-aggregator.
 """
 
@@ -15,13 +15,15 @@ from kubesim.apiserver.crd.version import CustomVersion, versions_of
 
 
 class Catalogue:
-    """The kinds of one server. `edition` counts the changes."""
+    """The resources of one API server. `edition` increases with every change."""
 
     def __init__(self) -> None:
         self.edition = 0
         self._by_definition: dict[str, dict[str, CustomVersion]] = {}
         self._by_plural: dict[tuple[str, str], CustomVersion] = {}
-        self._passed_on: dict[tuple[str, str], tuple[Resource, ...]] = {}  # By group and version; () while unavailable.
+        self._aggregated: dict[
+            tuple[str, str], tuple[Resource, ...]
+        ] = {}  # By group and version; () while unavailable.
 
     def put(self, name: str, definition: Object | None) -> None:
         """Adds, changes or removes (None) a definition. Only established ones are served."""
@@ -38,22 +40,22 @@ class Catalogue:
             for version in self._by_definition[key].values()
         }
 
-    def pass_on(self, group: str, version: str, rows: tuple[Resource, ...] | None) -> None:
-        """Sets the kinds that another server serves in a version: () if it is unreachable, None if it was removed."""
+    def set_aggregated(self, group: str, version: str, rows: tuple[Resource, ...] | None) -> None:
+        """Sets the resources of an aggregated group version: () if it is unreachable, None if it was removed."""
         key = (group, version)
-        if self._passed_on.get(key) == rows:
+        if self._aggregated.get(key) == rows:
             return
         self.edition += 1
-        self._passed_on.pop(key, None)
+        self._aggregated.pop(key, None)
         if rows is not None:
-            self._passed_on[key] = rows
+            self._aggregated[key] = rows
 
     def is_stale(self, group: str, version: str) -> bool:
         """Whether the server of a group and version cannot be reached."""
-        return self._passed_on.get((group, version)) == ()
+        return self._aggregated.get((group, version)) == ()
 
     def find(self, api_version: str, plural: str) -> Resource | None:
-        """The row of a resource, None if there is no such."""
+        """Returns a resource, or None if it is not served."""
         built_in = BY_PLURAL.get((api_version, plural))
         if built_in is not None:
             return built_in
@@ -61,16 +63,19 @@ class Catalogue:
         if custom is not None:
             return custom.resource
         group, _, version = api_version.rpartition("/")
-        return next((row for row in self._passed_on.get((group, version), ()) if row.plural == plural), None)
+        return next((row for row in self._aggregated.get((group, version), ()) if row.plural == plural), None)
 
     def custom(self, resource: Resource) -> CustomVersion | None:
         """The custom version; None for a built-in or removed kind."""
         return self._by_plural.get((resource.api_version, resource.plural)) if resource.custom else None
 
-    def customs(self, group: str, version: str) -> list[CustomVersion]:
+    def custom_versions(self, group: str, version: str) -> list[CustomVersion]:
         """The custom versions of one group and version, by plural."""
-        found = [custom for custom in self._by_plural.values()
-                 if (custom.resource.group, custom.resource.version) == (group, version)]  # fmt: skip
+        found = [
+            custom
+            for custom in self._by_plural.values()
+            if (custom.resource.group, custom.resource.version) == (group, version)
+        ]
         return sorted(found, key=lambda custom: custom.resource.plural)
 
     def groups(self) -> Sequence[tuple[str, tuple[str, ...]]]:
@@ -79,7 +84,7 @@ class Catalogue:
         added: dict[str, set[str]] = {}
         for custom in self._by_plural.values():
             added.setdefault(custom.resource.group, set()).add(custom.resource.version)
-        for group, version in self._passed_on:
+        for group, version in self._aggregated:
             added.setdefault(group, set()).add(version)
         for group in sorted(added):
             known = groups.setdefault(group, [])
@@ -88,5 +93,5 @@ class Catalogue:
 
     def resources(self, group: str, version: str) -> tuple[Resource, ...]:
         """All resources of a group and version."""
-        customs = tuple(row.resource for row in self.customs(group, version))
-        return resources_of_group(group, version) + customs + self._passed_on.get((group, version), ())
+        customs = tuple(row.resource for row in self.custom_versions(group, version))
+        return resources_of_group(group, version) + customs + self._aggregated.get((group, version), ())

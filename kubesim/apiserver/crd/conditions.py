@@ -1,7 +1,7 @@
 """The conditions of a CustomResourceDefinition: whether its names are accepted, and its group approved. Pure.
 
-If two definitions in one group want the same plural, kind or short name, the later one gets NamesAccepted=False until
-the first is deleted. Groups of the Kubernetes community need an approval, which is an annotation.
+If two CRDs in one group request the same plural, kind or short name, the later one has NamesAccepted=False until the
+first is deleted. Groups of the Kubernetes project need an approval annotation.
 Upstream: pkg/controller/{status,establish,apiapproval} and apihelpers in k8s.io/apiextensions-apiserver.
 """
 
@@ -27,37 +27,42 @@ MISSING = "MissingAnnotation"
 
 
 def with_condition(definition: Object, kind: str, status: str, reason: str, message: str, now: str) -> Object:
-    """The definition with a condition set; the date is kept while the status is."""
+    """Returns the CRD with a condition set. `lastTransitionTime` changes only with the status."""
     old = condition_of(definition, kind)
     since = old["lastTransitionTime"] if old is not None and old.get("status") == status else now
-    made = {"type": kind, "status": status, "lastTransitionTime": since, "reason": reason, "message": message}
-    made = {name: value for name, value in made.items() if value}
-    if made == old:
+    result = {"type": kind, "status": status, "lastTransitionTime": since, "reason": reason, "message": message}
+    result = {name: value for name, value in result.items() if value}
+    if result == old:
         return definition
     conditions = (definition.get("status") or {}).get("conditions") or []
     if old is None:
-        conditions = [*conditions, made]
+        conditions = [*conditions, result]
     else:
-        conditions = [made if condition.get("type") == kind else condition for condition in conditions]
+        conditions = [result if condition.get("type") == kind else condition for condition in conditions]
     return with_fields(definition, {"conditions": conditions}, "status")
 
 
-def with_names(definition: Object, others: Iterable[Object], now: str) -> Object:
-    """The definition with its accepted names, given the `others` of its group, and with the conditions."""
-    names, kinds = _taken(others)
+def with_accepted_names(definition: Object, others: Iterable[Object], now: str) -> Object:
+    """Returns the CRD with its accepted names and conditions, given the `others` in its group."""
+    names, kinds = _used_names(others)
     wanted = definition["spec"]["names"]
     accepted = (definition.get("status") or {}).get("acceptedNames") or {}
     new = dict(accepted)
     status = "Unknown"
     reason = ""
     message = ""
-    for field, taken in (("plural", names), ("singular", names), ("shortNames", names), ("kind", kinds),
-                         ("listKind", kinds)):  # fmt: skip
-        complaint = _conflict(wanted.get(field), accepted.get(field), taken)
-        if complaint:
+    for field, taken in (
+        ("plural", names),
+        ("singular", names),
+        ("shortNames", names),
+        ("kind", kinds),
+        ("listKind", kinds),
+    ):
+        error_message = _conflict(wanted.get(field), accepted.get(field), taken)
+        if error_message:
             status = "False"
             reason = f"{field[0].upper()}{field[1:]}Conflict"
-            message = complaint
+            message = error_message
         else:
             new[field] = wanted.get(field)
     new["categories"] = wanted.get("categories")
@@ -80,23 +85,23 @@ def _with_established(definition: Object, *, accepted: bool, now: str) -> Object
     if accepted:
         return with_condition(definition, ESTABLISHED, "False", "Installing", INITIAL_NAMES, now)
     if old is None:
-        words = "not all names are accepted"
-        return with_condition(definition, ESTABLISHED, "False", "NotAccepted", words, now)
+        message = "not all names are accepted"
+        return with_condition(definition, ESTABLISHED, "False", "NotAccepted", message, now)
     return definition
 
 
-def established(definition: Object, now: str) -> Object:
-    """The definition, served from now on."""
+def mark_established(definition: Object, now: str) -> Object:
+    """Returns the CRD with Established=True, after which it is served."""
     return with_condition(definition, ESTABLISHED, "True", "InitialNamesAccepted", INITIAL_NAMES, now)
 
 
 def with_approval(definition: Object, now: str) -> Object:
-    """The definition with the condition that a group of the Kubernetes community must have."""
+    """Returns the CRD with the approval condition, if its group is protected."""
     condition = approval_condition(definition)
     return definition if condition is None else with_condition(definition, *condition, now)
 
 
-def _taken(others: Iterable[Object]) -> tuple[set[str], set[str]]:
+def _used_names(others: Iterable[Object]) -> tuple[set[str], set[str]]:
     names: set[str] = set()
     kinds: set[str] = set()
     for other in others:
@@ -112,16 +117,18 @@ def _conflict(wanted: str | list[str] | None, accepted: str | list[str] | None, 
     if isinstance(wanted, str):
         return f'"{wanted}" is already in use' if wanted and wanted != accepted and wanted in taken else ""
     own = accepted if isinstance(accepted, list) else []
-    complaints = [f'"{name}" is already in use' for name in wanted if name not in own and name in taken]
-    return complaints[0] if len(complaints) == 1 else f"[{', '.join(complaints)}]" if complaints else ""
+    messages = [f'"{name}" is already in use' for name in wanted if name not in own and name in taken]
+    if len(messages) > 1:
+        return f"[{', '.join(messages)}]"
+    return messages[0] if messages else ""
 
 
-def is_protected(group: str) -> bool:
-    """Whether a group belongs to the community."""
+def is_protected_community_group(group: str) -> bool:
+    """Whether a group belongs to the Kubernetes project."""
     return any(group == domain or group.endswith(f".{domain}") for domain in ("k8s.io", "kubernetes.io"))
 
 
-def approval_of(definition: Object) -> tuple[str, str]:
+def get_api_approval_state(definition: Object) -> tuple[str, str]:
     """The state of the approval, and its message."""
     annotation = (definition["metadata"].get("annotations") or {}).get(ANNOTATION) or ""
     if not annotation:
@@ -131,26 +138,26 @@ def approval_of(definition: Object) -> tuple[str, str]:
     url = urlsplit(annotation)
     if url.scheme and url.netloc:
         return APPROVED, f"approved in {annotation}"
-    words = 'with either a URL or a reason starting with "unapproved"'
-    return INVALID, f'protected groups must have approval annotation "{ANNOTATION}" {words}, {SEE}'
+    message = 'with either a URL or a reason starting with "unapproved"'
+    return INVALID, f'protected groups must have approval annotation "{ANNOTATION}" {message}, {SEE}'
 
 
 def approval_condition(definition: Object) -> tuple[str, str, str, str] | None:
     """(type, status, reason, message) of the condition; None for a group that needs none."""
-    if not is_protected(definition["spec"]["group"]):
+    if not is_protected_community_group(definition["spec"]["group"]):
         return None
-    state, words = approval_of(definition)
-    return CONFORMANT, "True" if state == APPROVED else "False", state, words
+    state, message = get_api_approval_state(definition)
+    return CONFORMANT, "True" if state == APPROVED else "False", state, message
 
 
-def approval_problems(definition: Object, old: Object | None) -> list[FieldError]:
-    """A new definition without approval is refused; an existing one can be changed."""
-    if not is_protected(definition["spec"].get("group") or ""):
+def validate_api_approval(definition: Object, old: Object | None) -> list[FieldError]:
+    """Rejects a new CRD without approval. An existing one can still be updated."""
+    if not is_protected_community_group(definition["spec"].get("group") or ""):
         return []
-    state, words = approval_of(definition)
-    if state in (APPROVED, BYPASSED) or (old is not None and approval_of(old)[0] == state):
+    state, message = get_api_approval_state(definition)
+    if state in (APPROVED, BYPASSED) or (old is not None and get_api_approval_state(old)[0] == state):
         return []
     field = f"metadata.annotations[{ANNOTATION}]"
     if state == MISSING:
-        return [required(field, words)]
-    return [invalid(field, definition["metadata"]["annotations"][ANNOTATION], words)]
+        return [required(field, message)]
+    return [invalid(field, definition["metadata"]["annotations"][ANNOTATION], message)]

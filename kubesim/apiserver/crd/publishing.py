@@ -30,7 +30,7 @@ GVK = "x-kubernetes-group-version-kind"
 
 
 def definition_name(resource: Resource, kind: str) -> str:
-    """`com.example.stable.v1.CronTab`: the group backwards."""
+    """Returns the OpenAPI name with the group reversed, such as `com.example.stable.v1.CronTab`."""
     group = ".".join(reversed(resource.group.split(".")))
     return f"{group}.{resource.version}.{kind}"
 
@@ -39,12 +39,12 @@ def definitions_of(version: CustomVersion) -> Iterator[tuple[str, Definition]]:
     """The kind and its list, by full name."""
     resource = version.resource
     name = definition_name(resource, resource.kind)
-    yield name, _kind(version)
-    yield definition_name(resource, resource.list_kind), _list(resource, name)
+    yield name, _kind_definition(version)
+    yield definition_name(resource, resource.list_kind), _list_definition(resource, name)
 
 
-def _kind(version: CustomVersion) -> Definition:
-    schema = _embedded(version.schema)
+def _kind_definition(version: CustomVersion) -> Definition:
+    schema = _with_embedded_meta(version.schema)
     properties = {**_type_meta(), "metadata": {**_reference("ObjectMeta"), "description": METADATA}}
     own = {key: field for key, field in (schema.get("properties") or {}).items() if key not in properties}
     resource = version.resource
@@ -56,7 +56,7 @@ def _kind(version: CustomVersion) -> Definition:
     }
 
 
-def _list(resource: Resource, name: str) -> Definition:
+def _list_definition(resource: Resource, name: str) -> Definition:
     article = "List of " + resource.plural
     items = f"{article}. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md"
     return {
@@ -83,14 +83,14 @@ def _reference(kind: str) -> Object:
     return {"allOf": [{"$ref": META + kind}]}
 
 
-def _embedded(schema: Object) -> Object:
+def _with_embedded_meta(schema: Object) -> Object:
     """The schema with apiVersion, kind and metadata for embedded objects."""
     result: Object = {}
     for key, part in schema.items():
         if key == "properties":
-            result[key] = {name: _embedded(field) for name, field in part.items()}
+            result[key] = {name: _with_embedded_meta(field) for name, field in part.items()}
         elif key in ("items", "additionalProperties", "not") and isinstance(part, dict):
-            result[key] = _embedded(part)
+            result[key] = _with_embedded_meta(part)
         else:
             result[key] = part
     if schema.get(EMBEDDED):

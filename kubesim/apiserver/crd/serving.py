@@ -1,9 +1,8 @@
-"""Makes definitions true: gives them their names, serves what they define, and cleans up behind them.
+"""Reconciles CRDs: accepts their names, serves their resources, and deletes those resources with the CRD.
 
-In the real server these are controllers inside the apiserver, each following the definitions: naming →
-establishing → serving; and, once a definition is deleted, deleting everything of its kind. Here one worker does
-it, definition after definition, woken by the watch cache; so a second server on the same etcd, and one that
-starts again, serve the same.
+Upstream runs separate naming, establishing and finalizer controllers inside the API server. Here one worker reconciles
+one CRD at a time, triggered by the watch cache. A second API server on the same etcd, or a restarted one, therefore
+serves the same resources.
 
 Upstream: pkg/controller/{status,establish,finalizer} and pkg/apiserver/customresource_handler.go in
 k8s.io/apiextensions-apiserver.
@@ -23,7 +22,7 @@ from kubesim.api.wire import Request, Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.auth.users import API_SERVER
 from kubesim.apiserver.crd.catalogue import Catalogue
-from kubesim.apiserver.crd.conditions import established, with_approval, with_condition, with_names
+from kubesim.apiserver.crd.conditions import mark_established, with_accepted_names, with_approval, with_condition
 from kubesim.apiserver.host import ServerInterface
 from kubesim.apiserver.kinds.apiextensions import CLEANUP
 from kubesim.apiserver.registry.delete import delete_collection
@@ -33,24 +32,24 @@ from kubesim.sim import Tasks
 
 NAME = "kube-apiserver"
 RETRY_SECONDS = 1.0
-CHECK_SECONDS = 5.0  # How often the finalizer looks whether the objects are gone, for at most a minute.
+CHECK_SECONDS = 5.0  # The finalizer polls for remaining objects at this interval, for at most a minute.
 CHECKS_MAX = 12
 BACKGROUND: Object = {"kind": "DeleteOptions", "apiVersion": "v1", "propagationPolicy": "Background"}
 
 
-class Definitions:
-    """The custom resource definitions of one server."""
+class CrdController:
+    """The CRD controller of one API server."""
 
     def __init__(self, server: ServerInterface, catalogue: Catalogue, tasks: Tasks) -> None:
         self._server = server
         self._catalogue = catalogue
         self._tasks = tasks
-        self._waiting: dict[str, None] = {}  # Names of definitions to look at, in order.
+        self._waiting: dict[str, None] = {}  # The work queue: CRD names in order.
         self._is_working = False
-        self._cleaning: dict[str, None] = {}
+        self._finalizing: dict[str, None] = {}
 
     async def start(self) -> None:
-        """Serves what is established already, then follows."""
+        """Serves the established CRDs, then watches for changes."""
         registry = self._server.registries.get((CUSTOM_RESOURCE_DEFINITIONS.group, CUSTOM_RESOURCE_DEFINITIONS.plural))
         if registry is None:
             return
@@ -58,51 +57,51 @@ class Definitions:
         for stored in registry.cache.ordered():
             if is_true(stored.object, NAMES_ACCEPTED):
                 await self._server.install_custom(stored.object)
-            self._changed(stored.name, stored)
-        registry.cache.subscribe(self._changed)
+            self._on_change(stored.name, stored)
+        registry.cache.subscribe(self._on_change)
 
-    def _changed(self, name: str, stored: Stored | None) -> None:
-        """The watch cache has seen a change (None: it is gone)."""
+    def _on_change(self, name: str, stored: Stored | None) -> None:
+        """Handles a change in the watch cache. `stored` is None for a deleted CRD."""
         self._catalogue.put(name, stored.object if stored is not None else None)
         self._waiting[name] = None
         if not self._is_working:
             self._is_working = True
-            self._tasks.spawn(self._work(), "custom-resource-definitions")
+            self._tasks.spawn(self._run_worker(), "custom-resource-definitions")
 
-    async def _work(self) -> None:
+    async def _run_worker(self) -> None:
         while self._waiting:
             name = next(iter(self._waiting))
             del self._waiting[name]
             try:
                 await self._sync(name)
             except (ConflictError, NotFoundError):
-                continue  # Another server was quicker: the watch cache will tell.
+                continue  # Another API server wrote first; its watch event will requeue the CRD.
             except (ApiError, EtcdError):
                 self._waiting[name] = None
                 await asyncio.sleep(RETRY_SECONDS)
         self._is_working = False
 
-    def _known(self, name: str) -> Object | None:
+    def _get_cached(self, name: str) -> Object | None:
         stored = self._registry.cache.state.get(name)
         return stored.object if stored is not None else None
 
     async def _sync(self, name: str) -> None:
-        definition = self._known(name)
+        definition = self._get_cached(name)
         if definition is None:
             self._server.remove_custom(name)
             return
         if "deletionTimestamp" in definition["metadata"]:
-            self._begin_cleaning(name, definition)
+            self._start_finalizer(name, definition)
         if is_true(definition, NAMES_ACCEPTED):
             await self._server.install_custom(definition)
         now = self._server.sim.clock.timestamp()
-        named = with_approval(with_names(definition, self._others(definition), now), now)
+        named = with_approval(with_accepted_names(definition, self._others_in_group(definition), now), now)
         if named is not definition:
             await self._write(named)
         elif is_true(definition, NAMES_ACCEPTED) and not is_true(definition, ESTABLISHED):
-            await self._write(established(definition, now))
+            await self._write(mark_established(definition, now))
 
-    def _others(self, definition: Object) -> Sequence[Object]:
+    def _others_in_group(self, definition: Object) -> Sequence[Object]:
         group = definition["spec"]["group"]
         uid = definition["metadata"]["uid"]
         return [
@@ -113,17 +112,17 @@ class Definitions:
 
     # -- deletion ------------------------------------------------------------------------------------------
 
-    def _begin_cleaning(self, name: str, definition: Object) -> None:
-        if CLEANUP in (definition["metadata"].get("finalizers") or ()) and name not in self._cleaning:
-            self._cleaning[name] = None
-            self._tasks.spawn(self._clean(name), f"custom-resource-finalizer/{name}")
+    def _start_finalizer(self, name: str, definition: Object) -> None:
+        if CLEANUP in (definition["metadata"].get("finalizers") or ()) and name not in self._finalizing:
+            self._finalizing[name] = None
+            self._tasks.spawn(self._finalize(name), f"custom-resource-finalizer/{name}")
 
-    async def _clean(self, name: str) -> None:
-        """Deletes everything of a kind, then lets its definition go."""
+    async def _finalize(self, name: str) -> None:
+        """Deletes all custom resources of a CRD, then removes its finalizer."""
         try:
-            while (definition := self._known(name)) is not None:
+            while (definition := self._get_cached(name)) is not None:
                 try:
-                    if await self._clean_once(definition):
+                    if await self._try_finalize(definition):
                         return
                 except NotFoundError:
                     return
@@ -131,16 +130,16 @@ class Definitions:
                     pass
                 await asyncio.sleep(RETRY_SECONDS)
         finally:
-            self._cleaning.pop(name, None)
+            self._finalizing.pop(name, None)
 
-    async def _clean_once(self, definition: Object) -> bool:
+    async def _try_finalize(self, definition: Object) -> bool:
         progress = ("True", "InstanceDeletionInProgress", "CustomResource deletion is in progress")
-        definition = await self._mark(definition, progress)
+        definition = await self._set_terminating_condition(definition, progress)
         if not is_true(definition, ESTABLISHED):
             outcome = ("False", "NeverEstablished", "resource was never established")
         else:
             outcome = await self._delete_instances(definition)
-        definition = await self._mark(definition, outcome)
+        definition = await self._set_terminating_condition(definition, outcome)
         if outcome[0] == "True":
             return False
         held = [entry for entry in definition["metadata"].get("finalizers") or () if entry != CLEANUP]
@@ -152,7 +151,7 @@ class Definitions:
         registry = self._server.registries.get((row.group, row.plural))
         if registry is None:
             return "False", "InstanceDeletionCompleted", "removed all instances"
-        # Once for each namespace, as the authorization and admission of a deletion want it.
+        # One request per namespace, because authorization and admission are per namespace.
         namespaces = sorted({stored.object["metadata"].get("namespace", "") for stored in registry.cache.ordered()})
         for namespace in namespaces:
             await delete_collection(registry, self._context("deletecollection", row, namespace, body=BACKGROUND))
@@ -161,10 +160,10 @@ class Definitions:
             if not registry.cache.state:
                 return "False", "InstanceDeletionCompleted", "removed all instances"
             await asyncio.sleep(CHECK_SECONDS)
-        words = "could not confirm zero CustomResources remaining: timed out waiting for the condition"
-        return "True", "InstanceDeletionCheck", words
+        message = "could not confirm zero CustomResources remaining: timed out waiting for the condition"
+        return "True", "InstanceDeletionCheck", message
 
-    async def _mark(self, definition: Object, outcome: tuple[str, str, str]) -> Object:
+    async def _set_terminating_condition(self, definition: Object, outcome: tuple[str, str, str]) -> Object:
         now = self._server.sim.clock.timestamp()
         marked = with_condition(definition, TERMINATING, *outcome, now)
         return definition if marked is definition else await self._write(marked)
@@ -178,9 +177,9 @@ class Definitions:
     async def _write(
         self, definition: Object, finish: Callable[..., Object] = before_status_update, subresource: str = "status"
     ) -> Object:
-        """Writes what was computed; ConflictError if the object has changed meanwhile."""
+        """Updates a CRD. Raises ConflictError if it has changed since it was read."""
         name = definition["metadata"]["name"]
         context = self._context("update", CUSTOM_RESOURCE_DEFINITIONS, name=name, subresource=subresource)
         response: Response = await guaranteed_update(self._registry, context, replace_with(definition), finish)
-        assert response.stored is not None, "a change answers with the object"
+        assert response.stored is not None, "an update returns the object"
         return response.stored.object

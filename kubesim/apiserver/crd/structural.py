@@ -1,9 +1,9 @@
-"""What a structural schema does to a custom object: it drops unknown fields, sets defaults, and says what is wrong.
+"""Prunes, defaults and validates a custom resource with its structural schema.
 
-`prune` and `default` return the same object where there is nothing to do, and copy only what they change. `validate`
-checks types, ranges, lengths, patterns, enums and combined schemas. Its errors name the path twice, as the field and in
-words ("spec.size in body should be …"), because upstream's validator also checks HTTP bodies. A value that an update
-leaves as it was is accepted even if the schema has become stricter since (ratcheting).
+`prune` and `default` copy only what they change, and otherwise return the same object. `validate` checks types, ranges,
+lengths, patterns, enums and junctors. Its errors repeat the path in the message ("spec.size in body should be …"), as
+upstream's validator does. A value that an update does not change is accepted even if the schema has become stricter
+(ratcheting).
 
 Upstream: pkg/apiserver/{schema,validation} in k8s.io/apiextensions-apiserver, k8s.io/kube-openapi/pkg/validation.
 Left out: patternProperties, dependencies and references, which a structural schema cannot have.
@@ -11,19 +11,13 @@ Left out: patternProperties, dependencies and references, which a structural sch
 
 from __future__ import annotations
 
-import base64
-import binascii
-import ipaddress
-import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
-from urllib.parse import urlsplit
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, not_supported, required, show, too_long
-from kubesim.api.validation.metadata import dns_label, dns_subdomain
-from kubesim.sim.clock import parse_timestamp
+from kubesim.apiserver.crd.formats import FORMATS
 
 PRESERVE = "x-kubernetes-preserve-unknown-fields"
 EMBEDDED = "x-kubernetes-embedded-resource"
@@ -33,7 +27,7 @@ NO_SCHEMA: Object = {}
 ABSENT: Any = object()  # There is no old value, or it cannot be found.
 TYPE_INVALID = "FieldValueTypeInvalid"
 JSON_TYPES = {str: "string", bool: "boolean", int: "integer", float: "number", list: "array", dict: "object"}
-# With these no CEL rule is looked at: the object is not of the shape that rules rely on.
+# These errors skip CEL validation, because the object does not have the shape that the rules assume.
 BLOCKING = ("FieldValueNotSupported", "FieldValueRequired", "FieldValueTooLong", "FieldValueTooMany", TYPE_INVALID)
 
 
@@ -43,7 +37,7 @@ def properties_of(schema: Object) -> Object:
 
 
 def additional_of(schema: Object) -> Object | None:
-    """The schema of a map's values; None if the schema says nothing of other fields."""
+    """Returns the schema of a map's values, or None if additional properties are not allowed."""
     additional = schema.get("additionalProperties")
     if isinstance(additional, dict):
         return additional
@@ -54,8 +48,8 @@ def prune(value: Any, schema: Object, unknown: list[str], path: str = "", *, is_
     """The value without fields that the schema does not specify; their paths go into `unknown`."""
     if type(value) is list:
         items = schema.get("items") or NO_SCHEMA
-        made = [prune(item, items, unknown, f"{path}[{index}]") for index, item in enumerate(value)]
-        return made if any(new is not old for new, old in zip(made, value, strict=True)) else value
+        result = [prune(item, items, unknown, f"{path}[{index}]") for index, item in enumerate(value)]
+        return result if any(new is not old for new, old in zip(result, value, strict=True)) else value
     if type(value) is not dict:
         return value
     return _prune_fields(value, schema, unknown, path, is_resource or bool(schema.get(EMBEDDED)))
@@ -70,28 +64,30 @@ def _prune_fields(value: Object, schema: Object, unknown: list[str], path: str, 
     for name, part in value.items():
         at = f"{path}.{name}" if path else name
         if is_resource and name in META_FIELDS:
-            made = part  # Metadata has a type of its own.
+            updated = part  # Metadata is pruned separately, as ObjectMeta.
         elif name in properties:
-            made = prune(part, properties[name], unknown, at)
+            updated = prune(part, properties[name], unknown, at)
         elif additional is not None:
-            made = part if additional.get(PRESERVE) and len(additional) == 1 else prune(part, additional, unknown, at)
+            updated = (
+                part if additional.get(PRESERVE) and len(additional) == 1 else prune(part, additional, unknown, at)
+            )
         elif preserves:
-            made = part
+            updated = part
         else:
             unknown.append(at)
             changed = True
             continue
-        changed = changed or made is not part
-        result[name] = made
+        changed = changed or updated is not part
+        result[name] = updated
     return result if changed else value
 
 
 def default(value: Any, schema: Object) -> Any:
-    """The value with the schema's defaults, and without nulls that may not be."""
+    """Returns the value with the schema's defaults, and without nulls in non-nullable fields."""
     if type(value) is list:
         items = schema.get("items") or NO_SCHEMA
-        made = [default(_instead_of_null(item, items), items) for item in value]
-        return made if any(new is not old for new, old in zip(made, value, strict=True)) else value
+        updated = [default(_default_if_null(item, items), items) for item in value]
+        return updated if any(new is not old for new, old in zip(updated, value, strict=True)) else value
     if type(value) is not dict:
         return value
     properties = properties_of(schema)
@@ -112,46 +108,46 @@ def default(value: Any, schema: Object) -> Any:
     return value if same else result
 
 
-def _instead_of_null(item: Any, schema: Object) -> Any:
+def _default_if_null(item: Any, schema: Object) -> Any:
     return schema["default"] if item is None and not is_nullable(schema) and "default" in schema else item
 
 
 def is_nullable(schema: Object) -> bool:
-    """Whether null is a value like others: said so, or nothing at all is said of the type."""
+    """Whether null is a valid value: the schema is nullable or has no type."""
     return bool(schema.get("nullable")) or not (schema.get("type") or schema.get(INT_OR_STRING))
 
 
 def validate(value: Any, schema: Object, path: str = "", old: Any = ABSENT) -> list[FieldError]:
-    """All that is wrong with a value. `old` is what it was before an update."""
-    problems = _validate(value, schema, path, old)
+    """Validates a value against a schema. `old` is the value before an update."""
+    problems = _validate_value(value, schema, path, old)
     return [] if problems and old is not ABSENT and old == value and type(old) is type(value) else problems
 
 
-def _validate(value: Any, schema: Object, path: str, old: Any) -> list[FieldError]:
-    problems = type_problem(value, schema, path)
+def _validate_value(value: Any, schema: Object, path: str, old: Any) -> list[FieldError]:
+    problems = validate_type(value, schema, path)
     if value is None:
-        return problems + _enum(value, schema, path)
-    problems += _combined(value, schema, path)
+        return problems + _validate_enum(value, schema, path)
+    problems += _validate_junctors(value, schema, path)
     kind = type(value)
     if kind is str:
-        problems += _string(value, schema, path) + _format(value, schema, path)
+        problems += _validate_string(value, schema, path) + _validate_format(value, schema, path)
     elif kind is int or kind is float:
-        problems += _number(value, schema, path)
+        problems += _validate_number(value, schema, path)
     elif kind is list:
-        problems += _list(value, schema, path, old)
-    problems += _enum(value, schema, path)
+        problems += _validate_list(value, schema, path, old)
+    problems += _validate_enum(value, schema, path)
     if kind is dict:
-        problems += _object(value, schema, path, old)
+        problems += _validate_object(value, schema, path, old)
     return problems
 
 
-def wrong(path: str, value: Any, words: str) -> FieldError:
-    """`spec.size: Invalid value: 30: spec.size in body should be …`."""
-    return invalid(path or "<nil>", value, f"{path} in body {words}")
+def body_error(path: str, value: Any, message: str) -> FieldError:
+    """Builds an error such as `spec.size: Invalid value: 30: spec.size in body should be …`."""
+    return invalid(path or "<nil>", value, f"{path} in body {message}")
 
 
-def type_problem(value: Any, schema: Object, path: str) -> list[FieldError]:
-    """At most one: the value is of another type."""
+def validate_type(value: Any, schema: Object, path: str) -> list[FieldError]:
+    """Returns an error if the value has the wrong type."""
     wanted = schema.get("type") or ("integer,string" if schema.get(INT_OR_STRING) else "")
     if not wanted or (value is None and schema.get("nullable")):
         return []
@@ -160,11 +156,11 @@ def type_problem(value: Any, schema: Object, path: str) -> list[FieldError]:
         return []
     if wanted == "integer" and found == "number" and float(value).is_integer():
         return []
-    problem = wrong(path, found, f'must be of type {wanted}: "{found}"')
+    problem = body_error(path, found, f'must be of type {wanted}: "{found}"')
     return [problem._replace(reason=TYPE_INVALID)]
 
 
-def _string(value: str, schema: Object, path: str) -> list[FieldError]:
+def _validate_string(value: str, schema: Object, path: str) -> list[FieldError]:
     problems = []
     length = len(value)
     longest = schema.get("maxLength")
@@ -172,32 +168,32 @@ def _string(value: str, schema: Object, path: str) -> list[FieldError]:
     if longest is not None and length > longest:
         problems.append(too_long(path, longest))
     elif shortest is not None and length < shortest:
-        problems.append(wrong(path, value, f"should be at least {shortest} chars long"))
+        problems.append(body_error(path, value, f"should be at least {shortest} chars long"))
     elif pattern := schema.get("pattern"):
-        problems += _pattern(value, pattern, path)
+        problems += _validate_pattern(value, pattern, path)
     return problems
 
 
-def _pattern(value: str, pattern: str, path: str) -> list[FieldError]:
-    from kubesim.api import regexp  # Most clusters have no patterns, and need not wait for it.
+def _validate_pattern(value: str, pattern: str, path: str) -> list[FieldError]:
+    from kubesim.api import regexp  # Imported lazily: most clusters have no patterns.
 
     try:
-        return [] if regexp.compile(pattern).matches(value) else [wrong(path, value, f"should match '{pattern}'")]
+        return [] if regexp.compile(pattern).matches(value) else [body_error(path, value, f"should match '{pattern}'")]
     except regexp.PatternError as error:
-        return [wrong(path, value, f"should match '{pattern}, but pattern is invalid: {error}'")]
+        return [body_error(path, value, f"should match '{pattern}, but pattern is invalid: {error}'")]
 
 
 def too_many(path: str, count: int, limit: int) -> FieldError:
-    """`spec.list: Too many: 3: must have at most 2 items`."""
+    """Builds an error such as `spec.list: Too many: 3: must have at most 2 items`."""
     items = "item" if limit == 1 else "items"
     return FieldError("FieldValueTooMany", path, f"Too many: {count}: must have at most {limit} {items}")
 
 
-def _format(value: str, schema: Object, path: str) -> list[FieldError]:
+def _validate_format(value: str, schema: Object, path: str) -> list[FieldError]:
     check = FORMATS.get((schema.get("format") or "").replace("-", ""))
     if check is None or check(value):
         return []
-    problem = wrong(path, value, f"must be of type {schema['format']}: {show(value)}")
+    problem = body_error(path, value, f"must be of type {schema['format']}: {show(value)}")
     return [problem._replace(reason=TYPE_INVALID)]
 
 
@@ -208,27 +204,27 @@ def number_text(number: float) -> str:
     return repr(float(number))
 
 
-def _number(value: float, schema: Object, path: str) -> list[FieldError]:
+def _validate_number(value: float, schema: Object, path: str) -> list[FieldError]:
     problems = []
     factor = schema.get("multipleOf")
     most = schema.get("maximum")
     least = schema.get("minimum")
     if factor is not None and (value / factor) % 1:
-        problems.append(wrong(path, value, f"should be a multiple of {number_text(factor)}"))
+        problems.append(body_error(path, value, f"should be a multiple of {number_text(factor)}"))
     if most is not None:
         below = schema.get("exclusiveMaximum")
         if value > most or (below and value == most):
             than = "less than" if below else "less than or equal to"
-            problems.append(wrong(path, value, f"should be {than} {number_text(most)}"))
+            problems.append(body_error(path, value, f"should be {than} {number_text(most)}"))
     if least is not None:
         above = schema.get("exclusiveMinimum")
         if value < least or (above and value == least):
             than = "greater than" if above else "greater than or equal to"
-            problems.append(wrong(path, value, f"should be {than} {number_text(least)}"))
+            problems.append(body_error(path, value, f"should be {than} {number_text(least)}"))
     return problems
 
 
-def _enum(value: Any, schema: Object, path: str) -> list[FieldError]:
+def _validate_enum(value: Any, schema: Object, path: str) -> list[FieldError]:
     choices = schema.get("enum")
     if not choices or any(choice == value and type(choice) is type(value) for choice in choices):
         return []
@@ -236,7 +232,7 @@ def _enum(value: Any, schema: Object, path: str) -> list[FieldError]:
     return [not_supported(path, value, texts)]
 
 
-def _list(value: Sequence[Any], schema: Object, path: str, old: Any) -> list[FieldError]:
+def _validate_list(value: Sequence[Any], schema: Object, path: str, old: Any) -> list[FieldError]:
     problems = []
     items = schema.get("items") or {}
     if items:
@@ -246,14 +242,14 @@ def _list(value: Sequence[Any], schema: Object, path: str, old: Any) -> list[Fie
     fewest = schema.get("minItems")
     most = schema.get("maxItems")
     if fewest is not None and len(value) < fewest:
-        problems.append(wrong(path, len(value), f"should have at least {fewest} items"))
+        problems.append(body_error(path, len(value), f"should have at least {fewest} items"))
     if most is not None and len(value) > most:
         problems.append(too_many(path, len(value), most))
     return problems
 
 
 def _old_items(schema: Object, old: Any) -> Any:
-    """How an item finds the one that it was: by its keys in a list that is a map, else not at all."""
+    """Returns a function that finds an item's old value. Only the items of map lists can be correlated."""
     keys = schema.get("x-kubernetes-list-map-keys")
     if not keys or type(old) is not list:
         return lambda _item: ABSENT
@@ -265,13 +261,13 @@ def _key(item: Any, keys: Sequence[str]) -> str:
     return show([item.get(name) for name in keys]) if type(item) is dict else ""
 
 
-def _object(value: Object, schema: Object, path: str, old: Any) -> list[FieldError]:
+def _validate_object(value: Object, schema: Object, path: str, old: Any) -> list[FieldError]:
     count = len(value)
     prefix = f"{path}." if path else ""
     fewest = schema.get("minProperties")
     most = schema.get("maxProperties")
     if fewest is not None and count < fewest:
-        return [wrong(path, count, f"should have at least {fewest} properties")]
+        return [body_error(path, count, f"should have at least {fewest} properties")]
     if most is not None and count > most:
         return [too_many(path, count, most)]
     problems = []
@@ -289,121 +285,39 @@ def _object(value: Object, schema: Object, path: str, old: Any) -> list[FieldErr
     return problems
 
 
-def _combined(value: Any, schema: Object, path: str) -> list[FieldError]:
+def _validate_junctors(value: Any, schema: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     if choices := schema.get("anyOf"):
-        results = [_validate(value, choice, path, ABSENT) for choice in choices]
+        results = [_validate_value(value, choice, path, ABSENT) for choice in choices]
         if all(results):
-            problems += [combination(f'"{path}" must validate at least one schema (anyOf)'), *best(results)]
+            problems += [
+                junctor_error(f'"{path}" must validate at least one schema (anyOf)'),
+                *closest_match_errors(results),
+            ]
     if choices := schema.get("oneOf"):
-        results = [_validate(value, choice, path, ABSENT) for choice in choices]
+        results = [_validate_value(value, choice, path, ABSENT) for choice in choices]
         valid = sum(not result for result in results)
         if valid != 1:
             found = f"Found {valid} valid alternatives" if valid else "Found none valid"
-            words = f'"{path}" must validate one and only one schema (oneOf). {found}'
-            problems += [combination(words), *([] if valid else best(results))]
+            message = f'"{path}" must validate one and only one schema (oneOf). {found}'
+            problems += [junctor_error(message), *([] if valid else closest_match_errors(results))]
     if choices := schema.get("allOf"):
-        results = [_validate(value, choice, path, ABSENT) for choice in choices]
+        results = [_validate_value(value, choice, path, ABSENT) for choice in choices]
         failed = sum(bool(result) for result in results)
         problems += [problem for result in results for problem in result]
         if failed:
             none = " None validated" if failed == len(results) else ""
-            problems.append(combination(f'"{path}" must validate all the schemas (allOf).{none}'))
-    if (other := schema.get("not")) is not None and not _validate(value, other, path, ABSENT):
-        problems.append(combination(f'"{path}" must not validate the schema (not)'))
+            problems.append(junctor_error(f'"{path}" must validate all the schemas (allOf).{none}'))
+    if (other := schema.get("not")) is not None and not _validate_value(value, other, path, ABSENT):
+        problems.append(junctor_error(f'"{path}" must not validate the schema (not)'))
     return problems
 
 
-def combination(words: str) -> FieldError:
-    """An error of combined schemas, which names no field."""
-    return invalid("<nil>", "", words)
+def junctor_error(message: str) -> FieldError:
+    """Builds an error for anyOf, oneOf, allOf or not, which has no field path."""
+    return invalid("<nil>", "", message)
 
 
-def best(results: Sequence[list[FieldError]]) -> list[FieldError]:
-    """What is wrong with the alternative that comes nearest."""
+def closest_match_errors(results: Sequence[list[FieldError]]) -> list[FieldError]:
+    """Returns the errors of the alternative that has the fewest."""
     return min(results, key=len)
-
-
-# The formats that a custom resource's strings may be required to have; any other format is ignored.
-#
-# Upstream: k8s.io/kube-openapi/pkg/validation/strfmt. Left out: the check digits of ISBN and credit cards.
-
-HOST_LABEL = re.compile(r"[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?")
-DURATION = (
-    r"\s*[-+]?(\d+(\.\d*)?|\.\d+)\s*(ns|nanos?|us|µs|micros?|ms|millis?|s|secs?|seconds?|m|mins?|minutes?|"
-    r"h|hrs?|hours?|d|days?|w|wks?|weeks?)(\s*(\d+(\.\d*)?|\.\d+)\s*(ns|us|µs|ms|s|m|h|d|w))*\s*"
-)
-
-
-def _whole(pattern: str) -> Callable[[str], bool]:
-    return lambda text: re.fullmatch(pattern, text, re.ASCII) is not None  # `re` compiles it at its first use.
-
-
-def _reads(read: Callable[[str], object]) -> Callable[[str], bool]:
-    def check(text: str) -> bool:
-        try:
-            read(text)
-        except (ValueError, binascii.Error):
-            return False
-        return True
-
-    return check
-
-
-def is_hostname(text: str) -> bool:
-    """Whether it is a host name: labels with dots between them."""
-    return 0 < len(text) <= 255 and all(HOST_LABEL.fullmatch(label) for label in text.rstrip(".").split("."))
-
-
-def is_uri(text: str) -> bool:
-    """A URI or a path."""
-    try:
-        parts = urlsplit(text)
-    except ValueError:
-        return False
-    return bool(parts.scheme) or text.startswith("/")
-
-
-def _bytes(text: str) -> object:
-    return base64.b64decode(text, validate=True)
-
-
-def _cidr(text: str) -> object:
-    if "/" not in text:
-        raise ValueError(text)
-    return ipaddress.ip_network(text, strict=False)
-
-
-UUID = r"[0-9a-fA-F]{8}-?[0-9a-fA-F]{4}-?%s[0-9a-fA-F]{3}-?%s[0-9a-fA-F]{3}-?[0-9a-fA-F]{12}"
-HEX = "[0-9a-fA-F]"
-OCTET = r"(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)"
-
-# Without hyphens, as they are compared.
-FORMATS: dict[str, Callable[[str], bool]] = {
-    "bsonobjectid": _whole("[0-9a-fA-F]{24}"),
-    "byte": _reads(_bytes),
-    "cidr": _reads(_cidr),
-    "creditcard": _whole(r"(?:\d[ -]?){13,19}"),
-    "date": _whole(r"\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])"),
-    "datetime": _reads(parse_timestamp),
-    "duration": lambda text: re.fullmatch(DURATION, text) is not None,
-    "email": _whole(r"[^@\s<>]+@[^@\s<>]+"),
-    "hexcolor": _whole("#?([0-9a-fA-F]{3}|[0-9a-fA-F]{6})"),
-    "hostname": is_hostname,
-    "ipv4": _reads(ipaddress.IPv4Address),
-    "ipv6": _reads(ipaddress.IPv6Address),
-    "isbn": _whole(r"(?:97[89][- ]?)?(?:\d[- ]?){9}[\dXx]"),
-    "isbn10": _whole(r"(?:\d[- ]?){9}[\dXx]"),
-    "isbn13": _whole(r"97[89][- ]?(?:\d[- ]?){9}\d"),
-    "k8slongname": lambda text: not dns_subdomain(text),
-    "k8sshortname": lambda text: not dns_label(text),
-    "mac": _whole(r"([0-9a-fA-F]{2}[:-]){5}[0-9a-fA-F]{2}"),
-    "password": lambda _text: True,
-    "rgbcolor": _whole(rf"rgb\(\s*{OCTET}\s*,\s*{OCTET}\s*,\s*{OCTET}\s*\)"),
-    "ssn": _whole(r"\d{3}[- ]?\d{2}[- ]?\d{4}"),
-    "uri": is_uri,
-    "uuid": _whole(UUID % (HEX, HEX)),
-    "uuid3": _whole(UUID % ("3", HEX)),
-    "uuid4": _whole(UUID % ("4", "[89abAB]")),
-    "uuid5": _whole(UUID % ("5", "[89abAB]")),
-}

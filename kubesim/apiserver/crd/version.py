@@ -1,4 +1,4 @@
-"""One version of a custom resource, as its definition describes it: everything that is not in its row."""
+"""One served version of a custom resource, as its CRD describes it."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 from kubesim.apiserver.crd.structural import PRESERVE
 
-ANYTHING: Object = {"type": "object", PRESERVE: True}
+SCHEMALESS: Object = {"type": "object", PRESERVE: True}
 
 
 class CustomVersion(NamedTuple):
-    """A version: its row, its schema, and how it is printed and scaled."""
+    """A version's resource, schema, printer columns and scale subresource."""
 
     resource: Resource
     storage_api_version: str
@@ -24,7 +24,7 @@ class CustomVersion(NamedTuple):
 
     @property
     def has_status(self) -> bool:
-        """Whether the status is written apart from the rest."""
+        """Whether the status subresource is enabled."""
         return "status" in self.resource.subresources
 
 
@@ -37,7 +37,7 @@ def versions_of(definition: Object) -> dict[str, CustomVersion]:
 def _version(definition: Object, version: Object) -> CustomVersion:
     spec = definition["spec"]
     resource = row_of(definition, version)
-    schema = (version.get("schema") or {}).get("openAPIV3Schema") or ANYTHING
+    schema = (version.get("schema") or {}).get("openAPIV3Schema") or SCHEMALESS
     if spec.get("preserveUnknownFields"):
         schema = {**schema, PRESERVE: True}
     warning = ""

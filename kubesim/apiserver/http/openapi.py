@@ -92,7 +92,7 @@ class OpenApi:
         return self._hashes[path]
 
     def _customs(self, parts: list[str]) -> list[CustomVersion]:
-        return self._catalogue.customs(parts[1], parts[2]) if len(parts) == 3 and parts[0] == "apis" else []
+        return self._catalogue.custom_versions(parts[1], parts[2]) if len(parts) == 3 and parts[0] == "apis" else []
 
     def _paths(self) -> list[str]:
         paths = ["api/v1", *OTHER_PATHS]

@@ -16,7 +16,7 @@ from kubesim.api.resources import Resource
 from kubesim.api.validation.field import forbidden, not_supported, required
 from kubesim.api.wire import APPLY_PATCH, Options
 from kubesim.apiserver.http.paths import flag
-from kubesim.apiserver.managed_fields.entries import manager_problems
+from kubesim.apiserver.managed_fields.entries import validate_field_manager
 from kubesim.sim.clock import parse_timestamp_ns
 
 ALL = "All"
@@ -34,7 +34,7 @@ def parse_options(verb: str, query: Query, patch_type: str = "") -> Options:
     problems = []
     if verb in OPTIONS_KINDS:
         problems = _patch_problems(query, patch_type) if verb == "patch" else []
-        problems += manager_problems(_first_value(query, "fieldManager"))
+        problems += validate_field_manager(_first_value(query, "fieldManager"))
     _validate_options(verb, problems, dry_run, _first_value(query, "fieldValidation"))
     return Options(
         label_selector=_first_value(query, "labelSelector"),

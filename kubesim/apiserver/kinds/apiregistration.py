@@ -1,4 +1,4 @@
-"""APIServices: a group and version, and the server that answers for it.
+"""APIServices: each registers the server that serves one API group version.
 
 Upstream: pkg/apis/apiregistration/{v1/defaults.go,validation} in k8s.io/kube-aggregator, printAPIService.
 """
@@ -12,7 +12,8 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import Problems, each, invalid, port_number, required
 from kubesim.api.validation.metadata import dns_1035_label, dns_subdomain, path_segment
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of, status_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
 HTTPS = 443
@@ -22,7 +23,7 @@ EMPTY_GROUP = "only v1 may have an empty group and it better be legacy kube"
 
 
 def default_api_service(obj: Object) -> Object:
-    """An APIService: what it stands for is served with TLS."""
+    """Sets the defaults of an APIService. The default port is that of HTTPS."""
 
     def spec(part: Object) -> Object:
         return map_field(part, "service", lambda service: fill_defaults(service, {"port": HTTPS}))
@@ -31,14 +32,14 @@ def default_api_service(obj: Object) -> Object:
 
 
 class APIServiceStrategy(Strategy):
-    """Its name is VERSION.GROUP; without a service it is this server that answers."""
+    """The strategy for APIServices. One without a service is served locally."""
 
     def validate_name(self, name: str) -> Problems:
-        """A part of a path; which one, its spec says."""
+        """The name must be a path segment. `validate` checks that it is VERSION.GROUP."""
         return path_segment(name)
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Name, group, version, priorities and service."""
+        """Validates the name, group, version, priorities and service."""
         spec = obj.get("spec") or {}
         name = obj["metadata"].get("name", "")
         group = spec.get("group", "")
@@ -52,19 +53,19 @@ class APIServiceStrategy(Strategy):
         if group:
             problems += each("spec.group", group, dns_subdomain(group))
         problems += each("spec.version", version, dns_1035_label(version))
-        problems += _priority(spec, "groupPriorityMinimum", GROUP_PRIORITY_MAX)
-        problems += _priority(spec, "versionPriority", VERSION_PRIORITY_MAX)
-        return problems + _service(spec)
+        problems += _validate_priority(spec, "groupPriorityMinimum", GROUP_PRIORITY_MAX)
+        problems += _validate_priority(spec, "versionPriority", VERSION_PRIORITY_MAX)
+        return problems + _validate_service(spec)
 
 
-def _priority(spec: Object, name: str, limit: int) -> list[FieldError]:
+def _validate_priority(spec: Object, name: str, limit: int) -> list[FieldError]:
     value = spec.get(name) or 0
     if 0 < value <= limit:
         return []
     return [invalid(f"spec.{name}", value, f"must be positive and less than {limit}")]
 
 
-def _service(spec: Object) -> list[FieldError]:
+def _validate_service(spec: Object) -> list[FieldError]:
     service = spec.get("service")
     bundle = spec.get("caBundle")
     insecure = spec.get("insecureSkipTLSVerify")
@@ -75,12 +76,12 @@ def _service(spec: Object) -> list[FieldError]:
                 invalid("spec.caBundle", f"{len(bundle)} bytes", "local APIServices may not have a caBundle")
             )
         if insecure:
-            words = "local APIServices may not have insecureSkipTLSVerify"
-            problems.append(invalid("spec.insecureSkipTLSVerify", insecure, words))
+            message = "local APIServices may not have insecureSkipTLSVerify"
+            problems.append(invalid("spec.insecureSkipTLSVerify", insecure, message))
         return problems
     problems += [required(f"spec.service.{name}") for name in ("namespace", "name") if not service.get(name)]
     port = service.get("port", 443)
-    problems += [invalid("spec.service.port", port, f"port is not valid: {words}") for words in port_number(port)]
+    problems += [invalid("spec.service.port", port, f"port is not valid: {message}") for message in port_number(port)]
     if insecure and bundle:
         problems.append(invalid("spec.insecureSkipTLSVerify", insecure, "may not be true if caBundle is present"))
     return problems

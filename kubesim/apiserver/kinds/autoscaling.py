@@ -1,4 +1,4 @@
-"""HorizontalPodAutoscalers, and the row of what they change: the Scale of a workload.
+"""HorizontalPodAutoscalers (HPAs), and the table columns of the Scale subresource that they update.
 
 Upstream: pkg/apis/autoscaling/{v2/defaults.go,validation}, printHorizontalPodAutoscaler, printScale.
 """
@@ -13,7 +13,8 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import path_segment
 from kubesim.apiserver.defaulting import fill_defaults, map_field, map_field_or_empty
-from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, UNKNOWN, Column, Kind, Moment, Printer, spec_of, status_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, UNKNOWN, Column, Moment, Printer, spec_of, status_of
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.selectors import validate_label_selector
 
@@ -42,7 +43,7 @@ METRICS_SHOWN_MAX = 2
 
 
 def default_autoscaler(obj: Object) -> Object:
-    """A HorizontalPodAutoscaler: without metrics it aims at 80 % of the requested cpu."""
+    """Sets the defaults of an HPA. Without metrics, the target is 80% CPU utilization."""
 
     def spec(part: Object) -> Object:
         part = fill_defaults(part, {"minReplicas": 1})
@@ -59,7 +60,7 @@ def _default_behavior(behavior: Object) -> Object:
 
 
 class AutoscalerStrategy(Strategy):
-    """The rules of HorizontalPodAutoscalers."""
+    """The strategy for HorizontalPodAutoscalers."""
 
     def prepare_for_create(self, obj: Object) -> None:
         """Sets the initial status."""
@@ -67,12 +68,12 @@ class AutoscalerStrategy(Strategy):
         obj["status"] = {"desiredReplicas": 0, "currentMetrics": None}
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """The bounds, and what is scaled."""
-        return validate_autoscaler(obj.get("spec") or {})
+        """Validates the spec."""
+        return validate_horizontal_pod_autoscaler_spec(obj.get("spec") or {})
 
 
-def validate_autoscaler(spec: Object) -> list[FieldError]:
-    """The bounds, what is scaled, by what, and how fast."""
+def validate_horizontal_pod_autoscaler_spec(spec: Object) -> list[FieldError]:
+    """Validates the replica limits, the scale target, the metrics and the scaling behavior."""
     minimum = spec.get("minReplicas")
     maximum = spec.get("maxReplicas", 0)
     problems: list[FieldError] = []
@@ -83,17 +84,17 @@ def validate_autoscaler(spec: Object) -> list[FieldError]:
     if minimum is not None and maximum < minimum:
         problems.append(invalid("spec.maxReplicas", maximum, "must be greater than or equal to `minReplicas`"))
     target: Object = spec.get("scaleTargetRef") or {}
-    problems += _reference(target, "spec.scaleTargetRef")
+    problems += _validate_cross_version_object_reference(target, "spec.scaleTargetRef")
     for index, metric in enumerate(spec.get("metrics") or ()):
-        problems += _metric(metric, f"spec.metrics[{index}]")
+        problems += _validate_metric_spec(metric, f"spec.metrics[{index}]")
     for name in ("scaleUp", "scaleDown"):
         rules = (spec.get("behavior") or {}).get(name)
         if rules is not None:
-            problems += _rules(rules, f"spec.behavior.{name}")
+            problems += _validate_scaling_rules(rules, f"spec.behavior.{name}")
     return problems
 
 
-def _reference(target: Object, path: str) -> list[FieldError]:
+def _validate_cross_version_object_reference(target: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     for name in ("kind", "name"):
         at = f"{path}.{name}"
@@ -105,25 +106,25 @@ def _reference(target: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def _metric(metric: Object, path: str) -> list[FieldError]:
+def _validate_metric_spec(metric: Object, path: str) -> list[FieldError]:
     kind = metric.get("type") or ""
     problems = [] if kind else [required(f"{path}.type", "must specify a metric source type")]
     if kind not in SOURCES:
         problems.append(not_supported(f"{path}.type", kind, SOURCE_TYPES))
     given = [name for name in SOURCES.values() if metric.get(name) is not None]
     if given:
-        problems += _source(given[0], metric[given[0]], f"{path}.{given[0]}")
+        problems += _validate_metric_source(given[0], metric[given[0]], f"{path}.{given[0]}")
     expected = SOURCES.get(kind, kind.lower())
     if expected not in given:
-        words = "must populate information for the given metric source"
-        problems.append(required(f"{path}.{expected}" if expected else path, words))
+        message = "must populate information for the given metric source"
+        problems.append(required(f"{path}.{expected}" if expected else path, message))
     if len(given) != 1:
-        words = "must populate the given metric source only"
-        problems += [forbidden(f"{path}.{name}", words) for name in sorted(given) if name != expected]
+        message = "must populate the given metric source only"
+        problems += [forbidden(f"{path}.{name}", message) for name in sorted(given) if name != expected]
     return problems
 
 
-def _source(kind: str, source: Object, path: str) -> list[FieldError]:
+def _validate_metric_source(kind: str, source: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     if kind in ("resource", "containerResource"):
         if not source.get("name"):
@@ -142,43 +143,43 @@ def _source(kind: str, source: Object, path: str) -> list[FieldError]:
         name = metric.get("name") or ""
         problems += each(at, name, path_segment(name)) if name else [required(at, "must specify a metric name")]
         problems += validate_label_selector(metric.get("selector"), f"{path}.metric.selector")
-    return problems + _target(kind, source.get("target") or {}, f"{path}.target")
+    return problems + _validate_target_for_source(kind, source.get("target") or {}, f"{path}.target")
 
 
-def _target(kind: str, target: Object, path: str) -> list[FieldError]:
-    problems = _target_itself(target, path)
+def _validate_target_for_source(kind: str, target: Object, path: str) -> list[FieldError]:
+    problems = _validate_metric_target(target, path)
     share, average, value = (target.get(name) for name in ("averageUtilization", "averageValue", "value"))
     if kind in ("resource", "containerResource"):
         if share is None and average is None:
-            words = "must set either a target raw value or a target utilization"
-            problems.append(required(f"{path}.averageUtilization", words))
+            message = "must set either a target raw value or a target utilization"
+            problems.append(required(f"{path}.averageUtilization", message))
         if share is not None and average is not None:
-            words = "may not set both a target raw value and a target utilization"
-            problems.append(forbidden(f"{path}.averageValue", words))
+            message = "may not set both a target raw value and a target utilization"
+            problems.append(forbidden(f"{path}.averageValue", message))
     elif kind == "pods":
         if average is None or parse(average).nano <= 0:
-            words = "must specify a positive target averageValue"
-            problems.append(required(f"{path}.averageValue", words))
+            message = "must specify a positive target averageValue"
+            problems.append(required(f"{path}.averageValue", message))
     elif value is None and average is None:
-        words = "must set either a target value for metric or a per-pod target"
+        message = "must set either a target value for metric or a per-pod target"
         where = f"{path}.averageValue"
         problems.append(
-            required(where, words if kind == "external" else "must set either a target value or averageValue")
+            required(where, message if kind == "external" else "must set either a target value or averageValue")
         )
     elif kind == "external" and value is not None:
-        words = "may not set both a target value for metric and a per-pod target"
-        problems += [forbidden(f"{path}.value", words)] if average is not None else []
+        message = "may not set both a target value for metric and a per-pod target"
+        problems += [forbidden(f"{path}.value", message)] if average is not None else []
     return problems
 
 
-def _target_itself(target: Object, path: str) -> list[FieldError]:
+def _validate_metric_target(target: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     kind = target.get("type") or ""
     if not kind:
         problems.append(required(f"{path}.type", "must specify a metric target type"))
     if kind not in TARGET_TYPES:
-        words = f"must be either {TARGET_TYPES[1]}, {TARGET_TYPES[2]}, or {TARGET_TYPES[0]}"
-        problems.append(invalid(f"{path}.type", kind, words))
+        message = f"must be either {TARGET_TYPES[1]}, {TARGET_TYPES[2]}, or {TARGET_TYPES[0]}"
+        problems.append(invalid(f"{path}.type", kind, message))
     share = target.get("averageUtilization")
     if target.get("value") is not None and parse(target["value"]).nano <= 0:
         problems.append(invalid(f"{path}.value", canonical(target["value"]), "must be positive"))
@@ -189,14 +190,14 @@ def _target_itself(target: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def _rules(rules: Object, path: str) -> list[FieldError]:
+def _validate_scaling_rules(rules: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     window = rules.get("stabilizationWindowSeconds")
     if window is not None and window < 0:
         problems.append(invalid(f"{path}.stabilizationWindowSeconds", window, "must be greater than or equal to zero"))
     if window is not None and window > WINDOW_MAX:
-        words = f"must be less than or equal to {WINDOW_MAX}"
-        problems.append(invalid(f"{path}.stabilizationWindowSeconds", window, words))
+        message = f"must be less than or equal to {WINDOW_MAX}"
+        problems.append(invalid(f"{path}.stabilizationWindowSeconds", window, message))
     select = rules.get("selectPolicy")
     if select not in (None, *SELECT_POLICIES):
         problems.append(not_supported(f"{path}.selectPolicy", select, SELECT_POLICIES))
@@ -212,8 +213,8 @@ def _rules(rules: Object, path: str) -> list[FieldError]:
         if seconds <= 0:
             problems.append(invalid(f"{at}.periodSeconds", seconds, "must be greater than zero"))
         if seconds > PERIOD_MAX:
-            words = f"must be less than or equal to {PERIOD_MAX}"
-            problems.append(invalid(f"{at}.periodSeconds", seconds, words))
+            message = f"must be less than or equal to {PERIOD_MAX}"
+            problems.append(invalid(f"{at}.periodSeconds", seconds, message))
     return problems
 
 
@@ -235,13 +236,13 @@ def _metrics_text(wanted: list[Object], current: list[Object]) -> str:
     if not wanted:
         return NONE
     texts = [_metric_text(metric, current[i] if i < len(current) else {}) for i, metric in enumerate(wanted)]
-    shown = ", ".join(texts[:METRICS_SHOWN_MAX])
+    printed = ", ".join(texts[:METRICS_SHOWN_MAX])
     more = len(texts) - METRICS_SHOWN_MAX
-    return f"{shown} + {more} more..." if more > 0 else shown
+    return f"{printed} + {more} more..." if more > 0 else printed
 
 
 def _metric_text(metric: Object, current: Object) -> str:
-    """`cpu: <unknown>/80%`."""
+    """Formats a metric, for example `cpu: <unknown>/80%`."""
     kind = metric.get("type", "")
     source = kind[:1].lower() + kind[1:]
     wanted = metric.get(source) or {}

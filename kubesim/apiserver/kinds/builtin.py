@@ -1,6 +1,6 @@
-"""The table of built-in kinds: a new kind is a file beside this one and a row here.
+"""The table of built-in kinds. To add a kind, add a file to this package and an entry here.
 
-A kind that is not in the table has no rules of its own. Custom resources have theirs in `crd`.
+A kind that is not listed gets the default strategy. Custom resources are handled by `kubesim.apiserver.crd`.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from kubesim.apiserver.kinds import (
 from kubesim.apiserver.kinds.admissionregistration import admission_policy, policy_binding, webhook_configuration
 from kubesim.apiserver.kinds.apps import controller_revision, daemon_set, deployment, replica_set, stateful_set
 from kubesim.apiserver.kinds.batch import cron_job, job
-from kubesim.apiserver.kinds.columns import NAME_AND_AGE, Kind
+from kubesim.apiserver.kinds.columns import NAME_AND_AGE
 from kubesim.apiserver.kinds.core import (
     component_status,
     config_map,
@@ -43,6 +43,7 @@ from kubesim.apiserver.kinds.core import (
     secret,
     service,
 )
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.kinds.networking import ingress, network_policy, service_cidr
 from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy
 
@@ -53,7 +54,7 @@ RBAC = "rbac.authorization.k8s.io"
 ADMISSION = "admissionregistration.k8s.io"
 FLOW = "flowcontrol.apiserver.k8s.io"
 
-# (group, kind) → what the server knows of it.
+# By (group, kind).
 KINDS: dict[tuple[str, str], Kind] = {
     ("", "Pod"): pod.POD,
     ("", "PodTemplate"): pod.POD_TEMPLATE,
@@ -117,9 +118,9 @@ KINDS: dict[tuple[str, str], Kind] = {
     (METRICS_GROUP, "NodeMetrics"): metrics.METRICS,
     (METRICS_GROUP, "PodMetrics"): metrics.METRICS,
 }
-PLAIN = Kind()
+DEFAULT_KIND = Kind()
 
 
 def kind_of(row: Resource) -> Kind:
-    """What the server knows of a kind."""
-    return KINDS.get((row.group, row.kind), PLAIN)
+    """Returns the defaults, strategy and printer of a resource's kind."""
+    return KINDS.get((row.group, row.kind), DEFAULT_KIND)

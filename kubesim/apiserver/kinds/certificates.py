@@ -2,7 +2,7 @@
 
 Upstream: pkg/registry/certificates/certificates/strategy.go, pkg/apis/certificates/validation,
 printCertificateSigningRequest.
-Left out: reading the request beyond its PEM, which the signer does.
+Left out: parsing the request inside the PEM block. The signer does that.
 """
 
 from __future__ import annotations
@@ -17,7 +17,8 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, not_supported, required
 from kubesim.apiserver.defaulting import always_serialized
-from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Kind, Moment, Printer, spec_of, status_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Moment, Printer, spec_of, status_of
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy, reset_field
 
 PEM = re.compile(rb"-----BEGIN ([A-Z ]+)-----\s.*?-----END \1-----", re.DOTALL)
@@ -32,7 +33,7 @@ USAGES = (
 
 
 class CertificateSigningRequestStrategy(Strategy):
-    """A request, its approval and its certificate."""
+    """The strategy for CertificateSigningRequests."""
 
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"": ("spec",)}
 
@@ -42,9 +43,9 @@ class CertificateSigningRequestStrategy(Strategy):
         reset_field(obj, old, "spec")
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """A PEM request, uses, a signer."""
+        """Validates the request, the usages, the signer name and the expiration."""
         spec: Object = obj.get("spec") or {}
-        problems = request_problems(spec.get("request") or "")
+        problems = validate_csr(spec.get("request") or "")
         usages = spec.get("usages") or ()
         if not usages:
             problems.append(required("spec.usages"))
@@ -53,11 +54,11 @@ class CertificateSigningRequestStrategy(Strategy):
             for index, usage in enumerate(usages)
             if usage not in USAGES
         ]
-        problems += signer_problems(spec.get("signerName") or "")
+        problems += validate_signer_name(spec.get("signerName") or "")
         seconds = spec.get("expirationSeconds")
         if seconds is not None and seconds < SECONDS_MIN:
-            words = "may not specify a duration less than 600 seconds (10 minutes)"
-            problems.append(invalid("spec.expirationSeconds", seconds, words))
+            message = "may not specify a duration less than 600 seconds (10 minutes)"
+            problems.append(invalid("spec.expirationSeconds", seconds, message))
         return problems
 
     def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:
@@ -66,8 +67,8 @@ class CertificateSigningRequestStrategy(Strategy):
             {entry.get("type") for entry in (o.get("status") or {}).get("conditions") or ()} for o in (obj, old)
         )
         if {"Approved", "Denied"} <= now:
-            words = "Approved and Denied conditions are mutually exclusive"
-            return [invalid("status.conditions", "Denied", words)]
+            message = "Approved and Denied conditions are mutually exclusive"
+            return [invalid("status.conditions", "Denied", message)]
         return [
             FieldError(
                 "FieldValueForbidden",
@@ -79,8 +80,8 @@ class CertificateSigningRequestStrategy(Strategy):
         ]
 
 
-def request_problems(request: str) -> list[FieldError]:
-    """What is wrong with the request as text."""
+def validate_csr(request: str) -> list[FieldError]:
+    """Validates that the request is a PEM block of the right type."""
     try:
         found = PEM.search(b64decode(request))
     except ValueError:
@@ -90,8 +91,8 @@ def request_problems(request: str) -> list[FieldError]:
     return []
 
 
-def signer_problems(signer: str) -> list[FieldError]:
-    """What is wrong with the name of a signer."""
+def validate_signer_name(signer: str) -> list[FieldError]:
+    """Validates the name of a signer."""
     path = "spec.signerName"
     if not signer:
         return [required(path)]
@@ -99,8 +100,8 @@ def signer_problems(signer: str) -> list[FieldError]:
         return [invalid(path, signer, "the legacy signerName is not allowed via this API version")]
     domain, slash, rest = signer.partition("/")
     if not slash or not rest or "." not in domain:
-        words = "must be a fully qualified domain and path of the form 'example.com/signer-name'"
-        return [invalid(path, signer, words)]
+        message = "must be a fully qualified domain and path of the form 'example.com/signer-name'"
+        return [invalid(path, signer, message)]
     return []
 
 
@@ -117,10 +118,15 @@ def _cells(request: Object, _now: Moment) -> list[Any]:
 
 def _status(status: Object) -> str:
     types = {condition.get("type", "") for condition in status.get("conditions") or ()}
-    words = "Denied" if "Denied" in types else "Approved" if "Approved" in types else "Pending"
+    if "Denied" in types:
+        message = "Denied"
+    elif "Approved" in types:
+        message = "Approved"
+    else:
+        message = "Pending"
     if "Failed" in types:
-        words += ",Failed"
-    return f"{words},Issued" if status.get("certificate") else words
+        message += ",Failed"
+    return f"{message},Issued" if status.get("certificate") else message
 
 
 CERTIFICATE_SIGNING_REQUEST = Kind(

@@ -1,7 +1,7 @@
-"""Tables: their columns, and the cells that many kinds have in common.
+"""Table columns for `kubectl get`, and the cells that many kinds share.
 
-`kubectl get` prints what the server says: a row of cells for each object. A column says what it means with the words
-that the schema has for the field that it shows, or with words of its own.
+The API server builds the table, with one row per object; kubectl only prints it. A column's description is either given
+directly or taken from the schema of the field that it shows.
 Upstream: metav1.TableColumnDefinition, pkg/printers/internalversion/printers.go.
 """
 
@@ -19,16 +19,13 @@ from kubesim.api.schema.definitions import descriptions
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.types import is_struct, shown
-from kubesim.apiserver.decoding import Decoder
-from kubesim.apiserver.defaulting import Default
-from kubesim.apiserver.registry.strategy import Strategy
 
 NONE = "<none>"
 UNKNOWN = "<unknown>"
 UNSET = "<unset>"
 Moment = int  # Nanoseconds since 1970.
 Cells = Callable[[Object, Moment], list[Any]]
-# Where a type may be defined, the likeliest first.
+# The API packages to search for a type, the most likely first.
 PACKAGES = (
     "meta.v1", "core.v1", "apps.v1", "batch.v1", "networking.v1", "discovery.v1", "storage.v1", "scheduling.v1",
     "coordination.v1", "node.v1", "autoscaling.v2", "certificates.v1",
@@ -38,7 +35,7 @@ MORE = " + {} more..."
 
 
 class Column(NamedTuple):
-    """One column. Priority 1 is shown only with `-o wide`. `field` is the one it shows: its words describe it."""
+    """A table column. Priority 1 is shown only with `-o wide`. The schema of `field` provides the description."""
 
     name: str
     type: str = "string"
@@ -46,23 +43,23 @@ class Column(NamedTuple):
     priority: int = 0
     description: str = ""
     field: str = ""
-    cell: Callable[[Object, Moment], Any] | None = None  # For a column that many kinds have.
+    cell: Callable[[Object, Moment], Any] | None = None  # Set for columns that many kinds share.
 
 
 class Printer(msgspec.Struct, frozen=True):
-    """How one kind is printed. `conditions` marks rows that are of no interest any more (completed Pods)."""
+    """The table format of one kind. `conditions` returns a row's conditions, such as Completed for a Pod."""
 
     columns: tuple[Column, ...]
-    own_cells: Cells = lambda _obj, _now: []  # The cells of the columns that do not know theirs.
+    own_cells: Cells = lambda _obj, _now: []  # The cells of the columns that have no `cell` function.
     conditions: Callable[[Object], list[Object]] | None = None
 
     def cells(self, obj: Object, now: Moment) -> list[Any]:
-        """The row of an object."""
+        """Returns the table row of an object."""
         own = iter(self.own_cells(obj, now))
         return [next(own) if column.cell is None else column.cell(obj, now) for column in self.columns]
 
     def definitions(self) -> list[Object]:
-        """The columns as a Table carries them."""
+        """Returns the `columnDefinitions` of a Table."""
         return [
             {
                 "name": column.name,
@@ -81,7 +78,7 @@ def wide(name: str, type_: str = "string", *, description: str = "", field: str 
 
 
 def containers(where: str = "spec.template.spec", priority: int = 1) -> tuple[Column, Column]:
-    """The columns Containers and Images of a kind in which the spec of a Pod lies at `where`."""
+    """Returns the Containers and Images columns for a kind whose Pod spec is at the path `where`."""
 
     def joined(name: str) -> Callable[[Object, Moment], str]:
         path = f"{where}.containers"
@@ -96,7 +93,7 @@ def containers(where: str = "spec.template.spec", priority: int = 1) -> tuple[Co
 
 
 def age_of(obj: Object, now: Moment) -> str:
-    """Since when the object exists."""
+    """Returns the AGE cell of an object."""
     return since(obj["metadata"].get("creationTimestamp"), now)
 
 
@@ -106,13 +103,13 @@ CREATED_AT = AGE._replace(
     name="Created At", type="date", cell=lambda obj, _now: obj["metadata"].get("creationTimestamp")
 )
 CONTAINERS, IMAGES = containers()
-# What a kind gets that says nothing of columns; and the same with an age instead of a date.
+# The default printer shows the creation time; the second one shows the age instead.
 DEFAULT = Printer((NAME, CREATED_AT))
 NAME_AND_AGE = Printer((NAME, AGE))
 
 
 def class_name(*annotations: str) -> Column:
-    """The name of a class; the one that an annotation makes the default is marked."""
+    """Returns a Name column that appends "(default)" if one of the annotations is "true"."""
 
     def cell(obj: Object, _now: Moment) -> str:
         given = obj["metadata"].get("annotations") or {}
@@ -123,25 +120,25 @@ def class_name(*annotations: str) -> Column:
 
 
 def labels_text(labels: dict[str, str] | None) -> str:
-    """`a=b,c=d`, sorted."""
+    """Formats labels as `a=b,c=d`, sorted by key."""
     return ",".join(f"{key}={value}" for key, value in sorted((labels or {}).items())) or NONE
 
 
 def spec_of(obj: Object) -> Object:
-    """`spec`, or nothing."""
+    """Returns the spec, or an empty dict."""
     spec: Object = obj.get("spec") or {}
     return spec
 
 
 def status_of(obj: Object) -> Object:
-    """`status`, or nothing."""
+    """Returns the status, or an empty dict."""
     status: Object = obj.get("status") or {}
     return status
 
 
 @cache
 def field_description(path: str) -> str:
-    """What the schema says of `Type.field`; LookupError if it has no such field."""
+    """Returns the schema's description of `Type.field`. Raises LookupError for an unknown field."""
     type_, _, field = path.partition(".")
     for package in PACKAGES:
         struct = f"{package}.{type_}"
@@ -151,44 +148,26 @@ def field_description(path: str) -> str:
 
 
 def selector_text(selector: Object | None) -> str:
-    """A label selector as text, `<none>` for an empty one."""
-    return selector_words(selector) or NONE
+    """Formats a label selector, with `<none>` for an empty one."""
+    return format_label_selector(selector) or NONE
 
 
-def selector_words(selector: Object | None) -> str:
-    """The same, nothing for an empty one; a selector that matches nothing since it is wrong is an error."""
+def format_label_selector(selector: Object | None) -> str:
+    """Formats a label selector, with "" for an empty one and `<error>` for an invalid one."""
     try:
         return str(label_selector(selector)) if selector else ""
     except ValueError:
         return "<error>"
 
 
-def some(values: list[str]) -> str:
-    """The first few, and how many more there are."""
+def list_with_more_string(values: list[str]) -> str:
+    """Formats the first few values, followed by the number of the remaining ones."""
     more = len(values) - SHOWN_MAX
     text = ",".join(values[:SHOWN_MAX])
     return text + MORE.format(more) if more > 0 else text
 
 
-def balancer_addresses(obj: Object) -> list[str]:
-    """Where a load balancer listens for a Service or an Ingress."""
+def load_balancer_addresses(obj: Object) -> list[str]:
+    """Returns the load balancer IPs or hostnames of a Service or an Ingress."""
     given = (status_of(obj).get("loadBalancer") or {}).get("ingress") or ()
     return sorted({item.get("ip") or item.get("hostname", "") for item in given})
-
-
-# What a file of this package defines for its kind: defaults, rules, and columns.
-#
-# Fields and their types come from the schema, names and subresources from the kind's row in `kubesim.api.resources`.
-
-
-class Kind(msgspec.Struct, frozen=True):
-    """One kind; without anything it is a kind without rules of its own."""
-
-    default: Default | None = None  # From an object as it was sent to one with its defaults.
-    strategy: type[Strategy] = Strategy  # What may be in an object, what may change, and when.
-    printer: Printer = DEFAULT  # The row of `kubectl get`.
-    decoder: type[Decoder] = Decoder  # From the body of a request to an object with its defaults.
-
-    def with_defaults(self, obj: Object) -> Object:
-        """The object with its defaults; the same object if none was missing."""
-        return obj if self.default is None else self.default(obj)

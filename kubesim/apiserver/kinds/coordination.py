@@ -1,4 +1,4 @@
-"""Leases, such as those that every node renews every ten seconds.
+"""Leases, which are used for node heartbeats and leader election.
 
 Upstream: pkg/registry/coordination/lease, printLease.
 """
@@ -11,12 +11,13 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid
 from kubesim.apiserver.defaulting import always_serialized
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
 
 class LeaseStrategy(Strategy):
-    """Written by every node every ten seconds. Upstream: pkg/registry/coordination/lease."""
+    """The strategy for Leases."""
 
     disabled_fields: ClassVar[tuple[str, ...]] = ("spec.strategy", "spec.preferredHolder")  # CoordinatedLeaderElection
     allow_create_on_update: ClassVar[bool] = True

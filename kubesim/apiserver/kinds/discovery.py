@@ -11,14 +11,15 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, invalid, not_supported, required
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_items
-from kubesim.apiserver.kinds.columns import AGE, NAME, UNSET, Column, Kind, Moment, Printer, some
+from kubesim.apiserver.kinds.columns import AGE, NAME, UNSET, Column, Moment, Printer, list_with_more_string
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
 ADDRESS_TYPES = ("FQDN", "IPv4", "IPv6")
 
 
 def default_endpoint_slice(obj: Object) -> Object:
-    """An EndpointSlice."""
+    """Sets the defaults of an EndpointSlice."""
     obj = add_missing_fields(obj, {"endpoints": None, "ports": None})
     obj = map_field_items(
         obj, "ports", lambda port: add_missing_fields(fill_defaults(port, {"protocol": "TCP"}), {"name": ""})
@@ -27,15 +28,15 @@ def default_endpoint_slice(obj: Object) -> Object:
 
 
 class EndpointSliceStrategy(Strategy):
-    """Has no spec: everything beside metadata counts as wanted. Upstream: pkg/registry/discovery/endpointslice."""
+    """The strategy for EndpointSlices. They have no spec, so all fields outside the metadata count as one."""
 
     def is_new_generation(self, obj: Object, old: Object) -> bool:
-        """Endpoints, ports or labels changed."""
+        """Whether the endpoints, ports or labels changed."""
         labels, before = (o["metadata"].get("labels") or {} for o in (obj, old))
         return {**obj, "metadata": None} != {**old, "metadata": None} or labels != before
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """What is wrong with the addresses."""
+        """Validates the address type."""
         address_type = obj.get("addressType")
         if not address_type:
             return [required("addressType")]
@@ -44,7 +45,7 @@ class EndpointSliceStrategy(Strategy):
         return []
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """The type of address cannot change."""
+        """The address type is immutable."""
         problems = self.validate(obj)
         if obj.get("addressType") != old.get("addressType"):
             problems.append(invalid("addressType", obj.get("addressType"), IMMUTABLE))
@@ -58,8 +59,8 @@ def _cells(endpoint_slice: Object, _now: Moment) -> list[Any]:
     ]
     return [
         endpoint_slice.get("addressType", ""),
-        some(ports) if ports else UNSET,
-        some(addresses) if addresses else UNSET,
+        list_with_more_string(ports) if ports else UNSET,
+        list_with_more_string(addresses) if addresses else UNSET,
     ]
 
 

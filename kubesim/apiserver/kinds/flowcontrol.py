@@ -1,4 +1,4 @@
-"""The group flowcontrol.apiserver.k8s.io: priorities of requests.
+"""The group flowcontrol.apiserver.k8s.io: API Priority and Fairness.
 
 Upstream: pkg/apis/flowcontrol/v1/defaults.go, printFlowSchema, printPriorityLevelConfiguration.
 """
@@ -9,13 +9,14 @@ from typing import Any
 
 from kubesim.api.stored import Object
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field, map_field_or_empty
-from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Kind, Moment, Printer, spec_of, status_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Moment, Printer, spec_of, status_of
+from kubesim.apiserver.kinds.kind import Kind
 
 _QUEUING = {"queues": 64, "handSize": 8, "queueLengthLimit": 50}
 
 
 def default_flow_schema(obj: Object) -> Object:
-    """A FlowSchema."""
+    """Sets the defaults of a FlowSchema."""
     precedence = {"matchingPrecedence": 1000}
     return add_missing_fields(
         map_field_or_empty(obj, "spec", lambda spec: fill_defaults(spec, precedence)), {"status": {}}
@@ -23,7 +24,7 @@ def default_flow_schema(obj: Object) -> Object:
 
 
 def default_priority_level(obj: Object) -> Object:
-    """A PriorityLevelConfiguration."""
+    """Sets the defaults of a PriorityLevelConfiguration."""
 
     def limited(part: Object) -> Object:
         part = fill_defaults(part, {"nominalConcurrencyShares": 30, "lendablePercent": 0})
@@ -39,7 +40,7 @@ def default_priority_level(obj: Object) -> Object:
     return add_missing_fields(map_field_or_empty(obj, "spec", spec), {"status": {}})
 
 
-def _flow_schema(schema: Object, _now: Moment) -> list[Any]:
+def _flow_schema_cells(schema: Object, _now: Moment) -> list[Any]:
     spec = spec_of(schema)
     level = (spec.get("priorityLevelConfiguration") or {}).get("name", "")
     distinguisher = (spec.get("distinguisherMethod") or {}).get("type") or NONE
@@ -50,7 +51,7 @@ def _flow_schema(schema: Object, _now: Moment) -> list[Any]:
     return [level, spec.get("matchingPrecedence", 0), distinguisher, dangling]
 
 
-def _priority_level(level: Object, _now: Moment) -> list[Any]:
+def _priority_level_cells(level: Object, _now: Moment) -> list[Any]:
     spec = spec_of(level)
     limited = spec.get("limited") or {}
     queuing = (limited.get("limitResponse") or {}).get("queuing") or {}
@@ -70,7 +71,7 @@ FLOW_SCHEMA = Kind(
             AGE,
             Column("MissingPL"),
         ),
-        _flow_schema,
+        _flow_schema_cells,
     ),
 )
 PRIORITY_LEVEL_CONFIGURATION = Kind(
@@ -85,6 +86,6 @@ PRIORITY_LEVEL_CONFIGURATION = Kind(
             Column("QueueLengthLimit"),
             AGE,
         ),
-        _priority_level,
+        _priority_level_cells,
     ),
 )

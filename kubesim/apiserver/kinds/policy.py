@@ -14,46 +14,47 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import NOT_NEGATIVE, invalid, not_supported
 from kubesim.apiserver.defaulting import add_missing_fields, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import NOT_PERCENT, PERCENT
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of, status_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.selectors import shown_selector, validate_label_selector
+from kubesim.apiserver.validation.selectors import selector_as_go_struct, validate_label_selector
 
 _STATUS = {"disruptionsAllowed": 0, "currentHealthy": 0, "desiredHealthy": 0, "expectedPods": 0}
 EVICTION_POLICIES = ("AlwaysAllow", "IfHealthyBudget")
 
 
 def default_pod_disruption_budget(obj: Object) -> Object:
-    """A PodDisruptionBudget."""
+    """Sets the defaults of a PodDisruptionBudget."""
     return map_field_or_empty(
         add_missing_fields(obj, {"spec": {}}), "status", lambda status: add_missing_fields(status, _STATUS)
     )
 
 
 class DisruptionBudgetStrategy(Strategy):
-    """The rules of PodDisruptionBudgets."""
+    """The strategy for PodDisruptionBudgets."""
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """What is wrong with minAvailable and maxUnavailable."""
+        """Validates minAvailable and maxUnavailable."""
         spec: Object = obj.get("spec") or {}
-        problems = _share(spec, "minAvailable") + _share(spec, "maxUnavailable")
+        problems = _validate_int_or_percent(spec, "minAvailable") + _validate_int_or_percent(spec, "maxUnavailable")
         problems += validate_label_selector(spec.get("selector"), "spec.selector")
         policy = spec.get("unhealthyPodEvictionPolicy")
         if policy is not None and policy not in EVICTION_POLICIES:
             problems.append(not_supported("spec.unhealthyPodEvictionPolicy", policy, EVICTION_POLICIES))
         if spec.get("minAvailable") is None or spec.get("maxUnavailable") is None:
             return problems
-        shown = {
+        printed = {
             "MinAvailable": spec["minAvailable"],
-            "Selector": shown_selector(spec.get("selector")),
+            "Selector": selector_as_go_struct(spec.get("selector")),
             "MaxUnavailable": spec["maxUnavailable"],
             "UnhealthyPodEvictionPolicy": policy,
         }
         problem = invalid("spec", "", "minAvailable and maxUnavailable cannot be both set")
-        return [problem._replace(message=problem.message.replace('""', _in_order(shown), 1)), *problems]
+        return [problem._replace(message=problem.message.replace('""', _to_json(printed), 1)), *problems]
 
 
-def _share(spec: Object, name: str) -> list[FieldError]:
-    """A number that is not negative, or a percentage up to a hundred."""
+def _validate_int_or_percent(spec: Object, name: str) -> list[FieldError]:
+    """Validates a non-negative number or a percentage of at most 100."""
     value = spec.get(name)
     path = f"spec.{name}"
     if isinstance(value, int):
@@ -65,8 +66,8 @@ def _share(spec: Object, name: str) -> list[FieldError]:
     return [invalid(path, value, "must not be greater than 100%")] if int(value[:-1]) > 100 else []
 
 
-def _in_order(value: Any) -> str:
-    """JSON with the fields in the order of Go's struct."""
+def _to_json(value: Any) -> str:
+    """Encodes a value as JSON and keeps the order of its fields, which is that of the Go struct."""
     return orjson.dumps(value).decode()
 
 

@@ -12,70 +12,71 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import Problems, invalid, not_supported, required
 from kubesim.api.validation.metadata import path_segment
 from kubesim.apiserver.defaulting import always_serialized, fill_defaults, map_field_items, map_field_or_empty
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, wide
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, wide
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
 ROLE_KINDS = ("Role", "ClusterRole")
 RBAC_GROUP = "rbac.authorization.k8s.io"
-# kind of a subject → the apiGroup that it belongs to.
+# The apiGroup of each kind of subject.
 SUBJECT_GROUPS = {"ServiceAccount": "", "User": RBAC_GROUP, "Group": RBAC_GROUP}
 SUBJECT_KINDS = ("User", "Group", "ServiceAccount")
 
 
 def default_role_binding(obj: Object) -> Object:
-    """A RoleBinding."""
+    """Sets the defaults of a RoleBinding."""
     obj = map_field_or_empty(obj, "roleRef", lambda reference: fill_defaults(reference, {"apiGroup": RBAC_GROUP}))
     return map_field_items(obj, "subjects", _default_subject)
 
 
 def _default_subject(subject: Object) -> Object:
-    """Users and groups are of the rbac group, service accounts of the core group."""
+    """Users and groups belong to the RBAC API group, ServiceAccounts to the core group."""
     return fill_defaults(subject, {"apiGroup": RBAC_GROUP}) if subject.get("kind") in ("User", "Group") else subject
 
 
 class RoleStrategy(Strategy):
-    """The rules of Roles and ClusterRoles."""
+    """The strategy for Roles and ClusterRoles."""
 
     def validate_name(self, name: str) -> Problems:
-        """Any name that fits into a path, such as `system:node`."""
+        """The name can be any path segment, such as `system:node`."""
         return path_segment(name)
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """What is wrong with the rules."""
+        """Validates the rules."""
         problems: list[FieldError] = []
         aggregation: Object | None = obj.get("aggregationRule")
         if aggregation is not None and not aggregation.get("clusterRoleSelectors"):
-            words = "at least one clusterRoleSelector required if aggregationRule is non-nil"
-            problems.append(required("aggregationRule.clusterRoleSelectors", words))
+            message = "at least one clusterRoleSelector required if aggregationRule is non-nil"
+            problems.append(required("aggregationRule.clusterRoleSelectors", message))
         for index, rule in enumerate(obj.get("rules") or ()):
             path = f"rules[{index}]"
             if not rule.get("verbs"):
                 problems.append(required(f"{path}.verbs", "verbs must contain at least one value"))
             if rule.get("nonResourceURLs"):
                 if self.resource.namespaced:
-                    words = "namespaced rules cannot apply to non-resource URLs"
-                    problems.append(invalid(f"{path}.nonResourceURLs", rule["nonResourceURLs"], words))
+                    message = "namespaced rules cannot apply to non-resource URLs"
+                    problems.append(invalid(f"{path}.nonResourceURLs", rule["nonResourceURLs"], message))
                 if rule.get("apiGroups") or rule.get("resources") or rule.get("resourceNames"):
-                    words = "rules cannot apply to both regular resources and non-resource URLs"
-                    problems.append(invalid(f"{path}.nonResourceURLs", rule["nonResourceURLs"], words))
+                    message = "rules cannot apply to both regular resources and non-resource URLs"
+                    problems.append(invalid(f"{path}.nonResourceURLs", rule["nonResourceURLs"], message))
                 continue
             if not rule.get("apiGroups"):
-                words = "resource rules must supply at least one api group"
-                problems.append(required(f"{path}.apiGroups", words))
+                message = "resource rules must supply at least one api group"
+                problems.append(required(f"{path}.apiGroups", message))
             if not rule.get("resources"):
                 problems.append(required(f"{path}.resources", "resource rules must supply at least one resource"))
         return problems
 
 
 class RoleBindingStrategy(Strategy):
-    """The rules of RoleBindings and ClusterRoleBindings."""
+    """The strategy for RoleBindings and ClusterRoleBindings."""
 
     def validate_name(self, name: str) -> Problems:
-        """Any name that fits into a path, such as `system:node`."""
+        """The name can be any path segment, such as `system:node`."""
         return path_segment(name)
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """What is wrong with the role reference and the subjects."""
+        """Validates the role reference and the subjects."""
         role: Object = obj.get("roleRef") or {}
         problems = []
         if role.get("apiGroup", RBAC_GROUP) not in ("", RBAC_GROUP):
@@ -86,7 +87,7 @@ class RoleBindingStrategy(Strategy):
         if not role.get("name"):
             problems.append(required("roleRef.name"))
         for index, subject in enumerate(obj.get("subjects") or ()):
-            problems += _subject(subject, f"subjects[{index}]", namespaced=self.resource.namespaced)
+            problems += _validate_subject(subject, f"subjects[{index}]", namespaced=self.resource.namespaced)
         return problems
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
@@ -94,15 +95,15 @@ class RoleBindingStrategy(Strategy):
         problems = self.validate(obj)
         if obj.get("roleRef") != old.get("roleRef"):
             reference: Object = obj.get("roleRef") or {}
-            # The server's own form has no JSON names: the message shows Go's.
-            shown = {"APIGroup": "apiGroup", "Kind": "kind", "Name": "name"}
-            value = {name: reference.get(field, "") for name, field in shown.items()}
+            # The internal type has no JSON tags, so the message shows the Go field names.
+            printed = {"APIGroup": "apiGroup", "Kind": "kind", "Name": "name"}
+            value = {name: reference.get(field, "") for name, field in printed.items()}
             problems.append(invalid("roleRef", value, "cannot change roleRef"))
         return problems
 
 
-def _subject(subject: Object, path: str, *, namespaced: bool) -> list[FieldError]:
-    """A ServiceAccount without a namespace is one of the RoleBinding's own."""
+def _validate_subject(subject: Object, path: str, *, namespaced: bool) -> list[FieldError]:
+    """Validates a subject. In a RoleBinding, a ServiceAccount defaults to the binding's namespace."""
     kind = subject.get("kind", "")
     problems = []
     if not subject.get("name"):

@@ -1,4 +1,4 @@
-"""PriorityClasses. Names with `system-` and very high values are the cluster's own.
+"""PriorityClasses. The prefix `system-` and very high values are reserved for the system.
 
 Upstream: pkg/apis/scheduling/{v1/defaults.go,validation}, printPriorityClass.
 """
@@ -11,7 +11,8 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid, not_supported
 from kubesim.apiserver.defaulting import fill_defaults
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
 USER_PRIORITY_MAX = 1_000_000_000
@@ -20,12 +21,12 @@ PREEMPTION_POLICIES = ("PreemptLowerPriority", "Never")
 
 
 def default_priority_class(obj: Object) -> Object:
-    """A PriorityClass."""
+    """Sets the defaults of a PriorityClass."""
     return fill_defaults(obj, {"preemptionPolicy": "PreemptLowerPriority"})
 
 
 class PriorityClassStrategy(Strategy):
-    """Names with `system-` and very high values are the cluster's own. Upstream: pkg/apis/scheduling/validation."""
+    """The strategy for PriorityClasses."""
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Users cannot use the system's names and values."""
@@ -33,12 +34,12 @@ class PriorityClassStrategy(Strategy):
         value = obj.get("value", 0)
         problems = []
         if name.startswith("system-"):
-            words = "priority class names with 'system-' prefix are reserved for system use only."
-            if wrong := _not_the_systems(name, value, is_default=bool(obj.get("globalDefault"))):
-                problems.append(forbidden("metadata.name", f"{words} error: {wrong}"))
+            message = "priority class names with 'system-' prefix are reserved for system use only."
+            if errors := _system_class_mismatch(name, value, is_default=bool(obj.get("globalDefault"))):
+                problems.append(forbidden("metadata.name", f"{message} error: {errors}"))
         elif value > USER_PRIORITY_MAX:
-            words = f"maximum allowed value of a user defined priority is {USER_PRIORITY_MAX}"
-            problems.append(forbidden("value", words))
+            message = f"maximum allowed value of a user defined priority is {USER_PRIORITY_MAX}"
+            problems.append(forbidden("value", message))
         policy = obj.get("preemptionPolicy")
         if policy is not None and policy not in PREEMPTION_POLICIES:
             problems.append(not_supported("preemptionPolicy", policy, PREEMPTION_POLICIES))
@@ -55,8 +56,8 @@ class PriorityClassStrategy(Strategy):
         return problems
 
 
-def _not_the_systems(name: str, value: int, *, is_default: bool) -> str:
-    """Why a class with such a name is none of the system's own; "" if it is."""
+def _system_class_mismatch(name: str, value: int, *, is_default: bool) -> str:
+    """Returns why a class is not a known system PriorityClass, or "" if it is one."""
     if name not in SYSTEM_PRIORITY_CLASSES:
         return f"{name} is not a known system priority class"
     if value != SYSTEM_PRIORITY_CLASSES[name]:

@@ -13,7 +13,8 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, each, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import qualified_name
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, class_name, spec_of, status_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, class_name, spec_of, status_of
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy, Strategy
 
 _DRIVER: Object = {
@@ -32,22 +33,22 @@ IS_DEFAULT = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.
 
 
 def default_storage_class(obj: Object) -> Object:
-    """A StorageClass."""
+    """Sets the defaults of a StorageClass."""
     return fill_defaults(obj, {"reclaimPolicy": "Delete", "volumeBindingMode": "Immediate"})
 
 
 def default_volume_attachment(obj: Object) -> Object:
-    """A VolumeAttachment."""
+    """Sets the defaults of a VolumeAttachment."""
     return map_field_or_empty(obj, "status", lambda status: add_missing_fields(status, {"attached": False}))
 
 
 def default_csi_driver(obj: Object) -> Object:
-    """A CSIDriver."""
+    """Sets the defaults of a CSIDriver."""
     return map_field_or_empty(obj, "spec", lambda spec: fill_defaults(spec, _DRIVER))
 
 
 class StorageClassStrategy(Strategy):
-    """The rules of StorageClasses."""
+    """The strategy for StorageClasses."""
 
     returns_deleted: ClassVar[bool] = True
 
@@ -69,26 +70,26 @@ class StorageClassStrategy(Strategy):
         for name in CLASS_FIELDS:
             value: Any = obj.get(name)
             if value != old.get(name):
-                words = "updates to parameters are forbidden." if name == "parameters" else IMMUTABLE
-                problem = forbidden(name, words) if name == "parameters" else invalid(name, value, words)
+                message = "updates to parameters are forbidden." if name == "parameters" else IMMUTABLE
+                problem = forbidden(name, message) if name == "parameters" else invalid(name, value, message)
                 problems.append(problem)
         return problems
 
 
 class VolumeAttachmentStrategy(ReturnDeletedStrategy):
-    """The rules of VolumeAttachments."""
+    """The strategy for VolumeAttachments."""
 
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
 
 
 class CSIDriverStrategy(Strategy):
-    """The rules of CSIDrivers."""
+    """The strategy for CSIDrivers."""
 
     returns_deleted: ClassVar[bool] = True
     disabled_fields: ClassVar[tuple[str, ...]] = ("spec.preventPodSchedulingIfMissing",)  # VolumeLimitScaling
 
 
-def _storage_class(storage_class: Object, _now: Moment) -> list[Any]:
+def _storage_class_cells(storage_class: Object, _now: Moment) -> list[Any]:
     return [
         storage_class.get("provisioner", ""),
         storage_class.get("reclaimPolicy") or "Delete",
@@ -97,7 +98,7 @@ def _storage_class(storage_class: Object, _now: Moment) -> list[Any]:
     ]
 
 
-def _attachment(attachment: Object, _now: Moment) -> list[Any]:
+def _attachment_cells(attachment: Object, _now: Moment) -> list[Any]:
     spec = spec_of(attachment)
     return [
         spec.get("attacher", ""),
@@ -107,11 +108,11 @@ def _attachment(attachment: Object, _now: Moment) -> list[Any]:
     ]
 
 
-def _attributes_class(attributes_class: Object, _now: Moment) -> list[Any]:
+def _attributes_class_cells(attributes_class: Object, _now: Moment) -> list[Any]:
     return [attributes_class.get("driverName", "")]
 
 
-def _driver(driver: Object, _now: Moment) -> list[Any]:
+def _driver_cells(driver: Object, _now: Moment) -> list[Any]:
     spec = spec_of(driver)
     tokens = ",".join(token.get("audience", "") for token in spec.get("tokenRequests") or ())
     return [
@@ -124,11 +125,11 @@ def _driver(driver: Object, _now: Moment) -> list[Any]:
     ]
 
 
-def _csi_node(node: Object, _now: Moment) -> list[Any]:
+def _csi_node_cells(node: Object, _now: Moment) -> list[Any]:
     return [len(spec_of(node).get("drivers") or ())]
 
 
-def _capacity(capacity: Object, _now: Moment) -> list[Any]:
+def _capacity_cells(capacity: Object, _now: Moment) -> list[Any]:
     return [capacity.get("storageClassName", ""), str(capacity.get("capacity") or "<unset>")]
 
 
@@ -144,7 +145,7 @@ STORAGE_CLASS = Kind(
             Column("AllowVolumeExpansion", field="StorageClass.allowVolumeExpansion"),
             AGE,
         ),
-        _storage_class,
+        _storage_class_cells,
     ),
 )
 VOLUME_ATTACHMENT = Kind(
@@ -152,11 +153,11 @@ VOLUME_ATTACHMENT = Kind(
     VolumeAttachmentStrategy,
     Printer(
         (NAME, Column("Attacher", format="name"), Column("PV"), Column("Node"), Column("Attached", "boolean"), AGE),
-        _attachment,
+        _attachment_cells,
     ),
 )
 VOLUME_ATTRIBUTES_CLASS = Kind(
-    strategy=ReturnDeletedStrategy, printer=Printer((NAME, Column("DriverName"), AGE), _attributes_class)
+    strategy=ReturnDeletedStrategy, printer=Printer((NAME, Column("DriverName"), AGE), _attributes_class_cells)
 )
 CSI_DRIVER = Kind(
     default_csi_driver,
@@ -172,8 +173,10 @@ CSI_DRIVER = Kind(
             Column("Modes"),
             AGE,
         ),
-        _driver,
+        _driver_cells,
     ),
 )
-CSI_NODE = Kind(strategy=ReturnDeletedStrategy, printer=Printer((NAME, Column("Drivers", "integer"), AGE), _csi_node))
-CSI_STORAGE_CAPACITY = Kind(printer=Printer((NAME, Column("StorageClassName"), Column("Capacity")), _capacity))
+CSI_NODE = Kind(
+    strategy=ReturnDeletedStrategy, printer=Printer((NAME, Column("Drivers", "integer"), AGE), _csi_node_cells)
+)
+CSI_STORAGE_CAPACITY = Kind(printer=Printer((NAME, Column("StorageClassName"), Column("Capacity")), _capacity_cells))

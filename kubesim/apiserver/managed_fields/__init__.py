@@ -1,1 +1,5 @@
-"""managedFields: which manager owns which field of every object, and server-side apply, which is built on it."""
+"""Field management: `metadata.managedFields` records which manager owns each field. Server-side apply builds on it.
+
+`tracking.py` updates the owners on every write, and `applying.py` implements server-side apply. Both use the field sets
+in `fieldset/`.
+"""

@@ -1,8 +1,8 @@
-"""The types of custom resources for server-side apply, made from the schema in their definition.
+"""Converts the schema of a CRD to the type that server-side apply uses.
 
-A custom object is plain JSON on the real server, not a Go struct: it has no fields but those that were set, so even
-`spec` has an owner. What the schema does not type (`x-kubernetes-preserve-unknown-fields`, `int-or-string`) is
-taken as it comes.
+Upstream keeps a custom resource as unstructured JSON, not as a Go struct. It has only the fields that were set, so even
+`spec` has an owner. The type of untyped fields (`x-kubernetes-preserve-unknown-fields`, `int-or-string`) is deduced
+from their values.
 Upstream: k8s.io/kube-openapi/pkg/schemaconv, and newBuilder in k8s.io/apiextensions-apiserver.
 """
 
@@ -29,7 +29,7 @@ _SCALARS = {"string": STRING, "boolean": BOOL, "integer": INT64, "number": FLOAT
 
 
 def custom_type(schema: Object, metadata: Node) -> Node:
-    """The type of a whole custom resource; `metadata` is that of any kind's metadata."""
+    """Returns the type of a custom resource. `metadata` is the type of ObjectMeta."""
     node = _node(schema, metadata, preserves=False)
     if node.kind == OBJECT:
         _add_meta_fields(node, metadata)
@@ -47,7 +47,7 @@ def _node(schema: Object, metadata: Node, *, preserves: bool) -> Node:
         node = Node(LIST, "")
         node.item = _node(schema.get("items") or {}, metadata, preserves=preserves)
     elif type_ == "string" and schema.get("format") not in (None, "", "byte"):
-        node = Node(TIME, "")  # Any scalar will do where there is a format.
+        node = Node(TIME, "")  # A string with a format accepts any scalar.
     else:
         node = Node(_SCALARS.get(type_, ANY), "")
     node.list_type = schema.get("x-kubernetes-list-type", "")

@@ -1,8 +1,7 @@
-"""The entries of `metadata.managedFields`: reading what others have sent, order, and the limit on their number.
+"""The entries of `metadata.managedFields`: decoding, sorting, and the limit on their number.
 
-An entry is the plain dict that is stored and shown. Its `fieldsV1` is a set (`fieldset`), so nothing is
-decoded on the way. Entries and lists are immutable; a revision that changes no owners has the same list as the one
-before it.
+An entry is the plain dict that is stored and returned. Its `fieldsV1` is used directly as a field set, without
+conversion. Entries and their lists are immutable: a revision with the same owners shares the previous list.
 
 Fields that the server sets have no owner, and a write does not own fields that it cannot change: a write to the main
 resource cannot change the status, a write to `/status` changes only the status.
@@ -53,7 +52,7 @@ def entry_of(identity: Identity, api_version: str, fields: FieldSet, time: str =
 
 
 def identity_of(entry: Entry) -> Identity:
-    """What identifies an entry. For server-side apply the version does not count."""
+    """Returns the identity of an entry. The API version is part of it only for the Update operation."""
     operation = entry["operation"]
     version = entry["apiVersion"] if operation == UPDATE else ""
     return entry.get("manager", ""), operation, version, entry.get("subresource", "")
@@ -70,34 +69,34 @@ def is_updater(entry: Entry, manager: str, version: str, subresource: str) -> bo
 
 
 def identity_text(identity: Identity) -> str:
-    """The identity as upstream keeps it, which decides the order of conflicts and of merging."""
+    """Returns upstream's manager identifier, which determines the order of conflicts and of merging."""
     names = ("manager", "operation", "apiVersion", "subresource")
     return json.dumps({name: part for name, part in zip(names, identity, strict=True) if part}, separators=(",", ":"))
 
 
-def is_same_but_for_times(obj: Object, old: Object) -> bool:
-    """Whether two revisions differ only in the times of entries: then the second is not written."""
+def equal_ignoring_timestamps(obj: Object, old: Object) -> bool:
+    """Whether two revisions differ only in the timestamps of their entries. Such an update is not stored."""
     new_entries = obj["metadata"].get("managedFields")
     entries = old["metadata"].get("managedFields")
     if new_entries is entries or not new_entries or not entries or len(new_entries) != len(entries):
         return False
     for name, value in obj.items():
         if name != "metadata" and value is not old.get(name) and value != old.get(name):
-            return False  # Nearly always: what follows costs more.
+            return False  # The usual case; the checks below are slower.
     if any({**one, "time": ""} != {**other, "time": ""} for one, other in zip(new_entries, entries, strict=True)):
         return False
     return {**obj, "metadata": {**obj["metadata"], "managedFields": entries}} == old
 
 
-def given_entries(given: object, before: Entries | None) -> Entries | None:
-    """The entries to start from: what a client sends, if it is valid, else what was there."""
+def entries_from_request(given: object, before: Entries | None) -> Entries | None:
+    """Returns the entries that the client sent if they are valid, and otherwise the previous ones."""
     if given is before or given is None:
         return before
     if is_reset(given):
         return []
     if given == before:
         return before
-    return read(given) or before
+    return decode_managed_fields(given) or before
 
 
 def is_reset(given: Any) -> bool:
@@ -105,19 +104,19 @@ def is_reset(given: Any) -> bool:
     return isinstance(given, list) and (not given or (len(given) == 1 and not given[0]))
 
 
-def read(given: Any) -> Entries | None:
-    """The entries that a client has sent; None if they are not valid."""
+def decode_managed_fields(given: Any) -> Entries | None:
+    """Decodes the entries that a client sent. Returns None if they are invalid."""
     if not isinstance(given, list):
         return None
     try:
-        found = [_read(entry) for entry in given]
+        found = [_decode_entry(entry) for entry in given]
     except (FieldSetError, TypeError, KeyError, AttributeError):
         return None
-    # Of two entries of one manager the later counts.
-    return sort(list({identity_of(entry): entry for entry in found}.values()))
+    # If a manager has two entries, the later one wins.
+    return sort_entries(list({identity_of(entry): entry for entry in found}.values()))
 
 
-def _read(entry: Any) -> Entry:
+def _decode_entry(entry: Any) -> Entry:
     if entry.get("operation") not in (APPLY, UPDATE):
         raise FieldSetError("operation must be `Apply` or `Update`")
     if not entry.get("apiVersion"):
@@ -129,8 +128,8 @@ def _read(entry: Any) -> Entry:
     return entry_of(identity, entry["apiVersion"], fields, entry.get("time") or "")
 
 
-def sort(entries: Entries) -> Entries:
-    """Entries of Apply first, then by time, then by name."""
+def sort_entries(entries: Entries) -> Entries:
+    """Sorts entries in place: Apply first, then by time, then by manager."""
     if len(entries) > 1:
         entries.sort(key=_order)
     return entries
@@ -138,13 +137,16 @@ def sort(entries: Entries) -> Entries:
 
 def _order(entry: Entry) -> tuple[str, ...]:
     return (
-        entry["operation"], entry.get("time") or "", entry.get("manager", ""), entry["apiVersion"],
+        entry["operation"],
+        entry.get("time") or "",
+        entry.get("manager", ""),
+        entry["apiVersion"],
         entry.get("subresource", ""),
-    )  # fmt: skip
+    )
 
 
-def cap(entries: Entries) -> Entries:
-    """At most ten entries of Update; the oldest of more are merged, by version, into "ancient-changes"."""
+def cap_update_managers(entries: Entries) -> Entries:
+    """Limits the Update entries to ten, by merging the oldest of each version into "ancient-changes"."""
     updaters = [entry for entry in entries if entry["operation"] == UPDATE]
     too_many = len(updaters) - UPDATE_MANAGERS_MAX
     if too_many <= 0:
@@ -166,11 +168,11 @@ def cap(entries: Entries) -> Entries:
         kept[bucket] = entry_of(bucket, version, fields, entry.get("time", ""))
         del kept[identity]
         too_many -= 1
-    return sort(list(kept.values()))
+    return sort_entries(list(kept.values()))
 
 
 def reset_fields(resource: Resource, subresource: str, more: Iterable[str] = ()) -> FieldSet:
-    """What a write of this kind cannot change; `more` is what its strategy adds."""
+    """Returns the fields that a write to this (sub)resource cannot change. `more` comes from the strategy."""
     usual = EMPTY
     if subresource == STATUS:
         usual = _SPEC
@@ -179,17 +181,17 @@ def reset_fields(resource: Resource, subresource: str, more: Iterable[str] = ())
     return union(usual, field_set_of(*more))
 
 
-def manager_problems(manager: str) -> list[FieldError]:
-    """What is wrong with the name of a manager that a request gives."""
+def validate_field_manager(manager: str) -> list[FieldError]:
+    """Validates the `fieldManager` option of a request."""
     problems = []
     if len(manager.encode()) > MANAGER_LENGTH_MAX:
-        words = f"Too long: may not be more than {MANAGER_LENGTH_MAX} bytes"
-        problems.append(FieldError("FieldValueTooLong", "fieldManager", words))
+        message = f"Too long: may not be more than {MANAGER_LENGTH_MAX} bytes"
+        problems.append(FieldError("FieldValueTooLong", "fieldManager", message))
     place = 0
     for character in manager:
         if not character.isprintable() and character != " ":
-            shown = manager.encode("unicode_escape").decode()
-            words = f'Invalid value: "{shown}": invalid character U+{ord(character):04X} (at position {place})'
-            problems.append(FieldError("FieldValueInvalid", "fieldManager", words))
+            printed = manager.encode("unicode_escape").decode()
+            message = f'Invalid value: "{printed}": invalid character U+{ord(character):04X} (at position {place})'
+            problems.append(FieldError("FieldValueInvalid", "fieldManager", message))
         place += len(character.encode())
     return problems

@@ -1,11 +1,11 @@
-"""Keeps managedFields at every create, update and patch: the manager that changes a field owns it from then on.
+"""Updates managedFields on every create, update and patch: the manager that changes a field becomes its owner.
 
-Only what a write changes is looked at. The usual write, a heartbeat or a status, changes values of fields that
-its manager owns already: then every set stays the object that it was, and at most the entry's time is new.
+Only the changed fields are examined. A typical write, such as a heartbeat, changes fields that its manager already
+owns. All sets are then reused, and at most the entry's timestamp changes.
 Sets are interned, so a thousand Pods of one shape share one set.
 
-An update that changes nothing leaves entries and times alone. An object without entries (they can be reset)
-stays without until the next server-side apply.
+A no-op update keeps the entries and their timestamps. If a client resets the entries, tracking resumes only with the
+next server-side apply.
 Left out: fields whose list or map type has changed since they were written.
 Upstream: FieldManager.Update in k8s.io/apimachinery/pkg/util/managedfields, Updater.Update in
 sigs.k8s.io/structured-merge-diff/v6/merge.
@@ -30,13 +30,13 @@ from kubesim.apiserver.managed_fields.entries import (
     UPDATE,
     Entries,
     Entry,
-    cap,
+    cap_update_managers,
+    entries_from_request,
     entry_of,
-    given_entries,
     identity_of,
     is_updater,
     reset_fields,
-    sort,
+    sort_entries,
 )
 from kubesim.apiserver.managed_fields.fieldset import (
     EMPTY,
@@ -46,28 +46,29 @@ from kubesim.apiserver.managed_fields.fieldset import (
     TypeNode,
     compare,
     difference,
-    ordered,
     recursive_difference,
+    sorted_set,
     union,
 )
 from kubesim.apiserver.memo import Memo
 
-INTERNED_MAX = 256  # A Pod's status has a set of its own, for its address: 6 kB that outlive the Pod here.
+INTERNED_MAX = 256  # Each Pod's status has a separate 6 kB set, because of its IP, which outlives the Pod here.
 UNKNOWN_MANAGER = "unknown"
 Outline = tuple[Any, ...]
-# What a comparison need not look at: the server's own fields.
-_PASSED_OVER = frozenset(
+# Metadata that the API server sets, which comparisons skip.
+_SKIPPED_METADATA = frozenset(
     ("name", "namespace", "creationTimestamp", "selfLink", "uid", "generation", "managedFields", "resourceVersion")
 )
 _OWN_KEYS = SERVER_FIELDS.keys()
-_CREATED = entry_of(("", UPDATE, "", ""), "", EMPTY, "now")  # The form of the entry of an object's creator.
+_CREATED = entry_of(("", UPDATE, "", ""), "", EMPTY, "now")  # The template for the entry of an object's creator.
 
 
 class FieldTracker:
-    """Keeps the owners of one resource's fields.
+    """Tracks the field owners for one resource.
 
-    `find_node` finds its type, which is None for a kind without a schema, at the first write. `also_known` is
-    one more version that entries may have, `reset` what a write to each subresource cannot change beyond the rule.
+    `find_node` returns the resource's type (None without a schema) and is called on the first write. `also_known` is an
+    additional API version that entries can have. `reset` lists, by subresource, additional fields that a write cannot
+    change.
     """
 
     def __init__(
@@ -84,9 +85,9 @@ class FieldTracker:
         self._reset_by_kind = reset
         self._reset: dict[str, FieldSet] = {}
         self._interned: dict[bytes, FieldSet] = {}
-        self._created: dict[bytes, FieldSet] = {}  # All that a new object has → what its creator owns of that.
-        self._outlined: Memo[Outline, FieldSet] = Memo()  # What the creator owns, by outline.
-        self._specs: Memo[int, tuple[Object, FieldSet]] = Memo()  # Of Pods: the fields of specs, by identity.
+        self._created: dict[bytes, FieldSet] = {}  # From all fields of a new object to those that its creator owns.
+        self._outlined: Memo[Outline, FieldSet] = Memo()  # The creator's fields, by outline.
+        self._specs: Memo[int, tuple[Object, FieldSet]] = Memo()  # The fields of Pod specs, by identity.
         self._encode = msgspec.json.Encoder().encode
 
     @cached_property
@@ -101,10 +102,10 @@ class FieldTracker:
         served = (row.api_version for row in SERVED if (row.group, row.kind) == own)
         return frozenset((*served, self._api_version, self._also_known))
 
-    def created(self, context: RequestContext, obj: Object) -> None:
+    def track_create(self, context: RequestContext, obj: Object) -> None:
         """Adds the entry of the creator to a new object."""
         try:
-            fields = self._fields_of_creator(_visible(obj))
+            fields = self._creator_fields(_without_server_metadata(obj))
         except TypedError:
             return
         if fields:
@@ -113,47 +114,47 @@ class FieldTracker:
             entry = {**_CREATED, "manager": manager, "apiVersion": self._api_version, "time": now, "fieldsV1": fields}
             obj["metadata"]["managedFields"] = [entry]
 
-    def _fields_of_creator(self, obj: Object) -> FieldSet:
+    def _creator_fields(self, obj: Object) -> FieldSet:
         """The fields that the creator of an object owns; equal for objects with the same outline."""
         outline = outline_of(obj)
         fields = None if outline is None else self._outlined.get(outline)
         if fields is not None:
             return fields
-        taken = self._all_of(obj)
+        taken = self._all_fields(obj)
         key = self._encode(taken)
         fields = self._created.get(key)
         if fields is None:
-            owned = self.excluding(Comparison(taken, EMPTY), "").taken
-            fields = remembered(self._created, key, self.intern(difference(owned, SERVER_FIELDS)))
+            owned = self.without_reset_fields(Comparison(taken, EMPTY), "").taken
+            fields = put_bounded(self._created, key, self.intern(difference(owned, SERVER_FIELDS)))
         if outline is not None:
             self._outlined.put(outline, fields)
         return fields
 
-    def _all_of(self, obj: Object) -> FieldSet:
-        """Everything that a new object has. Pods of one template share a spec, whose fields are found once."""
+    def _all_fields(self, obj: Object) -> FieldSet:
+        """Returns all fields of a new object. Pods of one template share a spec, whose fields are computed once."""
         spec = obj.get("spec")
         if self.resource != PODS or not spec:
             return self.compare({}, obj).taken
         known = self._specs.get(id(spec))
         if known is None or known[0] is not spec:
             known = (spec, self.compare({}, {"spec": spec}).taken)
-            self._specs.put(id(spec), known)  # That spec is held, so no other has its id.
+            self._specs.put(id(spec), known)  # The cache holds the spec, so its id cannot be reused.
         rest = {name: part for name, part in obj.items() if name != "spec"}
         return {**self.compare({}, rest).taken, **known[1]}
 
-    def updated(self, context: RequestContext, obj: Object, old: Object, *, same_metadata: bool = False) -> None:
-        """Sets the managedFields of `obj`, to which a client changes `old`; changes its metadata in place."""
+    def track_update(self, context: RequestContext, obj: Object, old: Object, *, same_metadata: bool = False) -> None:
+        """Sets the managedFields of `obj` for an update from `old`. Modifies its metadata in place."""
         subresource = context.request.subresource
         metadata = obj["metadata"]
         before: Entries | None = old["metadata"].get("managedFields")
-        entries = before if subresource else given_entries(metadata.get("managedFields"), before)
+        entries = before if subresource else entries_from_request(metadata.get("managedFields"), before)
         if entries:
             try:
-                change = self.excluding(self.compare(old, obj, same_metadata=same_metadata), subresource)
+                change = self.without_reset_fields(self.compare(old, obj, same_metadata=same_metadata), subresource)
                 if entries is not before:
-                    entries = self.known(entries)
+                    entries = self.drop_unserved_versions(entries)
                 if not change.is_same:
-                    entries = self.after(entries, change, context)
+                    entries = self.entries_after(entries, change, context)
             except TypedError:
                 entries = before
         if entries:
@@ -161,7 +162,7 @@ class FieldTracker:
         else:
             metadata.pop("managedFields", None)
 
-    def after(self, entries: Entries, change: Comparison, context: RequestContext) -> Entries:
+    def entries_after(self, entries: Entries, change: Comparison, context: RequestContext) -> Entries:
         """The entries after a change by the request's manager; the same list if neither owners nor times change."""
         taken, removed = change
         own = taken if _OWN_KEYS.isdisjoint(taken) else difference(taken, SERVER_FIELDS)
@@ -173,28 +174,28 @@ class FieldTracker:
         now = "" if subresource == "scale" else context.sim.clock.timestamp()
         result: Entries = []
         is_changed = False
-        made: Entry | None
+        updated: Entry | None
         for entry in entries:
             if own and is_updater(entry, manager, version, subresource):
-                made = self._grown(entry, difference(entry["fieldsV1"], removed), own, now)
+                updated = self._add_fields(entry, difference(entry["fieldsV1"], removed), own, now)
                 own = EMPTY
             else:
-                made = self._shrunk(entry, lost)
-            is_changed = is_changed or made is not entry
-            if made is not None:
-                result.append(made)
+                updated = self._remove_fields(entry, lost)
+            is_changed = is_changed or updated is not entry
+            if updated is not None:
+                result.append(updated)
         if own:
             result.append(entry_of((manager, UPDATE, version, subresource), version, self.intern(own), now))
             is_changed = True
-        return cap(sort(result)) if is_changed else entries
+        return cap_update_managers(sort_entries(result)) if is_changed else entries
 
     def compare(self, old: Object, new: Object, *, same_metadata: bool = False) -> Comparison:
-        """What has changed, except the server's own fields."""
+        """Returns the changed fields, except those that the API server sets."""
         if same_metadata:
             return compare(self.node, old, {**new, "metadata": old["metadata"]})
-        return compare(self.node, _visible(old), _visible(new))
+        return compare(self.node, _without_server_metadata(old), _without_server_metadata(new))
 
-    def excluding(self, change: Comparison, subresource: str) -> Comparison:
+    def without_reset_fields(self, change: Comparison, subresource: str) -> Comparison:
         """A change without the fields that such a write cannot change."""
         reset = self.reset(subresource)
         if reset.keys().isdisjoint(change.taken) and reset.keys().isdisjoint(change.removed):
@@ -202,7 +203,7 @@ class FieldTracker:
         return Comparison(recursive_difference(change.taken, reset), recursive_difference(change.removed, reset))
 
     def reset(self, subresource: str) -> FieldSet:
-        """What a write to a subresource ("" for the main one) cannot change."""
+        """Returns the fields that a write to a subresource ("" for the main resource) cannot change."""
         found = self._reset.get(subresource)
         if found is None:
             found = self._reset[subresource] = reset_fields(
@@ -210,8 +211,8 @@ class FieldTracker:
             )
         return found
 
-    def known(self, entries: Entries) -> Entries:
-        """Without those of versions that are no longer served, which cannot be compared."""
+    def drop_unserved_versions(self, entries: Entries) -> Entries:
+        """Drops the entries of API versions that are no longer served, because they cannot be compared."""
         if all(self._is_known(entry["apiVersion"]) for entry in entries):
             return entries
         return [entry for entry in entries if self._is_known(entry["apiVersion"])]
@@ -223,23 +224,23 @@ class FieldTracker:
         return version in self._versions
 
     def intern(self, fields: FieldSet) -> FieldSet:
-        """The one set with these fields, in order."""
+        """Returns the shared, sorted instance of a set."""
         key = self._encode(fields)
         found = self._interned.get(key)
         if found is None:
-            in_order = ordered(fields)
+            in_order = sorted_set(fields)
             in_order_key = key if in_order is fields else self._encode(in_order)
-            found = self._interned.get(in_order_key) or remembered(self._interned, in_order_key, in_order)
-            remembered(self._interned, key, found)  # What comes in this order again need not be sorted again.
+            found = self._interned.get(in_order_key) or put_bounded(self._interned, in_order_key, in_order)
+            put_bounded(self._interned, key, found)  # Avoids sorting the same input again.
         return found
 
-    def _grown(self, entry: Entry, fields: FieldSet, own: FieldSet, now: str) -> Entry:
-        made = union(fields, own)
-        if made is entry["fieldsV1"]:
+    def _add_fields(self, entry: Entry, fields: FieldSet, own: FieldSet, now: str) -> Entry:
+        result = union(fields, own)
+        if result is entry["fieldsV1"]:
             return entry if entry.get("time", "") == now else {**entry, "time": now}
-        return entry_of(identity_of(entry), entry["apiVersion"], self.intern(made), now)
+        return entry_of(identity_of(entry), entry["apiVersion"], self.intern(result), now)
 
-    def _shrunk(self, entry: Entry, lost: FieldSet) -> Entry | None:
+    def _remove_fields(self, entry: Entry, lost: FieldSet) -> Entry | None:
         fields = difference(entry["fieldsV1"], lost)
         if fields is entry["fieldsV1"]:
             return entry
@@ -247,13 +248,13 @@ class FieldTracker:
 
 
 def manager_of(request: Request) -> str:
-    """The manager that the request names, or else the client's program."""
+    """Returns the request's `fieldManager`, or else the program name in its User-Agent."""
     return request.options.field_manager or _from_user_agent(request.user_agent) or UNKNOWN_MANAGER
 
 
 @lru_cache(1024)
 def _from_user_agent(user_agent: str) -> str:
-    """The characters before the first "/" that can be printed, as many as a name may have."""
+    """Returns the printable characters before the first "/", truncated to the maximum length of a manager name."""
     name = user_agent.partition("/")[0]
     if name.isprintable() and len(name) <= MANAGER_LENGTH_MAX // 4:
         return name
@@ -261,7 +262,7 @@ def _from_user_agent(user_agent: str) -> str:
     return text.encode()[:MANAGER_LENGTH_MAX].decode(errors="ignore")
 
 
-def remembered(known: dict[bytes, FieldSet], key: bytes, fields: FieldSet) -> FieldSet:
+def put_bounded(known: dict[bytes, FieldSet], key: bytes, fields: FieldSet) -> FieldSet:
     """Adds a set to a cache of limited size."""
     if len(known) >= INTERNED_MAX:
         known.clear()
@@ -270,9 +271,9 @@ def remembered(known: dict[bytes, FieldSet], key: bytes, fields: FieldSet) -> Fi
 
 
 def outline_of(obj: Object) -> Outline | None:
-    """The names of an object's fields, with the value where that is empty; None for one that goes deeper.
+    """Returns a cache key of an object's field names and empty values, or None if it has lists or deeper nesting.
 
-    Who owns what depends on nothing else: not on names of items, since there are no lists.
+    Without lists, ownership depends on nothing else.
     """
     outline: list[Any] = []
     for name, part in obj.items():
@@ -286,12 +287,12 @@ def outline_of(obj: Object) -> Outline | None:
         elif type(part) is list:
             return None
         else:
-            outline.append(name if part else (name, None, part))  # None is no name of a field.
+            outline.append(name if part else (name, None, part))  # None cannot be a field name.
     return tuple(outline)
 
 
-def _visible(obj: Object) -> Object:
+def _without_server_metadata(obj: Object) -> Object:
     metadata = obj.get("metadata")
     if not metadata:
         return obj
-    return {**obj, "metadata": {name: part for name, part in metadata.items() if name not in _PASSED_OVER}}
+    return {**obj, "metadata": {name: part for name, part in metadata.items() if name not in _SKIPPED_METADATA}}

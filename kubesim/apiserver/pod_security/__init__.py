@@ -3,7 +3,22 @@
 Upstream: k8s.io/pod-security-admission.
 """
 
-from kubesim.apiserver.pod_security.levels import PRIVILEGED, LevelVersion, Policy, evaluate, explain, policy_of
+from kubesim.apiserver.pod_security.levels import (
+    PRIVILEGED,
+    LevelVersion,
+    Policy,
+    evaluate_pod,
+    forbidden_detail,
+    policy_to_evaluate,
+)
 from kubesim.apiserver.pod_security.parts import Violation
 
-__all__ = ["PRIVILEGED", "LevelVersion", "Policy", "Violation", "evaluate", "explain", "policy_of"]
+__all__ = [
+    "PRIVILEGED",
+    "LevelVersion",
+    "Policy",
+    "Violation",
+    "evaluate_pod",
+    "forbidden_detail",
+    "policy_to_evaluate",
+]

@@ -1,4 +1,4 @@
-"""The checks of the level baseline, which forbid known ways out of a container.
+"""The checks of the baseline level, which prevent known privilege escalations.
 
 Upstream: k8s.io/pod-security-admission/policy/check_*.go.
 """
@@ -10,14 +10,14 @@ from typing import Any
 from kubesim.api.stored import Object
 from kubesim.apiserver.pod_security.parts import (
     Violation,
+    container_names_where,
     containers_of,
+    format_containers,
+    format_setters,
     is_in_user_namespace,
-    names_where,
-    plural,
-    quoted,
-    security_of,
-    setters,
-    some_containers,
+    join_quote,
+    pluralize,
+    security_context_of,
 )
 
 PROFILES = ("RuntimeDefault", "Localhost")
@@ -41,17 +41,17 @@ SYSCTLS_32 = (*SYSCTLS_29, "net.ipv4.tcp_rmem", "net.ipv4.tcp_wmem")
 
 
 def app_armor_profile(metadata: Object, spec: Object) -> Violation | None:
-    """The AppArmor profile must be that of the runtime or one of the node."""
+    """The AppArmor profile must be RuntimeDefault or Localhost."""
     values: set[str] = set()
 
     def is_bad(holder: Object) -> bool:
-        profile = security_of(holder).get("appArmorProfile")
+        profile = security_context_of(holder).get("appArmorProfile")
         if profile is None or profile.get("type") in PROFILES:
             return False
         values.add(profile.get("type", ""))
         return True
 
-    who = setters(is_bad(spec), names_where(spec, is_bad))
+    bad_setters = format_setters(is_bad(spec), container_names_where(spec, is_bad))
     annotations = sorted(
         f'{key}="{value}"'
         for key, value in (metadata.get("annotations") or {}).items()
@@ -60,12 +60,12 @@ def app_armor_profile(metadata: Object, spec: Object) -> Violation | None:
         and not value.startswith("localhost/")
     )
     if annotations:
-        who = " and ".join(filter(None, (who, plural("annotation", annotations))))
-    if not who:
+        bad_setters = " and ".join(filter(None, (bad_setters, pluralize("annotation", annotations))))
+    if not bad_setters:
         return None
     bad = [*sorted(values), *annotations]
-    reason = plural("forbidden AppArmor profile", bad)
-    return Violation(reason, f"{who} must not set AppArmor profile type to {quoted(bad)}")
+    reason = pluralize("forbidden AppArmor profile", bad)
+    return Violation(reason, f"{bad_setters} must not set AppArmor profile type to {join_quote(bad)}")
 
 
 def capabilities(_: Object, spec: Object) -> Violation | None:
@@ -73,15 +73,17 @@ def capabilities(_: Object, spec: Object) -> Violation | None:
     added: set[str] = set()
 
     def is_bad(container: Object) -> bool:
-        wanted = (security_of(container).get("capabilities") or {}).get("add") or ()
+        wanted = (security_context_of(container).get("capabilities") or {}).get("add") or ()
         beyond = [capability for capability in wanted if capability not in CAPABILITIES]
         added.update(beyond)
         return bool(beyond)
 
-    names = names_where(spec, is_bad)
+    names = container_names_where(spec, is_bad)
     if not names:
         return None
-    detail = f"{some_containers(names)} must not include {quoted(sorted(added))} in securityContext.capabilities.add"
+    detail = (
+        f"{format_containers(names)} must not include {join_quote(sorted(added))} in securityContext.capabilities.add"
+    )
     return Violation("non-default capabilities", detail)
 
 
@@ -94,7 +96,7 @@ def host_namespaces(_: Object, spec: Object) -> Violation | None:
 def host_path_volumes(_: Object, spec: Object) -> Violation | None:
     """hostPath volumes are forbidden."""
     names = [volume["name"] for volume in spec.get("volumes") or () if volume.get("hostPath") is not None]
-    return Violation("hostPath volumes", f"{plural('volume', names)} {quoted(names)}") if names else None
+    return Violation("hostPath volumes", f"{pluralize('volume', names)} {join_quote(names)}") if names else None
 
 
 def host_ports(_: Object, spec: Object) -> Violation | None:
@@ -106,12 +108,12 @@ def host_ports(_: Object, spec: Object) -> Violation | None:
         ports.update(bad)
         return bool(bad)
 
-    names = names_where(spec, is_bad)
+    names = container_names_where(spec, is_bad)
     if not names:
         return None
-    use = plural("uses", names, "use")
-    what = plural("hostPort", ports)
-    return Violation("hostPort", f"{some_containers(names)} {use} {what} {', '.join(sorted(ports))}")
+    use = pluralize("uses", names, "use")
+    what = pluralize("hostPort", ports)
+    return Violation("hostPort", f"{format_containers(names)} {use} {what} {', '.join(sorted(ports))}")
 
 
 def host_probes(_: Object, spec: Object) -> Violation | None:
@@ -127,21 +129,21 @@ def host_probes(_: Object, spec: Object) -> Violation | None:
         hosts.update(bad)
         return bool(bad)
 
-    names = sorted(set(names_where(spec, is_bad)))
+    names = sorted(set(container_names_where(spec, is_bad)))
     if not names:
         return None
-    use = plural("uses", names, "use")
-    what = plural("probe or lifecycle host", hosts)
-    detail = f"{some_containers(names)} {use} {what} {quoted(sorted(hosts))}"
+    use = pluralize("uses", names, "use")
+    what = pluralize("probe or lifecycle host", hosts)
+    detail = f"{format_containers(names)} {use} {what} {join_quote(sorted(hosts))}"
     return Violation("probe or lifecycle host", detail)
 
 
 def privileged(_: Object, spec: Object) -> Violation | None:
     """Privileged containers are forbidden."""
-    names = names_where(spec, lambda container: security_of(container).get("privileged"))
+    names = container_names_where(spec, lambda container: security_context_of(container).get("privileged"))
     if not names:
         return None
-    return Violation("privileged", f"{some_containers(names)} must not set securityContext.privileged=true")
+    return Violation("privileged", f"{format_containers(names)} must not set securityContext.privileged=true")
 
 
 def proc_mount(_: Object, spec: Object) -> Violation | None:
@@ -149,30 +151,30 @@ def proc_mount(_: Object, spec: Object) -> Violation | None:
     kinds: set[str] = set()
 
     def is_bad(container: Object) -> bool:
-        kind = security_of(container).get("procMount")
+        kind = security_context_of(container).get("procMount")
         if kind is None or kind == "Default":
             return False
         kinds.add(kind)
         return True
 
-    names = names_where(spec, is_bad)
+    names = container_names_where(spec, is_bad)
     if not names:
         return None
-    detail = f"{some_containers(names)} must not set securityContext.procMount to {quoted(sorted(kinds))}"
+    detail = f"{format_containers(names)} must not set securityContext.procMount to {join_quote(sorted(kinds))}"
     return Violation("procMount", detail)
 
 
 def proc_mount_35(metadata: Object, spec: Object) -> Violation | None:
-    """Since 1.35 procMount is free in a user namespace."""
+    """Since 1.35, any procMount is allowed in a user namespace."""
     return None if is_in_user_namespace(spec) else proc_mount(metadata, spec)
 
 
-def _se_linux(spec: Object, allowed: tuple[str, ...]) -> Violation | None:
+def _check_se_linux(spec: Object, allowed: tuple[str, ...]) -> Violation | None:
     types: set[str] = set()
     fields: set[str] = set()
 
     def is_bad(holder: Object) -> bool:
-        options = security_of(holder).get("seLinuxOptions") or {}
+        options = security_context_of(holder).get("seLinuxOptions") or {}
         kind = options.get("type", "")
         if kind not in allowed:
             types.add(kind)
@@ -180,22 +182,22 @@ def _se_linux(spec: Object, allowed: tuple[str, ...]) -> Violation | None:
         fields.update(bad)
         return bool(bad) or kind not in allowed
 
-    who = setters(is_bad(spec), names_where(spec, is_bad))
-    if not who:
+    bad_setters = format_setters(is_bad(spec), container_names_where(spec, is_bad))
+    if not bad_setters:
         return None
-    what = [f"{plural('type', types)} {quoted(sorted(types))}"] if types else []
+    what = [f"{pluralize('type', types)} {join_quote(sorted(types))}"] if types else []
     what += [f"{name} may not be set" for name in ("user", "role") if name in fields]
-    return Violation("seLinuxOptions", f"{who} set forbidden securityContext.seLinuxOptions: {'; '.join(what)}")
+    return Violation("seLinuxOptions", f"{bad_setters} set forbidden securityContext.seLinuxOptions: {'; '.join(what)}")
 
 
 def se_linux_options(_: Object, spec: Object) -> Violation | None:
     """Only the SELinux types of containers are allowed."""
-    return _se_linux(spec, SE_LINUX_TYPES)
+    return _check_se_linux(spec, SE_LINUX_TYPES)
 
 
 def se_linux_options_31(_: Object, spec: Object) -> Violation | None:
-    """Since 1.31 a container engine has a type of its own."""
-    return _se_linux(spec, SE_LINUX_TYPES_31)
+    """Since 1.31, `container_engine_t` is also allowed."""
+    return _check_se_linux(spec, SE_LINUX_TYPES_31)
 
 
 def seccomp_profile(_: Object, spec: Object) -> Violation | None:
@@ -203,53 +205,53 @@ def seccomp_profile(_: Object, spec: Object) -> Violation | None:
     values: set[str] = set()
 
     def is_bad(holder: Object) -> bool:
-        profile = security_of(holder).get("seccompProfile")
+        profile = security_context_of(holder).get("seccompProfile")
         if profile is None or profile.get("type") in PROFILES:
             return False
         values.add(profile.get("type", ""))
         return True
 
-    who = setters(is_bad(spec), names_where(spec, is_bad))
-    if not who:
+    bad_setters = format_setters(is_bad(spec), container_names_where(spec, is_bad))
+    if not bad_setters:
         return None
-    detail = f"{who} must not set securityContext.seccompProfile.type to {quoted(sorted(values))}"
+    detail = f"{bad_setters} must not set securityContext.seccompProfile.type to {join_quote(sorted(values))}"
     return Violation("seccompProfile", detail)
 
 
-def _sysctls(spec: Object, allowed: tuple[str, ...]) -> Violation | None:
-    names = [sysctl.get("name", "") for sysctl in security_of(spec).get("sysctls") or ()]
+def _check_sysctls(spec: Object, allowed: tuple[str, ...]) -> Violation | None:
+    names = [sysctl.get("name", "") for sysctl in security_context_of(spec).get("sysctls") or ()]
     bad = [name for name in names if name not in allowed]
     return Violation("forbidden sysctls", ", ".join(bad)) if bad else None
 
 
 def sysctls(_: Object, spec: Object) -> Violation | None:
-    """Only sysctls that do not affect other Pods of the node."""
-    return _sysctls(spec, SYSCTLS)
+    """Only safe sysctls, which do not affect other Pods on the node, are allowed."""
+    return _check_sysctls(spec, SYSCTLS)
 
 
 def sysctls_27(_: Object, spec: Object) -> Violation | None:
-    """As of 1.27."""
-    return _sysctls(spec, SYSCTLS_27)
+    """Allows the safe sysctls of 1.27."""
+    return _check_sysctls(spec, SYSCTLS_27)
 
 
 def sysctls_29(_: Object, spec: Object) -> Violation | None:
-    """As of 1.29."""
-    return _sysctls(spec, SYSCTLS_29)
+    """Allows the safe sysctls of 1.29."""
+    return _check_sysctls(spec, SYSCTLS_29)
 
 
 def sysctls_32(_: Object, spec: Object) -> Violation | None:
-    """As of 1.32."""
-    return _sysctls(spec, SYSCTLS_32)
+    """Allows the safe sysctls of 1.32."""
+    return _check_sysctls(spec, SYSCTLS_32)
 
 
 def windows_host_process(_: Object, spec: Object) -> Violation | None:
     """HostProcess containers on Windows are forbidden."""
 
     def is_bad(holder: Object) -> bool:
-        return bool((security_of(holder).get("windowsOptions") or {}).get("hostProcess"))
+        return bool((security_context_of(holder).get("windowsOptions") or {}).get("hostProcess"))
 
     names = [container.get("name", "") for container in containers_of(spec) if is_bad(container)]
-    who = setters(is_bad(spec), names)
-    if not who:
+    bad_setters = format_setters(is_bad(spec), names)
+    if not bad_setters:
         return None
-    return Violation("hostProcess", f"{who} must not set securityContext.windowsOptions.hostProcess=true")
+    return Violation("hostProcess", f"{bad_setters} must not set securityContext.windowsOptions.hostProcess=true")

@@ -32,7 +32,7 @@ SYSTEM_FIELDS = ("uid", "creationTimestamp", "deletionTimestamp", "deletionGrace
 async def create(registry: Registry, context: RequestContext) -> Response:
     """Creates an object from the request body."""
     obj = _decode(registry, context, context.request.body)
-    registry.tracker.created(context, obj)
+    registry.tracker.track_create(context, obj)
     return await create_decoded(registry, context, obj)
 
 

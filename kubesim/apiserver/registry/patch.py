@@ -29,7 +29,7 @@ from kubesim.api.validation.field import required
 from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH, Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.managed_fields.applying import apply as apply_configuration
-from kubesim.apiserver.managed_fields.applying import described
+from kubesim.apiserver.managed_fields.applying import object_gvknn
 from kubesim.apiserver.registry.create import create_applied
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.registry.update import BeforeUpdate, before_status_update, before_update, guaranteed_update
@@ -93,7 +93,7 @@ def server_side_apply(registry: Registry, context: RequestContext, live: Object)
         if not resource.custom:
             registry.decoder.schema.decode(*resource.gvk, obj, "Ignore")
     except DecodeError as error:
-        message = f"failed to convert new object ({described(config)}) to proper version ({resource.api_version})"
+        message = f"failed to convert new object ({object_gvknn(config)}) to proper version ({resource.api_version})"
         raise ApiError(f"{message}: {error.conversion}") from None
     _check_name(context, obj["metadata"])
     return obj

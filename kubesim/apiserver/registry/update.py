@@ -22,7 +22,7 @@ from kubesim.api.validation.metadata import validate_metadata_update
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.admission.webhooks import WebhooksNeededError
-from kubesim.apiserver.managed_fields.entries import is_same_but_for_times
+from kubesim.apiserver.managed_fields.entries import equal_ignoring_timestamps
 from kubesim.apiserver.registry.create import create
 from kubesim.apiserver.registry.registry import Registry, dry_run_result
 from kubesim.apiserver.storage import OutdatedError, Storage
@@ -111,7 +111,7 @@ async def _retry_with_webhook_results(
 async def _write(registry: Registry, context: RequestContext, current: Stored, obj: Object) -> Stored:
     strategy = registry.strategy
     storage = registry.storage
-    if obj == current.object or is_same_but_for_times(obj, current.object):
+    if obj == current.object or equal_ignoring_timestamps(obj, current.object):
         return current
     if context.request.options.dry_run:
         return dry_run_result(obj, current.revision)
@@ -163,7 +163,7 @@ def _admit_and_validate(
     same_metadata = decoded.get("metadata") is old["metadata"]
     obj = prepare_metadata(registry, decoded, old)
     if not context.managed_fields_updated:
-        registry.tracker.updated(context, obj, old, same_metadata=same_metadata)
+        registry.tracker.track_update(context, obj, old, same_metadata=same_metadata)
     obj = registry.admission.mutate(context, obj, old)
     prepare(obj, old)
     problems = validate(obj, old)

@@ -16,9 +16,9 @@ from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.registry.patch import patch_with
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.registry.update import guaranteed_update, prepare_metadata, replace_with, request_object
-from kubesim.apiserver.validation.containers import image_padding, validate_container
-from kubesim.apiserver.validation.go_pod import diff, ephemeral_container
-from kubesim.apiserver.validation.pod import surroundings
+from kubesim.apiserver.validation.containers import validate_container_common, validate_image_whitespace
+from kubesim.apiserver.validation.go_pod import diff, internal_ephemeral_container
+from kubesim.apiserver.validation.pod import pod_context
 
 PATH = "spec.ephemeralContainers"
 CANNOT = "cannot be set for an Ephemeral Container"
@@ -62,7 +62,7 @@ def admit_spec_update(
     if context.managed_fields_updated:
         obj["metadata"]["managedFields"] = decoded["metadata"].get("managedFields")
     else:
-        registry.tracker.updated(context, obj, old, same_metadata=True)
+        registry.tracker.track_update(context, obj, old, same_metadata=True)
     obj = registry.admission.mutate(context, obj, old)
     registry.strategy.prepare_for_update(obj, old)
     registry.admission.validate(context, obj, old)
@@ -79,7 +79,7 @@ def validate_ephemeral_containers_update(spec: Object, old: Object) -> list[Fiel
         if present is None:
             problems.append(forbidden(PATH, f'existing ephemeral containers "{name}" may not be removed\n'))
         elif present != container:
-            change = diff(ephemeral_container(container), ephemeral_container(present))
+            change = diff(internal_ephemeral_container(container), internal_ephemeral_container(present))
             message = f'existing ephemeral containers "{name}" may not be changed\n{change}'
             problems.append(forbidden(PATH, message))
     return problems
@@ -87,14 +87,16 @@ def validate_ephemeral_containers_update(spec: Object, old: Object) -> list[Fiel
 
 def validate_ephemeral_containers(spec: Object) -> list[FieldError]:
     """Validates each ephemeral container."""
-    pod = surroundings(spec, {volume.get("name", ""): volume for volume in spec.get("volumes") or ()})
+    pod = pod_context(spec, {volume.get("name", ""): volume for volume in spec.get("volumes") or ()})
     others = {each["name"] for field in ("containers", "initContainers") for each in spec.get(field) or ()}
     names = set(others)
     problems: list[FieldError] = []
     for index, container in enumerate(spec.get("ephemeralContainers") or ()):
         path = f"{PATH}[{index}]"
-        problems += validate_container(container, path, pod)
-        problems += [problem._replace(field=f"{path}.image") for problem in image_padding([container], PATH)]
+        problems += validate_container_common(container, path, pod)
+        problems += [
+            problem._replace(field=f"{path}.image") for problem in validate_image_whitespace([container], PATH)
+        ]
         name = container.get("name")
         if name in names:
             problems.append(duplicate(f"{path}.name", name))

@@ -27,7 +27,7 @@ def _before_update(registry: Registry, context: RequestContext, wanted: Object, 
     strategy = registry.strategy
     assert isinstance(strategy, NamespaceStrategy), "only namespaces are finalized"
     obj = prepare_metadata(registry, registry.decoder.decode_update(wanted, old, context), old)
-    registry.tracker.updated(context, obj, old)
+    registry.tracker.track_update(context, obj, old)
     strategy.prepare_for_finalize(obj, old)
     if problems := validate_metadata_update(obj["metadata"], old["metadata"]):
         raise invalid(registry.resource, context.request.name, problems)

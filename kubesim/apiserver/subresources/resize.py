@@ -14,7 +14,7 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden, invalid
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
-from kubesim.apiserver.kinds.core.pod import qos_class
+from kubesim.apiserver.kinds.core.pod import compute_pod_qos
 from kubesim.apiserver.registry.patch import patch_with
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.registry.update import guaranteed_update, replace_with, request_object
@@ -72,8 +72,8 @@ def validate_resize(spec: Object, old_pod: Object) -> list[FieldError]:
     if (old.get("os") or {}).get("name") == "windows":
         return [*problems, forbidden("", "windows pods cannot be resized")]
     status = old_pod.get("status") or {}
-    qos = qos_class(spec)
-    old_qos = status.get("qosClass") or qos_class(old)
+    qos = compute_pod_qos(spec)
+    old_qos = status.get("qosClass") or compute_pod_qos(old)
     if qos != old_qos:
         message = "Pod QOS Class may not change as a result of resizing"
         problems.append(invalid("spec", old_qos, message))

@@ -29,7 +29,7 @@ from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.crd.custom_object import CustomStrategy, value_at
 from kubesim.apiserver.decoding import check_kind
 from kubesim.apiserver.managed_fields.applying import apply
-from kubesim.apiserver.managed_fields.entries import Entries, Entry, entry_of, identity_of, sort
+from kubesim.apiserver.managed_fields.entries import Entries, Entry, entry_of, identity_of, sort_entries
 from kubesim.apiserver.managed_fields.fieldset import FieldSet, difference, field_set_of
 from kubesim.apiserver.managed_fields.tracking import FieldTracker
 from kubesim.apiserver.registry.patch import applied_configuration, check_patch_type
@@ -218,7 +218,7 @@ def _to_parent_entries(entries: Entries, of_scale: Entries, tracker: FieldTracke
     for entry in of_scale:
         if _key(entry) not in kept_keys:
             result.append(entry_of(identity_of(entry), version, replicas_field))
-    return sort(result)
+    return sort_entries(result)
 
 
 def _key(entry: Entry) -> tuple[str, str, str]:

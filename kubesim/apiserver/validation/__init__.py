@@ -1,1 +1,5 @@
-"""Validation that several kinds share, in upstream's words: names, metadata, Pods. The rest is in kinds/."""
+"""Validation that several kinds share, mainly of Pod specs. The messages are upstream's.
+
+Each `validate_*` function returns a list of field errors, which is empty for a valid value. Start with `pod.py`.
+Kind-specific validation is in `kubesim.apiserver.kinds`.
+"""

@@ -1,6 +1,6 @@
-"""Rules for IP addresses and ranges.
+"""Validation of IP addresses and CIDRs.
 
-Addresses used to be read leniently, with leading zeros and as IPv4 within IPv6; new ones must be unambiguous.
+Older releases accepted leading zeros and IPv4-mapped IPv6 addresses. New values must be unambiguous.
 Upstream: k8s.io/apimachinery/pkg/util/validation/ip.go (strict since v1.36), ValidateNonSpecialIP in
 pkg/apis/core/validation.
 """
@@ -26,7 +26,7 @@ Network = IPv4Network | IPv6Network
 
 
 def parse_address(text: str) -> Address | None:
-    """An address, leading zeros or not; None if it is none."""
+    """Parses an IP address, accepting leading zeros. Returns None if it is invalid."""
     if ":" in text:
         try:
             return None if "%" in text else IPv6Address(text)
@@ -35,12 +35,12 @@ def parse_address(text: str) -> Address | None:
     match = _octets(text)
     try:
         return match and IPv4Address(bytes(map(int, match.groups())))
-    except ValueError:  # More than a byte.
+    except ValueError:  # An octet is above 255.
         return None
 
 
-def parse_range(text: str) -> Network | None:
-    """A range, its host bits set or not; None if it is none."""
+def parse_cidr(text: str) -> Network | None:
+    """Parses a CIDR, accepting set host bits. Returns None if it is invalid."""
     head, slash, length = text.partition("/")
     address = parse_address(head)
     if address is None or not slash or not (length.isascii() and length.isdigit()):
@@ -51,20 +51,20 @@ def parse_range(text: str) -> Network | None:
         return None
 
 
-def validate_address(text: str, path: str) -> list[FieldError]:
-    """What is wrong with an address."""
-    return [invalid(path, text, problem) for problem in _address_problems(text)]
+def validate_ip(text: str, path: str) -> list[FieldError]:
+    """Validates an IP address."""
+    return [invalid(path, text, problem) for problem in _validate_address(text)]
 
 
-def address_as_name(text: str) -> Problems:
-    """What is wrong with a name that has to be an address: there is one way to write each."""
-    problems = _address_problems(text)
+def validate_ip_address_name(text: str) -> Problems:
+    """Validates an object name that must be an IP address in canonical form."""
+    problems = _validate_address(text)
     if not problems and (canonical := str(parse_address(text))) != text:
         return (f'must be in canonical form ("{canonical}")',)
     return problems
 
 
-def _address_problems(text: str) -> Problems:
+def _validate_address(text: str) -> Problems:
     address = parse_address(text)
     if address is None:
         return (NOT_ADDRESS,)
@@ -73,9 +73,9 @@ def _address_problems(text: str) -> Problems:
     return (MAPPED,) if address.ipv4_mapped is not None else ()
 
 
-def validate_range(text: str, path: str) -> list[FieldError]:
-    """What is wrong with a range of addresses."""
-    network = parse_range(text)
+def validate_cidr(text: str, path: str) -> list[FieldError]:
+    """Validates a CIDR."""
+    network = parse_cidr(text)
     if network is None:
         return [invalid(path, text, NOT_RANGE)]
     head, _, length = text.partition("/")
@@ -89,8 +89,8 @@ def validate_range(text: str, path: str) -> list[FieldError]:
     return []
 
 
-def validate_ordinary_address(text: str, path: str) -> list[FieldError]:
-    """What is wrong with the address as the destination of packets."""
+def validate_non_special_ip(text: str, path: str) -> list[FieldError]:
+    """Rejects unspecified, loopback and link-local addresses, which cannot be endpoints."""
     address = parse_address(text)
     if address is None:
         return [invalid(path, text, "must be a valid IP address")]
@@ -102,13 +102,13 @@ def validate_ordinary_address(text: str, path: str) -> list[FieldError]:
     if address.is_link_local:
         problems.append(invalid(path, text, "may not be in the link-local range (169.254.0.0/16, fe80::/10)"))
     if _is_link_local_multicast(address):
-        words = "may not be in the link-local multicast range (224.0.0.0/24, ff02::/10)"
-        problems.append(invalid(path, text, words))
+        message = "may not be in the link-local multicast range (224.0.0.0/24, ff02::/10)"
+        problems.append(invalid(path, text, message))
     return problems
 
 
-def address_warnings(text: str, path: str) -> list[str]:
-    """Warnings about an address that is valid."""
+def get_warnings_for_ip(text: str, path: str) -> list[str]:
+    """Returns the warnings about a valid IP address."""
     address = parse_address(text)
     if isinstance(address, IPv6Address) and address.ipv4_mapped is None and str(address) != text:
         return [f'{path}: IPv6 address "{text}" should be in RFC 5952 canonical format ("{address}")']

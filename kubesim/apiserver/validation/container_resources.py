@@ -1,4 +1,4 @@
-"""What is wrong with the requests and limits of a container, or of a whole Pod (`spec.resources`).
+"""Validation of the requests and limits of a container or of a whole Pod (`spec.resources`).
 
 Upstream: validateResourceRequirements and validatePodResources in pkg/apis/core/validation.
 """
@@ -14,7 +14,11 @@ from kubesim.api.quota.amounts import Amounts, amounts, container_total, less_or
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_label
-from kubesim.apiserver.validation.resource_names import container_name_problems, name_problems, quantity_problems
+from kubesim.apiserver.validation.resource_names import (
+    validate_container_resource_name,
+    validate_resource_name,
+    validate_resource_quantity_value,
+)
 
 HUGE_PAGES = "hugepages-"
 COMPUTE = ("cpu", "memory")
@@ -24,36 +28,39 @@ RESIZE_POLICIES = ("NotRequired", "RestartContainer")
 NameRule = Callable[[str, str], list[FieldError]]
 
 
-def validate_resources(
-    resources: Object, path: str, claim_names: Collection[str] = (), name_rule: NameRule = container_name_problems
+def validate_resource_requirements(
+    resources: Object,
+    path: str,
+    claim_names: Collection[str] = (),
+    name_rule: NameRule = validate_container_resource_name,
 ) -> list[FieldError]:
-    """What is wrong with limits, requests and claims."""
+    """Validates limits, requests and claims."""
     limits = resources.get("limits") or {}
     requests = resources.get("requests") or {}
     problems: list[FieldError] = []
     for name, amount in sorted(limits.items()):
-        problems += _amount(name, amount, f"{path}.limits[{name}]", name_rule)
+        problems += _validate_resource_quantity(name, amount, f"{path}.limits[{name}]", name_rule)
     for name, amount in sorted(requests.items()):
-        problems += _amount(name, amount, f"{path}.requests[{name}]", name_rule)
-        problems += _against_limit(name, amount, limits.get(name), path)
+        problems += _validate_resource_quantity(name, amount, f"{path}.requests[{name}]", name_rule)
+        problems += _validate_request_against_limit(name, amount, limits.get(name), path)
         if name.startswith(HUGE_PAGES):
-            problems += _whole_pages(name, amount, f"{path}.requests[{name}]")
+            problems += _validate_huge_page_multiple(name, amount, f"{path}.requests[{name}]")
     names = {*limits, *requests}
     if any(name.startswith(HUGE_PAGES) for name in names) and not names.intersection(COMPUTE):
         problems.append(forbidden(path, "HugePages require cpu or memory"))
-    return problems + _claims(resources.get("claims") or (), f"{path}.claims", claim_names)
+    return problems + _validate_claims(resources.get("claims") or (), f"{path}.claims", claim_names)
 
 
-def pod_level_name_problems(name: str, path: str) -> list[FieldError]:
-    """What is wrong with the name of a resource of the whole Pod."""
-    problems = name_problems(name, path)
+def validate_pod_resource_name(name: str, path: str) -> list[FieldError]:
+    """Validates the name of a Pod-level resource."""
+    problems = validate_resource_name(name, path)
     if problems or name in POD_LEVEL or name.startswith(HUGE_PAGES):
         return problems
     return [not_supported(path, name, ("cpu", HUGE_PAGES, "memory"))]
 
 
 def validate_resize_policy(policies: list[Object], path: str, restart_policy: str | None) -> list[FieldError]:
-    """What is wrong with how a container wants to be resized."""
+    """Validates a container's resize policy."""
     problems: list[FieldError] = []
     seen: set[str] = set()
     for index, policy in enumerate(policies):
@@ -62,29 +69,29 @@ def validate_resize_policy(policies: list[Object], path: str, restart_policy: st
         if name in seen:
             problems.append(duplicate(f"{path}[{index}]", name))
         seen.add(name)
-        problems += _one_of(path, name, COMPUTE) + _one_of(path, restart, RESIZE_POLICIES)
+        problems += _validate_one_of(path, name, COMPUTE) + _validate_one_of(path, restart, RESIZE_POLICIES)
         if restart_policy == "Never" and restart != RESIZE_POLICIES[0]:
             problems.append(invalid(path, restart, "must be 'NotRequired' when pod `restartPolicy` is 'Never'"))
     return problems
 
 
-def _one_of(path: str, value: str, allowed: tuple[str, ...]) -> list[FieldError]:
+def _validate_one_of(path: str, value: str, allowed: tuple[str, ...]) -> list[FieldError]:
     if value in allowed:
         return []
     return [not_supported(path, value, allowed) if value else required(path)]
 
 
-def _amount(name: str, amount: Any, path: str, name_rule: NameRule) -> list[FieldError]:
-    problems = name_rule(name, path) + quantity_problems(name, amount, path)
+def _validate_resource_quantity(name: str, amount: Any, path: str, name_rule: NameRule) -> list[FieldError]:
+    problems = name_rule(name, path) + validate_resource_quantity_value(name, amount, path)
     if ".limits[" in path and name.startswith(HUGE_PAGES):
-        problems += _whole_pages(name, amount, path)
+        problems += _validate_huge_page_multiple(name, amount, path)
     return problems
 
 
-def _against_limit(name: str, amount: Any, limit: Any, path: str) -> list[FieldError]:
-    """Not above the limit; exactly the limit where nothing may be overcommitted."""
+def _validate_request_against_limit(name: str, amount: Any, limit: Any, path: str) -> list[FieldError]:
+    """A request must not exceed its limit, and must equal it if the resource cannot be overcommitted."""
     at = f"{path}.requests"
-    shared = may_be_overcommitted(name)
+    shared = is_overcommit_allowed(name)
     if limit is None:
         return [] if shared else [required(f"{path}.limits", "Limit must be set for non overcommitable resources")]
     difference = parse(amount).nano - parse(limit).nano
@@ -95,12 +102,12 @@ def _against_limit(name: str, amount: Any, limit: Any, path: str) -> list[FieldE
     return []
 
 
-def may_be_overcommitted(name: str) -> bool:
-    """Whether more of it may be promised than there is: what is Kubernetes' own, but no huge pages."""
+def is_overcommit_allowed(name: str) -> bool:
+    """Whether a resource can be overcommitted, which is true of native resources other than huge pages."""
     return ("/" not in name or "kubernetes.io/" in name) and not name.startswith(HUGE_PAGES)
 
 
-def _whole_pages(name: str, amount: Any, path: str) -> list[FieldError]:
+def _validate_huge_page_multiple(name: str, amount: Any, path: str) -> list[FieldError]:
     try:
         size = parse(name.removeprefix(HUGE_PAGES)).nano
     except ValueError:
@@ -111,7 +118,7 @@ def _whole_pages(name: str, amount: Any, path: str) -> list[FieldError]:
     return [invalid(path, canonical(amount), f"{canonical(amount)} is not positive integer multiple of {name}")]
 
 
-def _claims(claims: Collection[Object], path: str, known: Collection[str]) -> list[FieldError]:
+def _validate_claims(claims: Collection[Object], path: str, known: Collection[str]) -> list[FieldError]:
     problems: list[FieldError] = []
     seen: set[str] = set()
     for index, claim in enumerate(claims):
@@ -128,9 +135,9 @@ def _claims(claims: Collection[Object], path: str, known: Collection[str]) -> li
             problems.append(duplicate(at, name if name in seen or not request else key))
         seen.add(key)
         if name not in known:
-            words = "must be one of the names in pod.spec.resourceClaims"
-            words += f": {', '.join(sorted(known))}" if known else " which is empty"
-            missing = invalid(at, name, words)
+            message = "must be one of the names in pod.spec.resourceClaims"
+            message += f": {', '.join(sorted(known))}" if known else " which is empty"
+            missing = invalid(at, name, message)
             problems.append(
                 FieldError("FieldValueNotFound", at, missing.message.replace("Invalid value", "Not found", 1))
             )
@@ -138,36 +145,36 @@ def _claims(claims: Collection[Object], path: str, known: Collection[str]) -> li
 
 
 def validate_pod_resources(spec: Object, path: str) -> list[FieldError]:
-    """Names, amounts, and that the containers fit into them."""
+    """Validates Pod-level resources, which must cover those of the containers."""
     own: Object = spec["resources"]
     if (spec.get("os") or {}).get("name") == "windows":
         return [forbidden(path, "may not be set for a windows pod")]
     problems = []
     if own.get("claims") is not None:
         problems.append(forbidden(f"{path}.claims", "claims may not be set for Resources at pod-level"))
-    problems += validate_resources(own, path, (), pod_level_name_problems)
+    problems += validate_resource_requirements(own, path, (), validate_pod_resource_name)
     if any(problem.reason == "FieldValueInvalid" for problem in problems):
         return problems
-    problems += _too_small(container_total(spec, "requests"), own, f"{path}.requests", "requests")
+    problems += _validate_covers_containers(container_total(spec, "requests"), own, f"{path}.requests", "requests")
     pages = {name: of for name, of in container_total(spec, "limits").items() if name.startswith(HUGE_PAGES)}
-    problems += _too_small(pages, own, f"{path}.limits", "limits")
+    problems += _validate_covers_containers(pages, own, f"{path}.limits", "limits")
     limits: Object = own.get("limits") or {}
     for index, container in enumerate(spec.get("containers") or ()):
         for name, limit in sorted(((container.get("resources") or {}).get("limits") or {}).items()):
             if name in limits and parse(limit).nano > parse(limits[name]).nano:
-                words = f"must be less than or equal to pod limits of {canonical(limits[name])}"
-                problems.append(invalid(f"{path}.containers[{index}][{name}].limits", canonical(limit), words))
+                message = f"must be less than or equal to pod limits of {canonical(limits[name])}"
+                problems.append(invalid(f"{path}.containers[{index}][{name}].limits", canonical(limit), message))
     return problems
 
 
-def _too_small(needed: Amounts, own: Object, path: str, kind: str) -> list[FieldError]:
+def _validate_covers_containers(needed: Amounts, own: Object, path: str, kind: str) -> list[FieldError]:
     given = amounts(own.get(kind))
-    shown = texts(needed)
+    printed = texts(needed)
     return [
         invalid(
             f"{path}[{name}]",
             texts(given)[name],
-            f"must be greater than or equal to aggregate container {kind} of {shown[name]}",
+            f"must be greater than or equal to aggregate container {kind} of {printed[name]}",
         )
         for name in less_or_equal(needed, given)
     ]

@@ -1,4 +1,4 @@
-"""What is wrong with a container's environment, and with references to fields of its Pod.
+"""Validation of a container's environment variables and downward API references.
 
 Upstream: ValidateEnv, ValidateEnvFrom, validateObjectFieldSelector and validateContainerResourceFieldSelector in
 pkg/apis/core/validation.
@@ -15,13 +15,13 @@ from kubesim.api.quantity import canonical, parse
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import config_key, each, invalid, not_supported, required, variable_name
 from kubesim.api.validation.metadata import dns_subdomain, qualified_name
-from kubesim.apiserver.validation.file_paths import not_reserved
+from kubesim.apiserver.validation.file_paths import validate_local_non_reserved_path
 
 ENVIRONMENT_FIELDS = (
     "metadata.name", "metadata.namespace", "metadata.uid", "spec.nodeName", "spec.serviceAccountName", "status.hostIP",
     "status.hostIPs", "status.podIP", "status.podIPs",
 )  # fmt: skip
-# What a reference may name at all; what is kept in volumes or in the environment are parts of it.
+# All fields that a `fieldRef` can name. Volumes and environment variables each support a subset.
 CONVERTED_FIELDS = (*ENVIRONMENT_FIELDS, "metadata.annotations", "metadata.labels", "spec.restartPolicy",
                     "spec.schedulerName", "status.phase", "spec.host")  # fmt: skip
 RESOURCE_FIELDS = (
@@ -37,8 +37,8 @@ MANY_SOURCES = "may not have more than one field specified at a time"
 _subscripted = re.compile(r"(metadata\.(?:annotations|labels)|[^\[]+)\['(.*)'\]").fullmatch
 
 
-def validate_environment(variables: list[Object], path: str) -> list[FieldError]:
-    """What is wrong with variables and where they come from."""
+def validate_env(variables: list[Object], path: str) -> list[FieldError]:
+    """Validates environment variables and their `valueFrom` sources."""
     problems: list[FieldError] = []
     for index, variable in enumerate(variables):
         at = f"{path}[{index}]"
@@ -46,12 +46,12 @@ def validate_environment(variables: list[Object], path: str) -> list[FieldError]
         problems += each(f"{at}.name", name, variable_name(name)) if name else [required(f"{at}.name")]
         source = variable.get("valueFrom")
         if source is not None:
-            problems += _source(source, variable.get("value") or "", f"{at}.valueFrom")
+            problems += _validate_env_var_value_from(source, variable.get("value") or "", f"{at}.valueFrom")
     return problems
 
 
-def validate_environment_sources(sources: list[Object], path: str) -> list[FieldError]:
-    """What is wrong with ConfigMaps and Secrets that become variables as a whole."""
+def validate_env_from(sources: list[Object], path: str) -> list[FieldError]:
+    """Validates `envFrom`, which imports whole ConfigMaps and Secrets."""
     problems: list[FieldError] = []
     for index, source in enumerate(sources):
         at = f"{path}[{index}]"
@@ -69,20 +69,20 @@ def validate_environment_sources(sources: list[Object], path: str) -> list[Field
     return problems
 
 
-def _source(source: Object, value: str, path: str) -> list[FieldError]:
+def _validate_env_var_value_from(source: Object, value: str, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     given = [kind for kind in SOURCES if source.get(kind) is not None]
     for kind in given:
         part = source[kind]
         at = f"{path}.{kind}"
         if kind == "fieldRef":
-            problems += validate_field_reference(part, at, ENVIRONMENT_FIELDS)
+            problems += validate_object_field_selector(part, at, ENVIRONMENT_FIELDS)
         elif kind == "resourceFieldRef":
-            problems += validate_resource_reference(part, at, in_volume=False)
+            problems += validate_container_resource_field_selector(part, at, in_volume=False)
         elif kind == "fileKeyRef":
-            problems += _file_key(part, at)
+            problems += _validate_file_key(part, at)
         else:
-            problems += _key(part, at)
+            problems += _validate_key_selector(part, at)
     if not given:
         problems.append(invalid(path, "", NO_SOURCE))
     elif value:
@@ -92,20 +92,20 @@ def _source(source: Object, value: str, path: str) -> list[FieldError]:
     return problems
 
 
-def _key(part: Object, path: str) -> list[FieldError]:
+def _validate_key_selector(part: Object, path: str) -> list[FieldError]:
     name = part.get("name") or ""
     key = part.get("key") or ""
     problems = each(f"{path}.name", name, dns_subdomain(name))
     return problems + (each(f"{path}.key", key, config_key(key)) if key else [required(f"{path}.key")])
 
 
-def _file_key(part: Object, path: str) -> list[FieldError]:
+def _validate_file_key(part: Object, path: str) -> list[FieldError]:
     problems = [required(f"{path}.{name}") for name in ("key", "path", "volumeName") if not part.get(name)]
-    return problems + (not_reserved(part["path"], f"{path}.path") if part.get("path") else [])
+    return problems + (validate_local_non_reserved_path(part["path"], f"{path}.path") if part.get("path") else [])
 
 
-def validate_field_reference(part: Object, path: str, allowed: Collection[str]) -> list[FieldError]:
-    """What is wrong with a reference to a field of the Pod."""
+def validate_object_field_selector(part: Object, path: str, allowed: Collection[str]) -> list[FieldError]:
+    """Validates a reference to a field of the Pod."""
     version = part.get("apiVersion") or ""
     field = part.get("fieldPath") or ""
     if not version or not field:
@@ -119,17 +119,17 @@ def validate_field_reference(part: Object, path: str, allowed: Collection[str]) 
             return each(path, key.lower(), qualified_name(key.lower()))
         if name == "metadata.labels":
             return each(path, key, qualified_name(key))
-        words = f"error converting fieldPath: field label does not support subscript: {field}"
-        return [invalid(f"{path}.fieldPath", field, words)]
+        message = f"error converting fieldPath: field label does not support subscript: {field}"
+        return [invalid(f"{path}.fieldPath", field, message)]
     if field not in CONVERTED_FIELDS:
-        words = f"error converting fieldPath: field label not supported: {field}"
-        return [invalid(f"{path}.fieldPath", field, words)]
+        message = f"error converting fieldPath: field label not supported: {field}"
+        return [invalid(f"{path}.fieldPath", field, message)]
     field = "spec.nodeName" if field == "spec.host" else field
     return [] if field in allowed else [not_supported(f"{path}.fieldPath", field, sorted(allowed))]
 
 
-def validate_resource_reference(part: Object, path: str, *, in_volume: bool) -> list[FieldError]:
-    """What is wrong with a reference to what a container asked for."""
+def validate_container_resource_field_selector(part: Object, path: str, *, in_volume: bool) -> list[FieldError]:
+    """Validates a reference to a container's request or limit."""
     problems: list[FieldError] = []
     name = part.get("resource") or ""
     if in_volume and not part.get("containerName"):
@@ -138,21 +138,21 @@ def validate_resource_reference(part: Object, path: str, *, in_volume: bool) -> 
         problems.append(required(f"{path}.resource"))
     elif name not in RESOURCE_FIELDS and not name.startswith(HUGE_PAGES_FIELDS):
         problems.append(not_supported(f"{path}.resource", name, RESOURCE_FIELDS))
-    return problems + _divisor(name, part.get("divisor", "0"), f"{path}.divisor")
+    return problems + _validate_divisor(name, part.get("divisor", "0"), f"{path}.divisor")
 
 
-def _divisor(name: str, divisor: Any, path: str) -> list[FieldError]:
+def _validate_divisor(name: str, divisor: Any, path: str) -> list[FieldError]:
     kind = name.partition(".")[2]
     if not parse(divisor).nano:
         return []
     if kind == "cpu":
         allowed: tuple[str, ...] = ("1m", "1")
-        words = "only divisor's values 1m and 1 are supported with the cpu resource"
+        message = "only divisor's values 1m and 1 are supported with the cpu resource"
     else:
         kinds = {"memory": "memory", "ephemeral-storage": "local ephemeral storage"}
         named = "hugepages" if kind.startswith("hugepages-") else kinds.get(kind)
         if named is None:
             return []
         allowed = BYTE_DIVISORS
-        words = f"only divisor's values {', '.join(BYTE_DIVISORS)} are supported with the {named} resource"
-    return [] if canonical(divisor) in allowed else [invalid(path, name, words)]
+        message = f"only divisor's values {', '.join(BYTE_DIVISORS)} are supported with the {named} resource"
+    return [] if canonical(divisor) in allowed else [invalid(path, name, message)]

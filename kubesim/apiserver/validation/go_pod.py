@@ -1,8 +1,8 @@
-"""A Pod's spec as Go's internal type shows it: all fields in the order of the struct, the unset ones null or zero.
+"""Converts API objects to the form of Go's internal types: all fields in struct order, with null or zero if unset.
 
-Refusals of a change show the difference of two such texts, with line numbers, so every field counts. Internal types
-have the fields of the published ones (`kubesim.api.types`) without names for JSON, and nearly always in the same order;
-where it is another, it stands here.
+The error for a forbidden update contains a diff of two such values with line numbers, so every field matters. Internal
+types have the fields of the versioned types (`kubesim.api.types`) without JSON tags, and usually in the same order.
+`ORDERS` lists the exceptions.
 Upstream: pkg/apis/core/types.go, Diff in k8s.io/apimachinery/pkg/util/diff.
 """
 
@@ -18,7 +18,7 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.api.types import is_struct, struct, underlying
 
-# Fields in the internal order; what is not named is not there.
+# The fields of internal types in order. Fields that are not listed do not exist there.
 ORDERS = {
     "core.v1.PodSpec": """
 Volumes InitContainers Containers EphemeralContainers RestartPolicy TerminationGracePeriodSeconds
@@ -38,7 +38,7 @@ PhotonPersistentDisk Projected PortworxVolume ScaleIO StorageOS CSI Ephemeral Im
 GCEPersistentDisk AWSElasticBlockStore HostPath Glusterfs NFS RBD Quobyte ISCSI FlexVolume Cinder CephFS FC Flocker
 AzureFile VsphereVolume AzureDisk PhotonPersistentDisk PortworxVolume ScaleIO Local StorageOS CSI""",
 }
-# What the published type has beside the security context is inside of the internal one.
+# These are fields of the spec in v1, but of the security context in the internal type.
 HOST_FIELDS = ("hostNetwork", "hostPID", "hostIPC", "shareProcessNamespace", "hostUsers")
 ZEROS: dict[str, Any] = {
     "string": "", "bool": False, "int32": 0, "int64": 0, "resource.Quantity": "0", "intstr.IntOrString": 0,
@@ -48,29 +48,29 @@ CONTEXT_LINES = 3
 
 
 class Field(msgspec.Struct, frozen=True):
-    """One field: its names in Go and on the wire, and its type."""
+    """A struct field: its Go name, its JSON name and its type."""
 
     name: str
     json: str
     type: str
 
 
-def pod_spec(spec: Object) -> Object:
-    """A Pod's spec."""
+def internal_pod_spec(spec: Object) -> Object:
+    """Converts a Pod's spec."""
     host = {name: spec[name] for name in HOST_FIELDS if name in spec}
     context = spec.get("securityContext")
     if host or context is not None:
         spec = {**spec, "securityContext": {**(context or {}), **host}}
-    return shown(spec, "PodSpec")
+    return internal_struct(spec, "PodSpec")
 
 
-def ephemeral_container(container: Object) -> Object:
-    """One ephemeral container."""
-    return shown(container, "EphemeralContainer")
+def internal_ephemeral_container(container: Object) -> Object:
+    """Converts an ephemeral container."""
+    return internal_struct(container, "EphemeralContainer")
 
 
-def shown(value: Object, name: str) -> Object:
-    """A struct of the core group with all of its fields."""
+def internal_struct(value: Object, name: str) -> Object:
+    """Converts a struct of the core group."""
     return _struct(value, f"core.v1.{name}")
 
 
@@ -87,19 +87,19 @@ def _value(value: Any, type_: str) -> Any:
         return _value(value, underlying(type_[1:]))
     if type_.startswith("[]core.v1."):
         return [_value(item, underlying(type_[2:])) for item in value] or None
-    return value  # Also of meta.v1, whose types have names for JSON.
+    return value  # This includes meta.v1 types, which have JSON tags.
 
 
 @cache
 def fields_of(type_: str) -> tuple[Field, ...]:
     """The fields of a struct, those of embedded ones included, in the internal order."""
-    beside = _published("core.v1.PodSpec") if type_ == "core.v1.PodSecurityContext" else []
-    found = {field.name: field for field in (*beside, *_published(type_))}
+    beside = _versioned_fields("core.v1.PodSpec") if type_ == "core.v1.PodSecurityContext" else []
+    found = {field.name: field for field in (*beside, *_versioned_fields(type_))}
     names = ORDERS[type_].split() if type_ in ORDERS else found
     return tuple(found[name] for name in names)
 
 
-def _published(type_: str) -> list[Field]:
+def _versioned_fields(type_: str) -> list[Field]:
     fields: list[Field] = []
     for field in struct(type_):
         if field.inline:
@@ -111,7 +111,7 @@ def _published(type_: str) -> list[Field]:
 
 
 def diff(old: Any, new: Any) -> str:
-    """How Go shows a difference: the hunks of the two values as JSON, without the lines that would name the files."""
+    """Returns a unified diff of two values as JSON, without the file header, as upstream prints it."""
     before, after = (json.dumps(value, indent=1, ensure_ascii=False).splitlines() for value in (old, new))
     lines = list(unified_diff(before, after, n=CONTEXT_LINES, lineterm=""))[2:]
     return "".join(f"{line}\n" for line in lines)

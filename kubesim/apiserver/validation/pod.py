@@ -1,6 +1,6 @@
-"""What is wrong with a Pod or a Pod template.
+"""Validation of Pods and Pod templates.
 
-Left out: annotations of releases long gone, and what concerns Windows alone.
+Left out: annotations of old releases, and Windows-only rules.
 Upstream: ValidatePodSpec, ValidatePodTemplateSpec and ValidatePodUpdate in pkg/apis/core/validation.
 """
 
@@ -31,23 +31,26 @@ from kubesim.api.validation.metadata import (
     validate_annotations,
     validate_labels,
 )
-from kubesim.apiserver.validation.addresses import validate_address
-from kubesim.apiserver.validation.container_resources import validate_pod_resources, validate_resources
+from kubesim.apiserver.validation.addresses import validate_ip
+from kubesim.apiserver.validation.container_resources import validate_pod_resources, validate_resource_requirements
 from kubesim.apiserver.validation.containers import (
     PROTOCOLS,
-    Surroundings,
-    image_padding,
-    validate_container,
+    PodContext,
+    validate_container_common,
     validate_containers,
-    validate_host_users,
+    validate_image_whitespace,
     validate_init_containers,
-    validate_pod_security,
 )
-from kubesim.apiserver.validation.scheduling import validate_affinity, validate_spread, validate_tolerations
+from kubesim.apiserver.validation.scheduling import (
+    validate_affinity,
+    validate_tolerations,
+    validate_topology_spread_constraints,
+)
+from kubesim.apiserver.validation.security_context import validate_host_users, validate_pod_spec_security_context
 from kubesim.apiserver.validation.volumes import validate_volumes
 
-__all__ = ["NOT_NEGATIVE", "PORT_MAX", "PORT_RULE", "PROTOCOLS", "surroundings", "validate_container",
-           "validate_only_pod", "validate_pod_spec", "validate_template"]  # fmt: skip
+__all__ = ["NOT_NEGATIVE", "PORT_MAX", "PORT_RULE", "PROTOCOLS", "pod_context", "validate_container_common",
+           "validate_pod_only_fields", "validate_pod_spec", "validate_pod_template_spec"]  # fmt: skip
 
 RESTART_POLICIES = ("Always", "OnFailure", "Never")
 DNS_POLICIES = ("ClusterFirstWithHostNet", "ClusterFirst", "Default", "None")
@@ -63,21 +66,21 @@ ACCOUNT_UNSET = "must not be specified when serviceAccountName is not set"
 SAME_PORT = "must match `containerPort` when `hostNetwork` is true"
 
 
-def validate_template(template: Object, path: str) -> list[FieldError]:
-    """What is wrong with a template of Pods."""
+def validate_pod_template_spec(template: Object, path: str) -> list[FieldError]:
+    """Validates a Pod template."""
     metadata = template.get("metadata") or {}
     spec = template.get("spec") or {}
     problems = validate_labels(metadata.get("labels") or {}, f"{path}.labels")
     problems += validate_annotations(metadata.get("annotations") or {}, f"{path}.annotations")
     problems += validate_pod_spec(spec, f"{path}.spec")
     if spec.get("ephemeralContainers"):
-        words = "ephemeral containers not allowed in pod template"
-        problems.append(forbidden(f"{path}.spec.ephemeralContainers", words))
+        message = "ephemeral containers not allowed in pod template"
+        problems.append(forbidden(f"{path}.spec.ephemeralContainers", message))
     return problems
 
 
-def validate_only_pod(spec: Object) -> list[FieldError]:
-    """What is wrong with a Pod's spec, but is accepted in a template."""
+def validate_pod_only_fields(spec: Object) -> list[FieldError]:
+    """Validates the rules that apply to Pods but not to templates."""
     problems: list[FieldError] = []
     if not spec.get("serviceAccountName"):
         for index, volume in enumerate(spec.get("volumes") or ()):
@@ -85,14 +88,14 @@ def validate_only_pod(spec: Object) -> list[FieldError]:
                 if source.get("serviceAccountToken") is not None:
                     at = f"spec.volumes[{index}].projected.sources[{number}].serviceAccountToken"
                     problems.append(forbidden(at, ACCOUNT_UNSET))
-    problems += image_padding(spec.get("containers") or [], "spec.containers")
-    return problems + image_padding(spec.get("initContainers") or [], "spec.initContainers")
+    problems += validate_image_whitespace(spec.get("containers") or [], "spec.containers")
+    return problems + validate_image_whitespace(spec.get("initContainers") or [], "spec.initContainers")
 
 
-def surroundings(spec: Object, volumes: dict[str, Object]) -> Surroundings:
+def pod_context(spec: Object, volumes: dict[str, Object]) -> PodContext:
     """The fields of a Pod on which the validation of its containers depends."""
     claims = frozenset(claim["name"] for claim in spec.get("resourceClaims") or () if claim.get("name"))
-    return Surroundings(
+    return PodContext(
         volumes,
         claims,
         spec.get("restartPolicy"),
@@ -103,10 +106,10 @@ def surroundings(spec: Object, volumes: dict[str, Object]) -> Surroundings:
 
 
 def validate_pod_spec(spec: Object, path: str, pod_name: str = "") -> list[FieldError]:
-    """What is wrong with a Pod's spec that lies at `path`; a Pod, unlike a template, has a name."""
+    """Validates the Pod spec at `path`. `pod_name` is empty for a template."""
     volumes, problems = validate_volumes(spec.get("volumes") or [], f"{path}.volumes", pod_name)
-    pod = surroundings(spec, volumes)
-    problems += _resource_claims(spec.get("resourceClaims") or (), f"{path}.resourceClaims")
+    pod = pod_context(spec, volumes)
+    problems += _validate_resource_claims(spec.get("resourceClaims") or (), f"{path}.resourceClaims")
     containers = spec.get("containers") or []
     first = spec.get("initContainers") or []
     problems += validate_containers(containers, f"{path}.containers", pod)
@@ -115,23 +118,25 @@ def validate_pod_spec(spec: Object, path: str, pod_name: str = "") -> list[Field
     if spec.get("resources"):
         problems += validate_pod_resources(spec, f"{path}.resources")
     if spec.get("hostNetwork"):
-        problems += _same_ports(containers, f"{path}.containers", is_pod=bool(pod_name))
-    problems += _policies(spec, path)
+        problems += _validate_host_network_ports(containers, f"{path}.containers", is_pod=bool(pod_name))
+    problems += _validate_policies(spec, path)
     problems += validate_labels(spec.get("nodeSelector") or {}, f"{path}.nodeSelector")
     if spec.get("securityContext") or spec.get("shareProcessNamespace"):
-        problems += validate_pod_security(spec, path)
+        problems += validate_pod_spec_security_context(spec, path)
     if spec.get("affinity"):
         problems += validate_affinity(spec["affinity"], f"{path}.affinity")
-    problems += _dns(spec, f"{path}.dnsConfig")
-    problems += _gates(spec, path)
+    problems += _validate_pod_dns_config(spec, f"{path}.dnsConfig")
+    problems += _validate_gates(spec, path)
     if spec.get("topologySpreadConstraints"):
-        problems += validate_spread(spec["topologySpreadConstraints"], f"{path}.topologySpreadConstraints")
+        problems += validate_topology_spread_constraints(
+            spec["topologySpreadConstraints"], f"{path}.topologySpreadConstraints"
+        )
     if spec.get("hostUsers") is False:
         problems += validate_host_users(spec, path)
-    return problems + _names(spec, path) + _last(spec, path)
+    return problems + _validate_names(spec, path) + _validate_remaining_fields(spec, path)
 
 
-def _policies(spec: Object, path: str) -> list[FieldError]:
+def _validate_policies(spec: Object, path: str) -> list[FieldError]:
     problems = []
     for name, allowed in (("restartPolicy", RESTART_POLICIES), ("dnsPolicy", DNS_POLICIES)):
         value = spec.get(name) or ""
@@ -141,7 +146,7 @@ def _policies(spec: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def _names(spec: Object, path: str) -> list[FieldError]:
+def _validate_names(spec: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     for name in ("serviceAccountName", "nodeName"):
         if value := spec.get(name):
@@ -152,11 +157,11 @@ def _names(spec: Object, path: str) -> list[FieldError]:
     for name in ("hostname", "subdomain"):
         if value := spec.get(name):
             problems += each(f"{path}.{name}", value, dns_label(value))
-    return problems + _hostname_override(spec, path)
+    return problems + _validate_hostname_override(spec, path)
 
 
-def _hostname_override(spec: Object, path: str) -> list[FieldError]:
-    """What is wrong with hostnameOverride."""
+def _validate_hostname_override(spec: Object, path: str) -> list[FieldError]:
+    """Validates hostnameOverride."""
     name = spec.get("hostnameOverride")
     path = f"{path}.hostnameOverride"
     if name is None:
@@ -171,13 +176,13 @@ def _hostname_override(spec: Object, path: str) -> list[FieldError]:
     return problems + each(path, name, dns_subdomain(name))
 
 
-def _last(spec: Object, path: str) -> list[FieldError]:
+def _validate_remaining_fields(spec: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     if spec.get("tolerations"):
         problems += validate_tolerations(spec["tolerations"], f"{path}.tolerations")
     for index, alias in enumerate(spec.get("hostAliases") or ()):
         at = f"{path}.hostAliases[{index}]"
-        problems += validate_address(alias.get("ip") or "", f"{at}.ip")
+        problems += validate_ip(alias.get("ip") or "", f"{at}.ip")
         for number, host in enumerate(alias.get("hostnames") or ()):
             problems += each(f"{at}.hostnames[{number}]", host, dns_subdomain(host))
     for name in ("priorityClassName", "runtimeClassName"):
@@ -188,11 +193,11 @@ def _last(spec: Object, path: str) -> list[FieldError]:
     if policy not in (None, *PREEMPTION_POLICIES):
         problems.append(not_supported(f"{path}.preemptionPolicy", policy, PREEMPTION_POLICIES))
     if spec.get("overhead"):
-        problems += validate_resources({"limits": spec["overhead"]}, f"{path}.overhead")
-    return problems + _system(spec.get("os"), f"{path}.os")
+        problems += validate_resource_requirements({"limits": spec["overhead"]}, f"{path}.overhead")
+    return problems + _validate_os(spec.get("os"), f"{path}.os")
 
 
-def _system(system: Object | None, path: str) -> list[FieldError]:
+def _validate_os(system: Object | None, path: str) -> list[FieldError]:
     if system is None:
         return []
     name = system.get("name") or ""
@@ -201,30 +206,30 @@ def _system(system: Object | None, path: str) -> list[FieldError]:
     return [] if name in SYSTEMS else [not_supported(path, name, SYSTEMS)]
 
 
-def _dns(spec: Object, path: str) -> list[FieldError]:
+def _validate_pod_dns_config(spec: Object, path: str) -> list[FieldError]:
     config: Object | None = spec.get("dnsConfig")
     if spec.get("dnsPolicy") == "None":
         if config is None:
             return [required(path, "must provide `dnsConfig` when `dnsPolicy` is None")]
         if not config.get("nameservers"):
-            words = "must provide at least one DNS nameserver when `dnsPolicy` is None"
-            return [required(f"{path}.nameservers", words)]
+            message = "must provide at least one DNS nameserver when `dnsPolicy` is None"
+            return [required(f"{path}.nameservers", message)]
     if config is None:
         return []
     problems: list[FieldError] = []
     servers = config.get("nameservers") or []
     searches = config.get("searches") or []
     if len(servers) > NAMESERVERS_MAX:
-        words = f"must not have more than {NAMESERVERS_MAX} nameservers"
-        problems.append(invalid(f"{path}.nameservers", servers, words))
+        message = f"must not have more than {NAMESERVERS_MAX} nameservers"
+        problems.append(invalid(f"{path}.nameservers", servers, message))
     for index, server in enumerate(servers):
-        problems += validate_address(server, f"{path}.nameservers[{index}]")
+        problems += validate_ip(server, f"{path}.nameservers[{index}]")
     if len(searches) > SEARCHES_MAX:
-        words = f"must not have more than {SEARCHES_MAX} search paths"
-        problems.append(invalid(f"{path}.searches", searches, words))
+        message = f"must not have more than {SEARCHES_MAX} search paths"
+        problems.append(invalid(f"{path}.searches", searches, message))
     if len(" ".join(searches)) > SEARCH_CHARACTERS_MAX:
-        words = f"must not have more than {SEARCH_CHARACTERS_MAX} characters (including spaces) in the search list"
-        problems.append(invalid(f"{path}.searches", searches, words))
+        message = f"must not have more than {SEARCH_CHARACTERS_MAX} characters (including spaces) in the search list"
+        problems.append(invalid(f"{path}.searches", searches, message))
     for index, search in enumerate(searches):
         if search != ".":
             domain = search.removesuffix(".")
@@ -235,7 +240,7 @@ def _dns(spec: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def _gates(spec: Object, path: str) -> list[FieldError]:
+def _validate_gates(spec: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     for index, gate in enumerate(spec.get("readinessGates") or ()):
         kind = gate.get("conditionType") or ""
@@ -251,7 +256,7 @@ def _gates(spec: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def _same_ports(containers: list[Object], path: str, *, is_pod: bool) -> list[FieldError]:
+def _validate_host_network_ports(containers: list[Object], path: str, *, is_pod: bool) -> list[FieldError]:
     return [
         invalid(f"{path}[{index}].ports[{number}].hostPort", port.get("hostPort", 0), SAME_PORT)
         for index, container in enumerate(containers)
@@ -260,7 +265,7 @@ def _same_ports(containers: list[Object], path: str, *, is_pod: bool) -> list[Fi
     ]
 
 
-def _resource_claims(claims: Any, path: str) -> list[FieldError]:
+def _validate_resource_claims(claims: Any, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     names: set[str] = set()
     for index, claim in enumerate(claims):
@@ -282,11 +287,11 @@ def _resource_claims(claims: Any, path: str) -> list[FieldError]:
             ResourceClaimTemplateName=claim.get("resourceClaimTemplateName"),
         )
         if len(sources) == 2:
-            words = "at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified"
-            problems.append(invalid(at, whole, words))
+            message = "at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified"
+            problems.append(invalid(at, whole, message))
         if not sources:
-            words = "must specify one of: `resourceClaimName`, `resourceClaimTemplateName`"
-            problems.append(invalid(at, whole, words))
+            message = "must specify one of: `resourceClaimName`, `resourceClaimTemplateName`"
+            problems.append(invalid(at, whole, message))
         for field in sources:
             problems += each(f"{at}.{field}", claim[field], dns_subdomain(claim[field]))
     return problems

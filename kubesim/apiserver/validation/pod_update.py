@@ -1,4 +1,4 @@
-"""What is wrong with a change of a Pod: only a few fields can change.
+"""Validation of Pod updates: only a few fields of the spec are mutable.
 
 Upstream: ValidatePodUpdate in pkg/apis/core/validation.
 """
@@ -8,8 +8,8 @@ from __future__ import annotations
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden, invalid, required
-from kubesim.apiserver.validation.containers import image_padding
-from kubesim.apiserver.validation.go_pod import diff, pod_spec
+from kubesim.apiserver.validation.containers import validate_image_whitespace
+from kubesim.apiserver.validation.go_pod import diff, internal_pod_spec
 from kubesim.apiserver.validation.pod import DEADLINE_MAX
 
 UPDATES_MAY_NOT = (
@@ -21,7 +21,7 @@ DEADLINE = "activeDeadlineSeconds"
 
 
 def validate_pod_update(spec: Object, old: Object) -> list[FieldError]:
-    """What is wrong with changing a Pod's spec from `old`."""
+    """Validates an update of a Pod's spec from `old`."""
     problems: list[FieldError] = []
     for name in ("containers", "initContainers"):
         containers = spec.get(name) or []
@@ -31,37 +31,39 @@ def validate_pod_update(spec: Object, old: Object) -> list[FieldError]:
         problems += [
             required(f"spec.{name}[{index}].image") for index, each in enumerate(containers) if not each.get("image")
         ]
-        problems += image_padding(containers, f"spec.{name}")
-    wrong, stop = _deadline(spec.get(DEADLINE), old.get(DEADLINE))
-    problems += wrong
+        problems += validate_image_whitespace(containers, f"spec.{name}")
+    errors, stop = _validate_active_deadline(spec.get(DEADLINE), old.get(DEADLINE))
+    problems += errors
     if stop:
         return problems
-    problems += _tolerations(spec.get("tolerations") or [], old.get("tolerations") or [])
-    problems += _scheduling_gates(spec, old)
-    munged = _munged(spec, old)
+    problems += _validate_tolerations(spec.get("tolerations") or [], old.get("tolerations") or [])
+    problems += _validate_scheduling_gates(spec, old)
+    munged = _revert_mutable_fields(spec, old)
     if old.get("schedulingGates"):
-        problems += _node_selector(spec, old)
-        keep(munged, old, "nodeSelector")
+        problems += _validate_node_selector(spec, old)
+        restore_field(munged, old, "nodeSelector")
         if _without_node_affinity(munged) == _without_node_affinity(old):
-            keep(munged, old, "affinity")
+            restore_field(munged, old, "affinity")
     if munged != old:
-        problems.append(forbidden("spec", f"{UPDATES_MAY_NOT}\n{diff(pod_spec(old), pod_spec(munged))}"))
+        problems.append(
+            forbidden("spec", f"{UPDATES_MAY_NOT}\n{diff(internal_pod_spec(old), internal_pod_spec(munged))}")
+        )
     return problems
 
 
-def keep(spec: Object, old: Object, name: str) -> None:
-    """Gives a field the value that it had."""
+def restore_field(spec: Object, old: Object, name: str) -> None:
+    """Resets a field to its old value."""
     if name in old:
         spec[name] = old[name]
     else:
         spec.pop(name, None)
 
 
-def _munged(spec: Object, old: Object) -> Object:
-    """The spec with everything that may change as it was."""
+def _revert_mutable_fields(spec: Object, old: Object) -> Object:
+    """Returns the spec with all mutable fields reset to their old values (upstream's `mungedPodSpec`)."""
     munged = {**spec}
     for name in ("tolerations", DEADLINE, "schedulingGates"):
-        keep(munged, old, name)
+        restore_field(munged, old, name)
     for name in ("containers", "initContainers"):
         if spec.get(name):
             pairs = zip(spec[name], old.get(name) or [], strict=True)
@@ -71,11 +73,11 @@ def _munged(spec: Object, old: Object) -> Object:
     return munged
 
 
-def _deadline(deadline: int | None, old: int | None) -> tuple[list[FieldError], bool]:
+def _validate_active_deadline(deadline: int | None, old: int | None) -> tuple[list[FieldError], bool]:
     at = f"spec.{DEADLINE}"
     if deadline is None:
-        words = "must not update from a positive integer to nil value"
-        return ([invalid(at, None, words)] if old is not None else []), False
+        message = "must not update from a positive integer to nil value"
+        return ([invalid(at, None, message)] if old is not None else []), False
     if not 0 <= deadline <= DEADLINE_MAX:
         return [invalid(at, deadline, f"must be between 0 and {DEADLINE_MAX}, inclusive")], True
     if old is not None and old < deadline:
@@ -83,31 +85,31 @@ def _deadline(deadline: int | None, old: int | None) -> tuple[list[FieldError], 
     return [], False
 
 
-def _tolerations(tolerations: list[Object], old: list[Object]) -> list[FieldError]:
+def _validate_tolerations(tolerations: list[Object], old: list[Object]) -> list[FieldError]:
     kept = [{**toleration, "tolerationSeconds": None} for toleration in tolerations]
     if all({**toleration, "tolerationSeconds": None} in kept for toleration in old):
         return []
     return [forbidden("spec.tolerations", "existing toleration can not be modified except its tolerationSeconds")]
 
 
-def _scheduling_gates(spec: Object, old: Object) -> list[FieldError]:
+def _validate_scheduling_gates(spec: Object, old: Object) -> list[FieldError]:
     before = {gate.get("name") for gate in old.get("schedulingGates") or ()}
     problems = []
     for index, gate in enumerate(spec.get("schedulingGates") or ()):
         if gate.get("name") not in before:
-            words = f"only deletion is allowed, but found new scheduling gate '{gate.get('name')}'"
-            problems.append(forbidden(f"spec.schedulingGates[{index}].name", words))
+            message = f"only deletion is allowed, but found new scheduling gate '{gate.get('name')}'"
+            problems.append(forbidden(f"spec.schedulingGates[{index}].name", message))
     return problems
 
 
-def _node_selector(spec: Object, old: Object) -> list[FieldError]:
-    """A Pod that waits behind gates may still be told more about where to run."""
+def _validate_node_selector(spec: Object, old: Object) -> list[FieldError]:
+    """While a Pod has scheduling gates, entries can be added to its node selector."""
     selector = spec.get("nodeSelector") or {}
     before = old.get("nodeSelector") or {}
     if all(selector.get(key) == value for key, value in before.items()):
         return []
-    words = "only additions to spec.nodeSelector are allowed (no mutations or deletions)"
-    return [invalid("spec.nodeSelector", selector or None, words)]
+    message = "only additions to spec.nodeSelector are allowed (no mutations or deletions)"
+    return [invalid("spec.nodeSelector", selector or None, message)]
 
 
 def _without_node_affinity(spec: Object) -> Object:

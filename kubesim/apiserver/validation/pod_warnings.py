@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from kubesim.api.quantity import canonical, parse
 from kubesim.api.stored import Object
 from kubesim.api.validation.metadata import dns_label, label_value
-from kubesim.apiserver.validation.addresses import address_warnings
+from kubesim.apiserver.validation.addresses import get_warnings_for_ip
 from kubesim.apiserver.validation.scheduling import PREFERRED, REQUIRED
 
 NODE_LABELS = {
@@ -46,53 +46,53 @@ GRACE = "must be >= 0; negative values are invalid and will be treated as 1"
 
 
 def name_warnings(name: str, used_in: str) -> list[str]:
-    """A name with dots becomes a host name with dots."""
-    wrong = dns_label(name)
-    if not wrong:
+    """Warns about a name that is not a DNS label, because it becomes part of a hostname."""
+    errors = dns_label(name)
+    if not errors:
         return []
     return [
         f"metadata.name: this is used in {used_in}, which can result in surprising behavior; a DNS label is "
-        f"recommended: [{' '.join(wrong)}]"
+        f"recommended: [{' '.join(errors)}]"
     ]
 
 
 def pod_warnings(spec: Object, metadata: Object, path: str = "") -> list[str]:
-    """The warnings about a Pod, or about a template that lies at `path`."""
+    """Returns the warnings about a Pod, or about the template at `path`."""
     prefix = f"{path}." if path else ""
     at = f"{prefix}spec"
-    found = _nodes(spec, at)
-    for key, words in ANNOTATIONS.items():
+    found = _node_label_warnings(spec, at)
+    for key, message in ANNOTATIONS.items():
         if key in (metadata.get("annotations") or {}):
-            found.append(f"{prefix}metadata.annotations[{key}]: {words}")
-    found += _volumes(spec, at) + _duplicates(spec, at)
-    found += _fractions(spec.get("overhead") or {}, f"{at}.overhead")
+            found.append(f"{prefix}metadata.annotations[{key}]: {message}")
+    found += _volume_warnings(spec, at) + _duplicate_warnings(spec, at)
+    found += _fractional_byte_warnings(spec.get("overhead") or {}, f"{at}.overhead")
     for container, where in _containers(spec, at):
         resources = container.get("resources") or {}
         for name in BYTES:
             for kind in ("limits", "requests"):
-                found += _fractions(resources.get(kind) or {}, f"{where}.resources.{kind}", name)
-        found += _environment(container.get("env") or [], f"{where}.env")
-    found += _ports(spec, at)
+                found += _fractional_byte_warnings(resources.get(kind) or {}, f"{where}.resources.{kind}", name)
+        found += _env_warnings(container.get("env") or [], f"{where}.env")
+    found += _port_warnings(spec, at)
     if (spec.get("terminationGracePeriodSeconds") or 0) < 0:
         found.append(f"{at}.terminationGracePeriodSeconds: {GRACE}")
-    return found + _other_pods(spec.get("affinity") or {}, f"{at}.affinity") + _addresses(spec, at)
+    return found + _pod_affinity_warnings(spec.get("affinity") or {}, f"{at}.affinity") + _ip_warnings(spec, at)
 
 
 def template_warnings(template: Object, path: str) -> list[str]:
-    """The warnings about a template."""
+    """Returns warnings about a template."""
     return pod_warnings(template.get("spec") or {}, template.get("metadata") or {}, path)
 
 
 def storage_warnings(resources: Object, path: str) -> list[str]:
-    """Warnings about fractions of bytes."""
+    """Returns warnings about fractions of bytes."""
     found = []
     for kind in ("requests", "limits"):
-        found += _fractions(resources.get(kind) or {}, f"{path}.resources.{kind}", "storage")
+        found += _fractional_byte_warnings(resources.get(kind) or {}, f"{path}.resources.{kind}", "storage")
     return found
 
 
 def node_term_warnings(term: Object, path: str, *, check_values: bool) -> list[str]:
-    """Warnings about deprecated node labels."""
+    """Returns warnings about deprecated node labels."""
     found = []
     for index, requirement in enumerate(term.get("matchExpressions") or ()):
         key = requirement.get("key", "")
@@ -100,7 +100,7 @@ def node_term_warnings(term: Object, path: str, *, check_values: bool) -> list[s
             found.append(f"{path}.matchExpressions[{index}].key: {key} is {NODE_LABELS[key]}")
         for number, value in enumerate(requirement.get("values") or () if check_values else ()):
             at = f"{path}.matchExpressions[{index}].values[{number}]"
-            found += [f"{at}: {value} is invalid, {words}" for words in label_value(value)]
+            found += [f"{at}: {value} is invalid, {message}" for message in label_value(value)]
     return found
 
 
@@ -110,7 +110,7 @@ def _containers(spec: Object, path: str) -> Iterator[tuple[Object, str]]:
             yield container, f"{path}.{name}[{index}]"
 
 
-def _nodes(spec: Object, path: str) -> list[str]:
+def _node_label_warnings(spec: Object, path: str) -> list[str]:
     found = [
         f"{path}.nodeSelector[{key}]: {NODE_LABELS[key]}"
         for key in spec.get("nodeSelector") or ()
@@ -133,13 +133,13 @@ def _nodes(spec: Object, path: str) -> list[str]:
     return found
 
 
-def _volumes(spec: Object, path: str) -> list[str]:
+def _volume_warnings(spec: Object, path: str) -> list[str]:
     found = []
     for index, volume in enumerate(spec.get("volumes") or ()):
         at = f"{path}.volumes[{index}]"
-        for name, words in VOLUMES.items():
+        for name, message in VOLUMES.items():
             if volume.get(name) is not None:
-                found.append(f"{at}.{VOLUME_NAMES.get(name, name)}: {words}")
+                found.append(f"{at}.{VOLUME_NAMES.get(name, name)}: {message}")
         claim = (volume.get("ephemeral") or {}).get("volumeClaimTemplate")
         if claim:
             resources = (claim.get("spec") or {}).get("resources") or {}
@@ -147,7 +147,7 @@ def _volumes(spec: Object, path: str) -> list[str]:
     return found
 
 
-def _duplicates(spec: Object, path: str) -> list[str]:
+def _duplicate_warnings(spec: Object, path: str) -> list[str]:
     found = []
     for field, key in (("hostAliases", "ip"), ("imagePullSecrets", "name")):
         seen = set()
@@ -162,7 +162,7 @@ def _duplicates(spec: Object, path: str) -> list[str]:
     return found
 
 
-def _fractions(amounts: Object, path: str, *names: str) -> list[str]:
+def _fractional_byte_warnings(amounts: Object, path: str, *names: str) -> list[str]:
     return [
         f'{path}[{name}]: fractional byte value "{canonical(amounts[name])}" is invalid, must be an integer'
         for name in names or BYTES
@@ -170,8 +170,8 @@ def _fractions(amounts: Object, path: str, *names: str) -> list[str]:
     ]
 
 
-def _environment(variables: list[Object], path: str) -> list[str]:
-    """A later variable of the same name hides the earlier, unless it refers to it."""
+def _env_warnings(variables: list[Object], path: str) -> list[str]:
+    """Warns about a variable that hides an earlier one of the same name without referring to it."""
     found = []
     seen = set()
     for index, variable in enumerate(variables):
@@ -179,13 +179,13 @@ def _environment(variables: list[Object], path: str) -> list[str]:
         value = variable.get("value") or ""
         reference = f"$({name})"
         if name in seen and (variable.get("valueFrom") is not None or value == reference or reference not in value):
-            words = f'hides previous definition of "{name}", which may be dropped when using apply'
-            found.append(f"{path}[{index}]: {words}")
+            message = f'hides previous definition of "{name}", which may be dropped when using apply'
+            found.append(f"{path}[{index}]: {message}")
         seen.add(name)
     return found
 
 
-def _ports(spec: Object, path: str) -> list[str]:
+def _port_warnings(spec: Object, path: str) -> list[str]:
     found: list[str] = []
     known: dict[str, list[tuple[Object, str]]] = {}
     for container, at in _containers(spec, path):
@@ -193,15 +193,15 @@ def _ports(spec: Object, path: str) -> list[str]:
             where = f"{at}.ports[{index}]"
             others = known.setdefault(f"{port.get('containerPort', 0)}/{port.get('protocol', 'TCP')}", [])
             found += [
-                f"{where}: {words} port definition with {place}"
+                f"{where}: {message} port definition with {place}"
                 for other, place in others
-                if (words := _clash(port, other))
+                if (message := _port_conflict(port, other))
             ]
             others.append((port, where))
     return found
 
 
-def _clash(port: Object, other: Object) -> str:
+def _port_conflict(port: Object, other: Object) -> str:
     addresses = [each.get("hostIP") or "" for each in (port, other)]
     numbers = [each.get("hostPort") or 0 for each in (port, other)]
     if addresses[0] == addresses[1] and numbers[0] == numbers[1]:
@@ -211,7 +211,7 @@ def _clash(port: Object, other: Object) -> str:
     return "dangerously ambiguous" if numbers[0] == numbers[1] and addresses.count("") == 1 else ""
 
 
-def _other_pods(affinity: Object, path: str) -> list[str]:
+def _pod_affinity_warnings(affinity: Object, path: str) -> list[str]:
     found = []
     for name in ("podAffinity", "podAntiAffinity"):
         terms: Object = affinity.get(name) or {}
@@ -224,10 +224,10 @@ def _other_pods(affinity: Object, path: str) -> list[str]:
     return found
 
 
-def _addresses(spec: Object, path: str) -> list[str]:
+def _ip_warnings(spec: Object, path: str) -> list[str]:
     found = []
     for index, server in enumerate((spec.get("dnsConfig") or {}).get("nameservers") or ()):
-        found += address_warnings(server, f"{path}.dnsConfig.nameservers[{index}]")
+        found += get_warnings_for_ip(server, f"{path}.dnsConfig.nameservers[{index}]")
     for index, alias in enumerate(spec.get("hostAliases") or ()):
-        found += address_warnings(alias.get("ip") or "", f"{path}.hostAliases[{index}].ip")
+        found += get_warnings_for_ip(alias.get("ip") or "", f"{path}.hostAliases[{index}].ip")
     return found

@@ -1,6 +1,6 @@
-"""Which names of resources are known in quotas, limit ranges and containers.
+"""Validation of resource names and quantities in ResourceQuotas, LimitRanges and containers.
 
-Names without a slash are Kubernetes' own and have to be known; names with one are extended resources.
+A name without a slash must be a standard resource. A name with a slash is an extended resource.
 Upstream: pkg/apis/core/helper/helpers.go, validateResourceName in pkg/apis/core/validation.
 """
 
@@ -29,25 +29,25 @@ NOT_STANDARD = "must be a standard resource type or fully qualified"
 NOT_NEGATIVE = "must be greater than or equal to 0"
 
 
-def name_problems(name: str, path: str) -> list[FieldError]:
-    """What is wrong with the name of a resource."""
+def validate_resource_name(name: str, path: str) -> list[FieldError]:
+    """Validates the name of a resource."""
     problems = [invalid(path, name, problem) for problem in qualified_name(name)]
     if problems or "/" in name or name in STANDARD or name.startswith(QUOTA_HUGE_PAGES):
         return problems
     return [invalid(path, name, NOT_STANDARD)]
 
 
-def quota_name_problems(name: str, path: str) -> list[FieldError]:
-    """What is wrong with it in a quota."""
-    problems = name_problems(name, path)
+def validate_resource_quota_resource_name(name: str, path: str) -> list[FieldError]:
+    """Validates a resource name in a ResourceQuota."""
+    problems = validate_resource_name(name, path)
     if "/" not in name and not is_quota_resource(name):
         problems.append(invalid(path, name, "must be a standard resource for quota"))
     return problems
 
 
-def container_name_problems(name: str, path: str) -> list[FieldError]:
-    """What is wrong with it in a container."""
-    problems = name_problems(name, path)
+def validate_container_resource_name(name: str, path: str) -> list[FieldError]:
+    """Validates a resource name in a container."""
+    problems = validate_resource_name(name, path)
     if "/" not in name:
         if name not in COMPUTE and not name.startswith("hugepages-"):
             problems.append(invalid(path, name, "must be a standard resource for containers"))
@@ -57,16 +57,16 @@ def container_name_problems(name: str, path: str) -> list[FieldError]:
 
 
 def is_quota_resource(name: str) -> bool:
-    """Whether a name without a slash may stand in a quota."""
+    """Whether a name is a standard quota resource."""
     return name in QUOTA or name.startswith(QUOTA_HUGE_PAGES)
 
 
-def quantity_problems(name: str, quantity: Any, path: str) -> list[FieldError]:
-    """What is wrong with an amount: it must not be negative, and for some resources it must be whole."""
+def validate_resource_quantity_value(name: str, quantity: Any, path: str) -> list[FieldError]:
+    """Validates a quantity: it must not be negative, and must be an integer for some resources."""
     nano = parse(quantity).nano
-    shown = canonical(quantity)
-    problems = [invalid(path, shown, NOT_NEGATIVE)] if nano < 0 else []
+    printed = canonical(quantity)
+    problems = [invalid(path, printed, NOT_NEGATIVE)] if nano < 0 else []
     is_whole = name in COUNTED or ("/" in name and "kubernetes.io/" not in name)
     if is_whole and nano % 1_000_000_000:
-        problems.append(invalid(path, shown, "must be an integer"))
+        problems.append(invalid(path, printed, "must be an integer"))
     return problems

@@ -1,4 +1,4 @@
-"""What is wrong with affinity, tolerations and topology spread.
+"""Validation of affinity, taints, tolerations and topology spread constraints.
 
 Upstream: validateAffinity, ValidateTolerations and validateTopologySpreadConstraints in pkg/apis/core/validation.
 """
@@ -19,7 +19,7 @@ REQUIRED, PREFERRED = (f"{how}DuringSchedulingIgnoredDuringExecution" for how in
 WEIGHT_RULE = "must be in the range 1-100"
 EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 TOLERATION_OPERATORS = ("Equal", "Exists")
-COMPARISONS = ("Lt", "Gt")  # Their feature is off in v1.36, but the refusal names them.
+COMPARISONS = ("Lt", "Gt")  # Their feature gate is off in v1.36, but the error message lists them.
 ACTIONS = ("DoNotSchedule", "ScheduleAnyway")
 INCLUSIONS = ("Honor", "Ignore")
 NO_SELECTOR = "must not be specified when labelSelector is not set"
@@ -28,7 +28,7 @@ MATCHES_ALL = 'operator must be Exists when `key` is empty, which means "match a
 
 
 def validate_affinity(affinity: Object, path: str) -> list[FieldError]:
-    """What is wrong with an affinity."""
+    """Validates an affinity."""
     problems: list[FieldError] = []
     nodes: Object = affinity.get("nodeAffinity") or {}
     at = f"{path}.nodeAffinity"
@@ -36,30 +36,32 @@ def validate_affinity(affinity: Object, path: str) -> list[FieldError]:
         problems += validate_node_selector(nodes[REQUIRED], f"{at}.{REQUIRED}")
     for index, term in enumerate(nodes.get(PREFERRED) or ()):
         where = f"{at}.{PREFERRED}[{index}]"
-        problems += _weight(term, where)
+        problems += _validate_weight(term, where)
         preference = term.get("preference") or {}
         problems += validate_node_selector_term(preference, f"{where}.preference", check_values=False)
     for name in ("podAffinity", "podAntiAffinity"):
         pods: Object = affinity.get(name) or {}
         for index, term in enumerate(pods.get(REQUIRED) or ()):
-            problems += _pod_term(term, f"{path}.{name}.{REQUIRED}[{index}]")
+            problems += _validate_pod_affinity_term(term, f"{path}.{name}.{REQUIRED}[{index}]")
         for index, term in enumerate(pods.get(PREFERRED) or ()):
             where = f"{path}.{name}.{PREFERRED}[{index}]"
-            problems += _weight(term, where) + _pod_term(term.get("podAffinityTerm") or {}, f"{where}.podAffinityTerm")
+            problems += _validate_weight(term, where) + _validate_pod_affinity_term(
+                term.get("podAffinityTerm") or {}, f"{where}.podAffinityTerm"
+            )
     return problems
 
 
-def _weight(term: Object, path: str) -> list[FieldError]:
+def _validate_weight(term: Object, path: str) -> list[FieldError]:
     weight = term.get("weight", 0)
     return [] if 0 < weight <= 100 else [invalid(f"{path}.weight", weight, WEIGHT_RULE)]
 
 
-def _pod_term(term: Object, path: str) -> list[FieldError]:
+def _validate_pod_affinity_term(term: Object, path: str) -> list[FieldError]:
     problems = validate_label_selector(term.get("labelSelector"), f"{path}.labelSelector")
     problems += validate_label_selector(term.get("namespaceSelector"), f"{path}.namespaceSelector")
     for namespace in term.get("namespaces") or ():
         problems += each(f"{path}.namespace", namespace, dns_label(namespace))
-    problems += _label_keys(term, path)
+    problems += _validate_label_keys(term, path)
     topology = term.get("topologyKey") or ""
     if not topology:
         problems.append(required(f"{path}.topologyKey", "can not be empty"))
@@ -67,7 +69,7 @@ def _pod_term(term: Object, path: str) -> list[FieldError]:
 
 
 def validate_tolerations(tolerations: list[Object], path: str) -> list[FieldError]:
-    """What is wrong with tolerations."""
+    """Validates tolerations."""
     problems: list[FieldError] = []
     for index, toleration in enumerate(tolerations):
         at = f"{path}[{index}]"
@@ -80,15 +82,15 @@ def validate_tolerations(tolerations: list[Object], path: str) -> list[FieldErro
         elif operator != "Exists":
             problems.append(invalid(f"{at}.operator", operator, MATCHES_ALL))
         if toleration.get("tolerationSeconds") is not None and effect != "NoExecute":
-            words = "effect must be 'NoExecute' when `tolerationSeconds` is set"
-            problems.append(invalid(f"{at}.effect", effect, words))
+            message = "effect must be 'NoExecute' when `tolerationSeconds` is set"
+            problems.append(invalid(f"{at}.effect", effect, message))
         if operator in ("", "Equal"):
-            if wrong := label_value(value):
-                problems.append(invalid(f"{at}.operator", value, ";".join(wrong)))
+            if errors := label_value(value):
+                problems.append(invalid(f"{at}.operator", value, ";".join(errors)))
         elif operator == "Exists":
             if value:
-                words = "value must be empty when `operator` is 'Exists'"
-                problems.append(invalid(f"{at}.operator", value, words))
+                message = "value must be empty when `operator` is 'Exists'"
+                problems.append(invalid(f"{at}.operator", value, message))
         else:
             known = TOLERATION_OPERATORS + (COMPARISONS if operator in COMPARISONS else ())
             problems.append(not_supported(f"{at}.operator", operator, known))
@@ -98,36 +100,36 @@ def validate_tolerations(tolerations: list[Object], path: str) -> list[FieldErro
 
 
 def validate_taints(taints: list[Object], path: str) -> list[FieldError]:
-    """What is wrong with taints."""
+    """Validates taints."""
     problems: list[FieldError] = []
     seen: set[tuple[str, str]] = set()
     for index, taint in enumerate(taints):
         at = f"{path}[{index}]"
         key, value, effect = (taint.get(name) or "" for name in ("key", "value", "effect"))
         problems += each(f"{at}.key", key, qualified_name(key))
-        if wrong := label_value(value):
-            problems.append(invalid(f"{at}.value", value, ";".join(wrong)))
+        if errors := label_value(value):
+            problems.append(invalid(f"{at}.value", value, ";".join(errors)))
         if effect not in EFFECTS:
             where = f"{at}.effect"
             problems.append(not_supported(where, effect, EFFECTS) if effect else required(where))
         if (key, effect) in seen:
-            shown = Struct(Key=key, Value=value, Effect=effect, TimeAdded=taint.get("timeAdded"))
-            problem = duplicate(at, shown)
-            words = f"{problem.message}: taints must be unique by key and effect pair"
-            problems.append(problem._replace(message=words))
+            printed = Struct(Key=key, Value=value, Effect=effect, TimeAdded=taint.get("timeAdded"))
+            problem = duplicate(at, printed)
+            message = f"{problem.message}: taints must be unique by key and effect pair"
+            problems.append(problem._replace(message=message))
         seen.add((key, effect))
     return problems
 
 
-def validate_spread(constraints: list[Object], path: str) -> list[FieldError]:
-    """What is wrong with topology spread constraints."""
+def validate_topology_spread_constraints(constraints: list[Object], path: str) -> list[FieldError]:
+    """Validates topology spread constraints."""
     problems: list[FieldError] = []
     for index, constraint in enumerate(constraints):
-        problems += _constraint(constraint, constraints[index + 1 :], f"{path}[{index}]")
+        problems += _validate_constraint(constraint, constraints[index + 1 :], f"{path}[{index}]")
     return problems
 
 
-def _constraint(constraint: Object, others: list[Object], path: str) -> list[FieldError]:
+def _validate_constraint(constraint: Object, others: list[Object], path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     skew, topology, action = (constraint.get(name) for name in ("maxSkew", "topologyKey", "whenUnsatisfiable"))
     if (skew or 0) <= 0:
@@ -145,22 +147,22 @@ def _constraint(constraint: Object, others: list[Object], path: str) -> list[Fie
         if domains <= 0:
             problems.append(invalid(f"{path}.minDomains", domains, "must be greater than zero"))
         if action != ACTIONS[0]:
-            words = f"can only use minDomains if whenUnsatisfiable={ACTIONS[0]}, not {action or ''}"
-            problems.append(invalid(f"{path}.minDomains", domains, words))
+            message = f"can only use minDomains if whenUnsatisfiable={ACTIONS[0]}, not {action or ''}"
+            problems.append(invalid(f"{path}.minDomains", domains, message))
     problems += [
         not_supported(f"{path}.{name}", constraint[name], INCLUSIONS)
         for name in ("nodeAffinityPolicy", "nodeTaintsPolicy")
         if constraint.get(name) not in (None, *INCLUSIONS)
     ]
-    problems += _label_keys(constraint, path)
+    problems += _validate_label_keys(constraint, path)
     return problems + validate_label_selector(constraint.get("labelSelector"), f"{path}.labelSelector")
 
 
-def _label_keys(term: Object, path: str) -> list[FieldError]:
-    """What is wrong with the keys whose values the server looks up in the Pod's own labels.
+def _validate_label_keys(term: Object, path: str) -> list[FieldError]:
+    """Validates `matchLabelKeys` and `mismatchLabelKeys`.
 
-    Those of a new Pod are in the selector already, as the last expressions (see registry/label_keys.py): a key is named
-    twice only if something before its expression names it too.
+    For a new Pod, `merge_label_keys` has already appended these keys to the selector as expressions. A key is therefore
+    a duplicate only if it also occurs earlier in the selector.
     """
     problems: list[FieldError] = []
     selector = term.get("labelSelector")

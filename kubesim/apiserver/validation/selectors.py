@@ -1,4 +1,4 @@
-"""What is wrong with selectors: of labels, and of nodes by their labels or names.
+"""Validation of label selectors and node selectors.
 
 Upstream: ValidateLabelSelector in k8s.io/apimachinery/pkg/apis/meta/v1/validation, ValidateNodeSelector in
 pkg/apis/core/validation.
@@ -23,37 +23,37 @@ NAME_FIELD = "metadata.name"
 
 
 def validate_label_selector(selector: Object | None, path: str) -> list[FieldError]:
-    """What is wrong with a selector; nothing is wrong with none."""
+    """Validates a label selector. A missing selector is valid."""
     if not selector:
         return []
     problems = validate_labels(selector.get("matchLabels") or {}, f"{path}.matchLabels")
     for index, requirement in enumerate(selector.get("matchExpressions") or ()):
-        problems += _requirement(requirement, f"{path}.matchExpressions[{index}]")
+        problems += _validate_requirement(requirement, f"{path}.matchExpressions[{index}]")
     return problems
 
 
 def is_empty(selector: Object) -> bool:
-    """Whether it selects everything."""
+    """Whether a selector is empty, and so selects everything."""
     return not selector.get("matchLabels") and not selector.get("matchExpressions")
 
 
-def shown_selector(selector: Object | None) -> Struct | None:
-    """A selector as messages show it."""
+def selector_as_go_struct(selector: Object | None) -> Struct | None:
+    """Returns a selector in the form that error messages show."""
     if selector is None:
         return None
-    shown = Struct()
+    printed = Struct()
     if selector.get("matchLabels"):
-        shown["matchLabels"] = dict(sorted(selector["matchLabels"].items()))
+        printed["matchLabels"] = dict(sorted(selector["matchLabels"].items()))
     if selector.get("matchExpressions"):
         fields = ("key", "operator", "values")
-        shown["matchExpressions"] = [
+        printed["matchExpressions"] = [
             {name: requirement[name] for name in fields if name in requirement}
             for requirement in selector["matchExpressions"]
         ]
-    return shown
+    return printed
 
 
-def _requirement(requirement: Object, path: str) -> list[FieldError]:
+def _validate_requirement(requirement: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     operator = requirement.get("operator", "")
     values = requirement.get("values") or ()
@@ -73,7 +73,7 @@ def _requirement(requirement: Object, path: str) -> list[FieldError]:
 
 
 def validate_node_selector(selector: Object, path: str) -> list[FieldError]:
-    """What is wrong with a node selector."""
+    """Validates a node selector."""
     terms = selector.get("nodeSelectorTerms") or ()
     at = f"{path}.nodeSelectorTerms"
     if not terms:
@@ -85,16 +85,18 @@ def validate_node_selector(selector: Object, path: str) -> list[FieldError]:
 
 
 def validate_node_selector_term(term: Object, path: str, *, check_values: bool) -> list[FieldError]:
-    """What is wrong with one alternative; a preference may name values that no label can have."""
+    """Validates a node selector term. A preferred term can have values that are not valid label values."""
     problems: list[FieldError] = []
     for index, requirement in enumerate(term.get("matchExpressions") or ()):
-        problems += _expression(requirement, f"{path}.matchExpressions[{index}]", check_values=check_values)
+        problems += _validate_node_selector_requirement(
+            requirement, f"{path}.matchExpressions[{index}]", check_values=check_values
+        )
     for index, requirement in enumerate(term.get("matchFields") or ()):
-        problems += _field(requirement, f"{path}.matchFields[{index}]")
+        problems += _validate_node_field_selector_requirement(requirement, f"{path}.matchFields[{index}]")
     return problems
 
 
-def _expression(requirement: Object, path: str, *, check_values: bool) -> list[FieldError]:
+def _validate_node_selector_requirement(requirement: Object, path: str, *, check_values: bool) -> list[FieldError]:
     operator = requirement.get("operator", "")
     values = requirement.get("values") or ()
     key = requirement.get("key", "")
@@ -113,7 +115,7 @@ def _expression(requirement: Object, path: str, *, check_values: bool) -> list[F
     return problems
 
 
-def _field(requirement: Object, path: str) -> list[FieldError]:
+def _validate_node_field_selector_requirement(requirement: Object, path: str) -> list[FieldError]:
     operator = requirement.get("operator", "")
     values = requirement.get("values") or ()
     key = requirement.get("key", "")

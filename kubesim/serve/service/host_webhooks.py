@@ -19,7 +19,7 @@ from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, MUTATING_WEBHOOKS
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response
 from kubesim.apiserver import ApiServer
-from kubesim.apiserver.crd.custom_object import conversion_hook
+from kubesim.apiserver.crd.conversion import conversion_hook
 from kubesim.apiserver.http.api import SendRequest
 from kubesim.cluster import SimCluster
 from kubesim.serve.service.profile import Profile, write_atomically

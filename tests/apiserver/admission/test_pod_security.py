@@ -9,7 +9,7 @@ import pytest
 from kubesim.api.errors import ForbiddenError, InvalidError
 from kubesim.api.resources import DEPLOYMENTS, NAMESPACES, PODS
 from kubesim.api.stored import Object
-from kubesim.apiserver.pod_security import LevelVersion, evaluate, explain
+from kubesim.apiserver.pod_security import LevelVersion, evaluate_pod, forbidden_detail
 from kubesim.sim import Simulation
 
 ENFORCE = "pod-security.kubernetes.io/enforce"
@@ -108,15 +108,15 @@ async def test_a_stricter_namespace_names_the_pods_that_break_the_rule(sim: Simu
 )  # fmt: skip
 def test_what_baseline_forbids(spec: Object, problem: str) -> None:
     """Teaches: each known way out of a container has a check and a sentence."""
-    assert explain(evaluate(LevelVersion("baseline"), {}, spec)) == problem
-    assert evaluate(LevelVersion("privileged"), {}, spec) == []
+    assert forbidden_detail(evaluate_pod(LevelVersion("baseline"), {}, spec)) == problem
+    assert evaluate_pod(LevelVersion("privileged"), {}, spec) == []
 
 
 def test_a_level_is_what_it_was_in_its_version() -> None:
     """Teaches: pinning a version keeps a cluster's upgrade from refusing what was allowed."""
     spec = {"containers": [{"name": "c", "livenessProbe": {"httpGet": {"host": "h"}}}]}
-    assert evaluate(LevelVersion("baseline", 33), {}, spec) == []
+    assert evaluate_pod(LevelVersion("baseline", 33), {}, spec) == []
     hungry = {"volumes": [{"name": "v", "hostPath": {}}, {"name": "w", "nfs": {}}]}
-    assert explain(evaluate(LevelVersion("restricted"), {}, hungry)) == (
+    assert forbidden_detail(evaluate_pod(LevelVersion("restricted"), {}, hungry)) == (
         'restricted volume types (volumes "v", "w" use restricted volume types "hostPath", "nfs")'
     )

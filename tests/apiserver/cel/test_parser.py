@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from kubesim.apiserver.cel.errors import CompileError
 from kubesim.apiserver.cel.parser import CODE_POINTS_MAX, DEPTH_MAX, parse
 from kubesim.apiserver.cel.tree import Call, Constant, Struct
-from kubesim.apiserver.cel.values import CompileError
 
 _spec = importlib.util.spec_from_file_location("cel_oracle", Path(__file__).with_name("oracle.py"))
 oracle = importlib.util.module_from_spec(_spec)

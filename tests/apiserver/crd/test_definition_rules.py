@@ -9,7 +9,7 @@ import pytest
 
 from kubesim.api.stored import Object
 from kubesim.apiserver.crd.definition_rules import validate_definition, validate_definition_update
-from kubesim.apiserver.kinds.apiextensions import _remember_storage, default_definition
+from kubesim.apiserver.kinds.apiextensions import _record_storage_version, default_definition
 
 SCHEMA = "spec.validation.openAPIV3Schema"
 
@@ -18,7 +18,7 @@ def complete(obj: Object) -> Object:
     """As it is when it is validated."""
     obj = dict(default_definition(obj))
     obj["status"] = {}
-    _remember_storage(obj)
+    _record_storage_version(obj)
     return obj
 
 

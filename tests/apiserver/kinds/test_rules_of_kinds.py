@@ -24,7 +24,7 @@ from kubesim.api.resources import (
     STORAGE_CLASSES,
     Resource,
 )
-from kubesim.apiserver.kinds.batch.cron_job import schedule_problems
+from kubesim.apiserver.kinds.batch.cron_job import validate_schedule_format
 from kubesim.apiserver.kinds.builtin import kind_of
 from kubesim.sim import run
 from kubesim.sim.simulation import Simulation
@@ -100,7 +100,7 @@ def test_a_service_account_is_of_the_bindings_own_namespace() -> None:
 @pytest.mark.parametrize("schedule", ["* * * * *", "*/5 0-6 1,15 jan MON", "@daily", "0 0 1 1 *", "@every 1h"])
 def test_a_schedule_has_five_fields(schedule: str) -> None:
     """Teaches: cron."""
-    assert schedule_problems(schedule) == []
+    assert validate_schedule_format(schedule) == []
 
 
 @pytest.mark.parametrize(
@@ -115,7 +115,7 @@ def test_a_schedule_has_five_fields(schedule: str) -> None:
 )
 def test_a_schedule_that_cannot_be_is_explained(schedule: str, words: str) -> None:
     """Teaches: which values a field may have."""
-    assert schedule_problems(schedule) == [words]
+    assert validate_schedule_format(schedule) == [words]
 
 
 def test_a_job_selects_its_pods_by_its_own_uid() -> None:

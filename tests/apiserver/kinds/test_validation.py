@@ -7,16 +7,20 @@ from typing import Any
 import pytest
 
 from kubesim.api.errors import FieldError
-from kubesim.apiserver.kinds.autoscaling import validate_autoscaler
+from kubesim.apiserver.kinds.autoscaling import validate_horizontal_pod_autoscaler_spec
 from kubesim.apiserver.kinds.core.config_map import validate_config_map
 from kubesim.apiserver.kinds.core.endpoints import validate_endpoints
 from kubesim.apiserver.kinds.core.persistent_volume import validate_persistent_volume
-from kubesim.apiserver.kinds.core.service_rules import service_warnings, validate_service, validate_service_update
+from kubesim.apiserver.kinds.core.service_rules import (
+    get_warnings_for_service,
+    validate_service,
+    validate_service_update,
+)
 from kubesim.apiserver.kinds.networking.ingress import validate_ingress, validate_ingress_class
 from kubesim.apiserver.kinds.networking.network_policy import validate_network_policy
-from kubesim.apiserver.validation.addresses import validate_address, validate_range
+from kubesim.apiserver.validation.addresses import validate_cidr, validate_ip
 from kubesim.apiserver.validation.scheduling import validate_taints
-from kubesim.apiserver.validation.volumes import validate_claim_spec
+from kubesim.apiserver.validation.volume_claim import validate_persistent_volume_claim_spec
 
 SERVICE = {"type": "ClusterIP", "sessionAffinity": "None", "ports": [{"port": 80, "protocol": "TCP"}]}
 VOLUME = {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"]}
@@ -57,17 +61,17 @@ def test_a_service_keeps_its_address_and_hears_of_oddities() -> None:
     assert texts(validate_service_update(new, old)) == [
         'spec.clusterIPs[0]: Invalid value: ["10.96.0.3"]: may not change once set'
     ]
-    assert service_warnings({"metadata": {}, "spec": {**SERVICE, "externalIPs": ["1.2.3.4"]}}) == [
+    assert get_warnings_for_service({"metadata": {}, "spec": {**SERVICE, "externalIPs": ["1.2.3.4"]}}) == [
         "spec.externalIPs is deprecated and may no longer be implemented in some clusters"
     ]
 
 
 def test_addresses_are_unambiguous() -> None:
     """Teaches: some programs read leading zeros as octal, so nobody may write them."""
-    assert texts(validate_address("1.2.3.04", "a")) == ['a: Invalid value: "1.2.3.04": must not have leading 0s']
-    assert texts(validate_address("::ffff:1.2.3.4", "a"))[0].endswith("must not be an IPv4-mapped IPv6 address")
-    assert texts(validate_range("10.0.0.1/8", "a"))[0].endswith("must not have bits set beyond the prefix length")
-    assert validate_range("10.0.0.0/8", "a") == validate_address("fe80::1", "a") == []
+    assert texts(validate_ip("1.2.3.04", "a")) == ['a: Invalid value: "1.2.3.04": must not have leading 0s']
+    assert texts(validate_ip("::ffff:1.2.3.4", "a"))[0].endswith("must not be an IPv4-mapped IPv6 address")
+    assert texts(validate_cidr("10.0.0.1/8", "a"))[0].endswith("must not have bits set beyond the prefix length")
+    assert validate_cidr("10.0.0.0/8", "a") == validate_ip("fe80::1", "a") == []
 
 
 @pytest.mark.parametrize(
@@ -86,11 +90,12 @@ def test_addresses_are_unambiguous() -> None:
           "spec.ingress[0].from[0]: Required value: must specify a peer"]),
         (validate_network_policy({"egress": [{"to": [{"ipBlock": {"cidr": "10.0.0.0/8", "except": ["11.0.0.0/8"]}}]}]}),
          ['spec.egress[0].to[0].ipBlock.except[0]: Invalid value: "11.0.0.0/8": must be a strict subset of `cidr`']),
-        (validate_autoscaler({"maxReplicas": 1, "scaleTargetRef": TARGET, "metrics": [{"type": "Pods"}]}),
+        (validate_horizontal_pod_autoscaler_spec(
+            {"maxReplicas": 1, "scaleTargetRef": TARGET, "metrics": [{"type": "Pods"}]}),
          ["spec.metrics[0].pods: Required value: must populate information for the given metric source"]),
         (validate_persistent_volume({**VOLUME, "local": {"path": "/x"}}),
          ["spec.nodeAffinity: Required value: Local volume requires node affinity"]),
-        (validate_claim_spec({**CLAIM, "volumeMode": "Tape"}, "spec"),
+        (validate_persistent_volume_claim_spec({**CLAIM, "volumeMode": "Tape"}, "spec"),
          ['spec.volumeMode: Unsupported value: "Tape": supported values: "Block", "Filesystem"']),
         (validate_config_map({"a b": "", "c": ""}, {"c": ""}),
          ['data[a b]: Invalid value: "a b": a valid config key must consist of alphanumeric characters, \'-\', \'_\' '

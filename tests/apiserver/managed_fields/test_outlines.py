@@ -50,7 +50,7 @@ def owned(tracker: FieldTracker, sim: Simulation, kind: Resource, body: Object, 
     metadata: Object = {"name": "x"} | ({} if labels is None else {"labels": labels})
     obj = {"kind": kind.kind, "apiVersion": kind.api_version, "metadata": metadata, **body}
     request = Request("create", kind, "default", "", "", body, user_agent="test")
-    tracker.created(RequestContext(sim, request, User("test")), obj)
+    tracker.track_create(RequestContext(sim, request, User("test")), obj)
     return obj["metadata"].get("managedFields")
 
 

@@ -18,7 +18,12 @@ from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, Options, Requ
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.auth.users import API_SERVER
 from kubesim.apiserver.managed_fields.applying import apply
-from kubesim.apiserver.managed_fields.entries import cap, entry_of, manager_problems, read
+from kubesim.apiserver.managed_fields.entries import (
+    cap_update_managers,
+    decode_managed_fields,
+    entry_of,
+    validate_field_manager,
+)
 from kubesim.apiserver.managed_fields.fieldset import EMPTY
 from kubesim.apiserver.managed_fields.tracking import FieldTracker, manager_of
 from kubesim.sim import Simulation, run
@@ -130,7 +135,7 @@ def test_old_entries_are_put_together() -> None:
         entry_of((f"m{n:02}", "Update", "v1", ""), "v1", {"f:data": {f"f:{n}": {}}}, f"2024-01-01T00:00:{n:02}Z")
         for n in range(12)
     ]
-    kept = cap(entries)
+    kept = cap_update_managers(entries)
     assert len(kept) == 10
     ancient = kept[0]
     assert (ancient["manager"], ancient["time"]) == ("ancient-changes", "2024-01-01T00:00:02Z")
@@ -143,7 +148,7 @@ def test_who_does_not_name_himself_is_known_by_his_program() -> None:
     assert manager_of(asked) == "kubelet"
     assert manager_of(Request("create", PODS)) == "unknown"
     assert len(manager_of(Request("create", PODS, user_agent="ä\a" * 100)).encode()) == 128
-    assert [str(problem) for problem in manager_problems("a\ab" + "x" * 130)] == [
+    assert [str(problem) for problem in validate_field_manager("a\ab" + "x" * 130)] == [
         "fieldManager: Too long: may not be more than 128 bytes",
         'fieldManager: Invalid value: "a\\x07b' + "x" * 130 + '": invalid character U+0007 (at position 1)',
     ]
@@ -152,7 +157,9 @@ def test_who_does_not_name_himself_is_known_by_his_program() -> None:
 def test_of_two_entries_of_one_manager_the_later_counts() -> None:
     """Teaches: entries are read as a map by manager."""
     entry = {"manager": "m", "operation": "Apply", "apiVersion": "v1", "fieldsType": "FieldsV1"}
-    found = read([{**entry, "fieldsV1": {"f:a": {}}}, {**entry, "apiVersion": "v2", "fieldsV1": {"f:b": {}}}])
+    found = decode_managed_fields(
+        [{**entry, "fieldsV1": {"f:a": {}}}, {**entry, "apiVersion": "v2", "fieldsV1": {"f:b": {}}}]
+    )
     assert found is not None
     assert [(e["apiVersion"], e["fieldsV1"]) for e in found] == [("v2", {"f:b": {}})]
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubesim.apiserver.kinds.core.pod_defaults import pod_spec
+from kubesim.apiserver.kinds.core.pod_defaults import default_pod_spec
 from kubesim.apiserver.validation.pod import validate_pod_spec
 from kubesim.apiserver.validation.pod_update import validate_pod_update
 from kubesim.apiserver.validation.pod_warnings import name_warnings, pod_warnings
@@ -18,7 +18,7 @@ RULE = "must be specified when `operator` is 'In' or 'NotIn'"
 
 def problems(spec: dict[str, Any] | None = None, **container: Any) -> list[str]:
     """What is wrong with a Pod of one container."""
-    whole = pod_spec({"containers": [{"name": "c", "image": "i", **container}], **(spec or {})})
+    whole = default_pod_spec({"containers": [{"name": "c", "image": "i", **container}], **(spec or {})})
     return [str(problem) for problem in validate_pod_spec(whole, "spec", "p")]
 
 
@@ -127,7 +127,7 @@ def test_odd_pods_are_accepted_with_a_warning() -> None:
 
 def test_a_deadline_only_shrinks_and_gates_only_go() -> None:
     """Teaches: of the few fields that may change, each changes in one direction."""
-    old = pod_spec({"containers": [{"name": "c", "image": "i"}], "activeDeadlineSeconds": 5})
+    old = default_pod_spec({"containers": [{"name": "c", "image": "i"}], "activeDeadlineSeconds": 5})
     (problem,) = validate_pod_update({**old, "activeDeadlineSeconds": 6}, old)
     assert problem.message == "Invalid value: 6: must be less than or equal to previous value"
     assert validate_pod_update({**old, "activeDeadlineSeconds": 4}, old) == []

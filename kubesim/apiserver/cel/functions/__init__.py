@@ -1,4 +1,4 @@
-"""The functions that an expression may call: one module a library, one visible list of libraries.
+"""The CEL function libraries, one per module. `overloads` lists them.
 
 Upstream: cel-go common/stdlib and ext, k8s.io/apiserver/pkg/cel/library.
 """
@@ -15,7 +15,7 @@ __all__ = ["Overload", "overloads"]
 
 @cache
 def overloads() -> dict[str, tuple[Overload, ...]]:
-    """All overloads of each function, by name; loaded and worked out when the first expression is compiled."""
+    """Returns all overloads by function name. The libraries are loaded when the first expression is compiled."""
     from kubesim.apiserver.cel.functions import (
         addresses,
         authorization,

@@ -5,8 +5,9 @@ from __future__ import annotations
 import ipaddress
 from typing import Any
 
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import EvaluationError, Opaque
+from kubesim.apiserver.cel.values import Opaque
 
 IP = "net.IP"
 CIDR = "net.CIDR"
@@ -18,8 +19,8 @@ def _address(text: str) -> Address:
     try:
         address = ipaddress.ip_address(text)
     except ValueError:
-        why = f'ParseAddr("{text}"): unable to parse IP'
-        raise EvaluationError(f'IP Address "{text}" parse error during conversion from string: {why}') from None
+        reason = f'ParseAddr("{text}"): unable to parse IP'
+        raise EvaluationError(f'IP Address "{text}" parse error during conversion from string: {reason}') from None
     if isinstance(address, ipaddress.IPv6Address) and (address.ipv4_mapped or address.scope_id):
         what = "IPv4-mapped IPv6 address" if address.ipv4_mapped else "IP address with zone value"
         raise EvaluationError(f'{what} "{text}" is not allowed')
@@ -32,13 +33,13 @@ def _interface(text: str) -> Interface:
             raise ValueError
         return ipaddress.ip_interface(text)
     except ValueError:
-        why = (
+        reason = (
             f"netip.ParsePrefix(\"{text}\"): no '/'" if "/" not in text else f'netip.ParsePrefix("{text}"): bad prefix'
         )
-        raise EvaluationError(f"network address parse error during conversion from string: {why}") from None
+        raise EvaluationError(f"network address parse error during conversion from string: {reason}") from None
 
 
-def _is(parse: Any) -> Implementation:
+def _parses_with(parse: Any) -> Implementation:
     def check(text: str) -> bool:
         try:
             parse(text)
@@ -68,7 +69,7 @@ def _property(name: str) -> Implementation:
 
 
 def _is_global_unicast(ip: Opaque) -> bool:
-    """As Go's netip: private addresses too."""
+    """Includes private addresses, as Go's netip does."""
     value = ip.value
     is_broadcast = value.version == 4 and str(value) == "255.255.255.255"
     return not (is_broadcast or value.is_unspecified or value.is_loopback or value.is_multicast or value.is_link_local)
@@ -81,7 +82,7 @@ def _is_link_local_multicast(ip: Opaque) -> bool:
 
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("ip(string): net.IP", lambda text: Opaque(IP, _address(text))),
-    ("isIP(string): bool", _is(_address)),
+    ("isIP(string): bool", _parses_with(_address)),
     ("ip.isCanonical(string): bool", lambda text: str(_address(text)) == text),
     ("net.IP::family(): int", lambda ip: ip.value.version),
     ("net.IP::isUnspecified(): bool", _property("is_unspecified")),
@@ -90,7 +91,7 @@ FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("net.IP::isLinkLocalUnicast(): bool", _property("is_link_local")),
     ("net.IP::isGlobalUnicast(): bool", _is_global_unicast),
     ("cidr(string): net.CIDR", lambda text: Opaque(CIDR, _interface(text))),
-    ("isCIDR(string): bool", _is(_interface)),
+    ("isCIDR(string): bool", _parses_with(_interface)),
     ("net.CIDR::containsIP(net.IP): bool", _contains),
     ("net.CIDR::containsIP(string): bool", _contains),
     ("net.CIDR::containsCIDR(net.CIDR): bool", _contains_network),

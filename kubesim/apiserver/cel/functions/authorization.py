@@ -1,6 +1,6 @@
 """`authorizer.group('apps').resource('deployments').namespace('x').check('create').allowed()`.
 
-The variable `authorizer` is bound to an Opaque that carries a function: it decides what a Question asks.
+The variable `authorizer` is an Opaque value that holds the function which authorizes an `AccessCheck`.
 Also jsonpatch.escapeKey, which mutating policies need.
 
 Upstream: k8s.io/apiserver/pkg/cel/library/{authz,jsonpatch}.go.
@@ -21,8 +21,8 @@ RESOURCE_CHECK = "kubernetes.authorization.ResourceCheck"
 DECISION = "kubernetes.authorization.Decision"
 
 
-class Question(NamedTuple):
-    """May this user do this? `user` is "" for the one who sent the request."""
+class AccessCheck(NamedTuple):
+    """The attributes of an authorization check. An empty `user` means the user of the request."""
 
     user: str = ""
     path: str = ""
@@ -34,41 +34,41 @@ class Question(NamedTuple):
     verb: str = ""
 
 
-# None: allowed; else why not.
-Decide = Callable[[Question], str | None]
+# Returns None if the access is allowed, and otherwise the reason.
+Decide = Callable[[AccessCheck], str | None]
 
 
 def authorizer(decide: Decide) -> Opaque:
-    """What to bind to `authorizer`."""
-    return Opaque(AUTHORIZER, (decide, Question()))
+    """Returns the value of the variable `authorizer`."""
+    return Opaque(AUTHORIZER, (decide, AccessCheck()))
 
 
-def resource_check(decide: Decide, question: Question) -> Opaque:
-    """What to bind to `authorizer.requestResource`."""
-    return Opaque(RESOURCE_CHECK, (decide, question))
+def resource_check(decide: Decide, attributes: AccessCheck) -> Opaque:
+    """Returns the value of `authorizer.requestResource`."""
+    return Opaque(RESOURCE_CHECK, (decide, attributes))
 
 
-def _with(kind: str, field: str) -> Implementation:
+def _attribute_setter(kind: str, field: str) -> Implementation:
     def narrowed(check: Opaque, value: str) -> Opaque:
-        decide, question = check.value
-        return Opaque(kind, (decide, question._replace(**{field: value})))
+        decide, attributes = check.value
+        return Opaque(kind, (decide, attributes._replace(**{field: value})))
 
     return narrowed
 
 
 def _as_service_account(check: Opaque, namespace: str, name: str) -> Opaque:
-    decide, question = check.value
-    return Opaque(AUTHORIZER, (decide, question._replace(user=f"system:serviceaccount:{namespace}:{name}")))
+    decide, attributes = check.value
+    return Opaque(AUTHORIZER, (decide, attributes._replace(user=f"system:serviceaccount:{namespace}:{name}")))
 
 
-def _unnarrowed(check: Opaque, _selector: str) -> Opaque:
-    """Selectors of fields and labels are for authorizers that know them; none here does."""
+def _ignore_selector(check: Opaque, _selector: str) -> Opaque:
+    """Ignores field and label selectors, which no authorizer here uses."""
     return check
 
 
 def _check(check: Opaque, verb: str) -> Opaque:
-    decide, question = check.value
-    return Opaque(DECISION, decide(question._replace(verb=verb)))
+    decide, attributes = check.value
+    return Opaque(DECISION, decide(attributes._replace(verb=verb)))
 
 
 def _escape_key(key: str) -> str:
@@ -80,17 +80,17 @@ def _reason(decision: Any) -> str:
 
 
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
-    (f"{AUTHORIZER}::path(string): {PATH_CHECK}", _with(PATH_CHECK, "path")),
+    (f"{AUTHORIZER}::path(string): {PATH_CHECK}", _attribute_setter(PATH_CHECK, "path")),
     (f"{PATH_CHECK}::check(string): {DECISION}", _check),
-    (f"{AUTHORIZER}::group(string): {GROUP_CHECK}", _with(GROUP_CHECK, "group")),
+    (f"{AUTHORIZER}::group(string): {GROUP_CHECK}", _attribute_setter(GROUP_CHECK, "group")),
     (f"{AUTHORIZER}::serviceAccount(string, string): {AUTHORIZER}", _as_service_account),
-    (f"{GROUP_CHECK}::resource(string): {RESOURCE_CHECK}", _with(RESOURCE_CHECK, "resource")),
+    (f"{GROUP_CHECK}::resource(string): {RESOURCE_CHECK}", _attribute_setter(RESOURCE_CHECK, "resource")),
     *(
-        (f"{RESOURCE_CHECK}::{field}(string): {RESOURCE_CHECK}", _with(RESOURCE_CHECK, field))
+        (f"{RESOURCE_CHECK}::{field}(string): {RESOURCE_CHECK}", _attribute_setter(RESOURCE_CHECK, field))
         for field in ("subresource", "namespace", "name")
     ),
-    (f"{RESOURCE_CHECK}::fieldSelector(string): {RESOURCE_CHECK}", _unnarrowed),
-    (f"{RESOURCE_CHECK}::labelSelector(string): {RESOURCE_CHECK}", _unnarrowed),
+    (f"{RESOURCE_CHECK}::fieldSelector(string): {RESOURCE_CHECK}", _ignore_selector),
+    (f"{RESOURCE_CHECK}::labelSelector(string): {RESOURCE_CHECK}", _ignore_selector),
     (f"{RESOURCE_CHECK}::check(string): {DECISION}", _check),
     (f"{DECISION}::errored(): bool", lambda _decision: False),
     (f"{DECISION}::error(): string", lambda _decision: ""),

@@ -11,9 +11,10 @@ from functools import cmp_to_key, reduce
 from itertools import pairwise
 from typing import Any
 
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.operators import add
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import EvaluationError, UInt, equal, less
+from kubesim.apiserver.cel.values import UInt, equal, less
 
 RANGE_MAX = 100_000
 _ORDERED = ("bool", "int", "uint", "double", "string", "bytes", "timestamp", "duration")
@@ -75,7 +76,7 @@ def _distinct(elements: Sequence[Any]) -> list[Any]:
 
 
 def sort(elements: Sequence[Any], keys: Sequence[Any] | None = None) -> list[Any]:
-    """In order of the elements, or of keys beside them."""
+    """Sorts the elements by their values, or by the corresponding `keys`."""
     by = elements if keys is None else keys
 
     def compare(one: int, other: int) -> int:

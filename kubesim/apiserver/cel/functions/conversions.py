@@ -1,4 +1,4 @@
-"""int(), string() and their kin, size(), type(), dyn(). Upstream: cel-go common/types, ConvertToType of each."""
+"""Type conversions such as int() and string(), and size(), type() and dyn(). Upstream: cel-go common/types."""
 
 from __future__ import annotations
 
@@ -7,10 +7,11 @@ import math
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
 from kubesim.apiserver.cel.functions.times import duration_text, parse_duration, parse_timestamp, timestamp_text
 from kubesim.apiserver.cel.types import Type
-from kubesim.apiserver.cel.values import INT_MAX, INT_MIN, UINT_MAX, EvaluationError, Opaque, UInt, type_of
+from kubesim.apiserver.cel.values import INT_MAX, INT_MIN, UINT_MAX, Opaque, UInt, type_of
 
 _TRUE = ("1", "t", "T", "true", "TRUE", "True")
 _FALSE = ("0", "f", "F", "false", "FALSE", "False")
@@ -18,7 +19,7 @@ _EXPONENT_MAX = 21  # Go writes longer numbers with an exponent.
 
 
 def to_int(value: Any) -> int:
-    """Towards zero; text in decimal."""
+    """Converts to int. Doubles are truncated, and strings are parsed as decimal."""
     if isinstance(value, str):
         return _integer(value, INT_MIN, INT_MAX, "ParseInt")
     if isinstance(value, datetime):
@@ -32,7 +33,7 @@ def to_int(value: Any) -> int:
 
 
 def to_uint(value: Any) -> UInt:
-    """The same without a sign."""
+    """Converts to uint."""
     if isinstance(value, str):
         return UInt(_integer(value, 0, UINT_MAX, "ParseUint"))
     if (isinstance(value, float) and not math.isfinite(value)) or not 0 <= int(value) <= UINT_MAX:
@@ -51,7 +52,7 @@ def _integer(text: str, smallest: int, largest: int, function: str) -> int:
 
 
 def to_double(value: Any) -> float:
-    """A float."""
+    """Converts to double."""
     try:
         return float(value)
     except ValueError:
@@ -59,7 +60,7 @@ def to_double(value: Any) -> float:
 
 
 def to_bool(value: Any) -> bool:
-    """What Go's ParseBool takes for true or false."""
+    """Converts to bool, accepting the same strings as Go's ParseBool."""
     if isinstance(value, str):
         if value not in (*_TRUE, *_FALSE):
             raise EvaluationError(f'strconv.ParseBool: parsing "{value}": invalid syntax')
@@ -68,7 +69,7 @@ def to_bool(value: Any) -> bool:
 
 
 def to_string(value: Any) -> str:
-    """As Go writes it."""
+    """Converts to string, formatted as in Go."""
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, float):
@@ -97,12 +98,12 @@ def double_text(value: float) -> str:
 
 
 def to_bytes(value: Any) -> bytes:
-    """UTF-8."""
+    """Converts to bytes, encoding strings as UTF-8."""
     return value.encode() if isinstance(value, str) else bytes(value)
 
 
 def to_timestamp(value: Any) -> datetime:
-    """RFC 3339, or seconds since 1970."""
+    """Converts an RFC 3339 string or Unix seconds to a timestamp."""
     if isinstance(value, str):
         return parse_timestamp(value)
     if isinstance(value, datetime):
@@ -114,12 +115,12 @@ def to_timestamp(value: Any) -> datetime:
 
 
 def to_duration(value: Any) -> timedelta:
-    """`1h30m`."""
+    """Converts a string such as `1h30m` to a duration."""
     return parse_duration(value) if isinstance(value, str) else value
 
 
-def encoded(value: bytes) -> str:
-    """Bytes as JSON carries them."""
+def encode_base64(value: bytes) -> str:
+    """Encodes bytes as base64, as in JSON."""
     return base64.b64encode(value).decode()
 
 

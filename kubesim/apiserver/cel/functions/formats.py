@@ -10,10 +10,11 @@ from collections.abc import Callable
 from datetime import date
 
 from kubesim.api.validation.metadata import dns_label, dns_subdomain, label_value, qualified_name
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
 from kubesim.apiserver.cel.functions.times import parse_timestamp
 from kubesim.apiserver.cel.functions.urls import FUNCTIONS as URL_FUNCTIONS
-from kubesim.apiserver.cel.values import EvaluationError, Opaque, Optional
+from kubesim.apiserver.cel.values import Opaque, Optional
 
 KIND = "kubernetes.NamedFormat"
 Check = Callable[[str], tuple[str, ...]]
@@ -32,7 +33,7 @@ def _dns_1035(text: str) -> tuple[str, ...]:
 
 
 def _of_prefix(check: Check) -> Check:
-    """A prefix may end in a dash: something is going to follow."""
+    """Adapts a check to name prefixes, which can end in a dash."""
     return lambda text: check(text[:-1] + "a" if text.endswith("-") else text)
 
 

@@ -1,4 +1,4 @@
-"""Arithmetic, comparison, indexing, membership. `&&`, `||`, `?:` are the evaluator's own: they may skip operands.
+"""Arithmetic, comparison, indexing and membership. `&&`, `||` and `?:` short-circuit, so logic.py evaluates them.
 
 Upstream: cel-go common/stdlib.
 """
@@ -11,8 +11,9 @@ from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import EvaluationError, Optional, UInt, equal, in_range, is_number, less
+from kubesim.apiserver.cel.values import Optional, UInt, check_overflow, equal, is_number, less
 
 _ADDERS = (str, bytes, list, timedelta)
 
@@ -20,7 +21,7 @@ _ADDERS = (str, bytes, list, timedelta)
 def add(left: Any, right: Any) -> Any:
     """`+` on numbers, text, lists, times."""
     if _same_numbers(left, right):
-        return left + right if isinstance(left, float) else in_range(left + right, left)
+        return left + right if isinstance(left, float) else check_overflow(left + right, left)
     try:
         if type(left) in _ADDERS and type(left) is type(right):
             return left + right
@@ -28,13 +29,13 @@ def add(left: Any, right: Any) -> Any:
             return left + right
     except OverflowError:
         raise EvaluationError("timestamp overflow") from None
-    raise _unsuited("_+_", left, (*_ADDERS, datetime))
+    raise _no_such_overload("_+_", left, (*_ADDERS, datetime))
 
 
 def subtract(left: Any, right: Any) -> Any:
     """`-` on numbers and times."""
     if _same_numbers(left, right):
-        return left - right if isinstance(left, float) else in_range(left - right, left)
+        return left - right if isinstance(left, float) else check_overflow(left - right, left)
     try:
         if isinstance(left, datetime) and isinstance(right, datetime | timedelta):
             return left - right
@@ -42,20 +43,20 @@ def subtract(left: Any, right: Any) -> Any:
             return left - right
     except OverflowError:
         raise EvaluationError("timestamp overflow") from None
-    raise _unsuited("_-_", left, (datetime, timedelta))
+    raise _no_such_overload("_-_", left, (datetime, timedelta))
 
 
 def multiply(left: Any, right: Any) -> Any:
     """`*` on numbers."""
     if not _same_numbers(left, right):
-        raise _unsuited("_*_", left)
-    return left * right if isinstance(left, float) else in_range(left * right, left)
+        raise _no_such_overload("_*_", left)
+    return left * right if isinstance(left, float) else check_overflow(left * right, left)
 
 
 def divide(left: Any, right: Any) -> Any:
-    """`/`: integers are cut towards zero."""
+    """`/`: integer division truncates toward zero."""
     if not _same_numbers(left, right):
-        raise _unsuited("_/_", left)
+        raise _no_such_overload("_/_", left)
     if isinstance(left, float):
         if right:
             return left / right
@@ -63,24 +64,24 @@ def divide(left: Any, right: Any) -> Any:
     if right == 0:
         raise EvaluationError("division by zero")
     quotient = abs(left) // abs(right)
-    return in_range(quotient if (left < 0) == (right < 0) else -quotient, left)
+    return check_overflow(quotient if (left < 0) == (right < 0) else -quotient, left)
 
 
 def modulo(left: Any, right: Any) -> Any:
-    """`%`: the sign is the left one's."""
+    """`%`: the result has the sign of the left operand."""
     if not _same_numbers(left, right) or isinstance(left, float):
-        raise _unsuited("_%_", left)
+        raise _no_such_overload("_%_", left)
     if right == 0:
         raise EvaluationError("modulus by zero")
     rest = abs(left) % abs(right)
-    return in_range(rest if left >= 0 else -rest, left)
+    return check_overflow(rest if left >= 0 else -rest, left)
 
 
 def negate(value: Any) -> Any:
     """`-` before a number."""
     if not is_number(value) or isinstance(value, UInt):
         raise EvaluationError("no such overload: -_")
-    return -value if isinstance(value, float) else in_range(-value, value)
+    return -value if isinstance(value, float) else check_overflow(-value, value)
 
 
 def index(container: Any, key: Any) -> Any:
@@ -102,7 +103,7 @@ def index(container: Any, key: Any) -> Any:
 
 
 def find_key(container: Mapping[Any, Any], key: Any) -> tuple[Any] | None:
-    """The key of the map that equals `key`, in brackets; None if there is none."""
+    """Returns the map key that equals `key` as a 1-tuple, or None if there is none."""
     if isinstance(key, float) and key.is_integer():
         key = int(key)
     if isinstance(key, bool) != any(isinstance(have, bool) for have in container if have == key):
@@ -123,8 +124,8 @@ def _same_numbers(left: Any, right: Any) -> bool:
     return is_number(left) and type(left) is type(right)
 
 
-def _unsuited(name: str, left: Any, kinds: tuple[type, ...] = ()) -> EvaluationError:
-    """What knows the operator says only that the other side is wrong; what does not, names it."""
+def _no_such_overload(name: str, left: Any, kinds: tuple[type, ...] = ()) -> EvaluationError:
+    """Builds the error. As in cel-go, it names the operator only if the left operand does not support it."""
     knows = is_number(left) or isinstance(left, kinds)
     return EvaluationError("no such overload" if knows else f"no such overload: {name}")
 

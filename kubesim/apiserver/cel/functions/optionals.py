@@ -1,4 +1,4 @@
-"""Values that may be missing: optional.of, orValue and their kin. Upstream: cel-go cel/library.go (OptionalTypes)."""
+"""Optional values: optional.of, orValue and related functions. Upstream: cel-go cel/library.go (OptionalTypes)."""
 
 from __future__ import annotations
 
@@ -6,10 +6,11 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any
 
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.escaping import unescape
 from kubesim.apiserver.cel.functions.operators import find_key
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import EvaluationError, Optional
+from kubesim.apiserver.cel.values import Optional
 
 
 def optional_select(container: Any, field: str) -> Optional:

@@ -1,4 +1,4 @@
-"""One way to call a function: the types that it takes, the type that it gives, and what it does.
+"""A function overload: its parameter types, result type and implementation.
 
 Signatures are text, so that the libraries read as tables: `size(list(A)): int` is called as size(x),
 `string::startsWith(string): bool` as x.startsWith(y).
@@ -16,7 +16,7 @@ Implementation = Callable[..., Any]
 
 
 class Overload(NamedTuple):
-    """`params` begins with the target where it is called as a member."""
+    """An overload. For a member function, `params` starts with the receiver."""
 
     function: str
     is_member: bool
@@ -25,12 +25,12 @@ class Overload(NamedTuple):
     implementation: Implementation
 
     def accepts(self, arguments: list[Any]) -> bool:
-        """Whether these values are what it takes; the elements of lists and maps are not looked at."""
+        """Whether the arguments match the parameter types. The elements of lists and maps are not checked."""
         return len(arguments) == len(self.params) and all(map(_fits, self.params, arguments))
 
 
 def parse_overload(signature: str, implementation: Implementation) -> Overload:
-    """Reads a signature."""
+    """Parses a signature."""
     head, _, result = signature.rpartition("): ")
     target, is_member, rest = head.rpartition("::")
     name, _, params = rest.partition("(")

@@ -1,4 +1,4 @@
-"""quantity() and counting with quantities. Upstream: k8s.io/apiserver/pkg/cel/library/quantity.go."""
+"""quantity() and quantity arithmetic. Upstream: k8s.io/apiserver/pkg/cel/library/quantity.go."""
 
 from __future__ import annotations
 
@@ -6,8 +6,9 @@ from collections.abc import Callable
 from typing import Any
 
 from kubesim.api.quantity import NANO, parse
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import INT_MAX, INT_MIN, EvaluationError, Opaque
+from kubesim.apiserver.cel.values import INT_MAX, INT_MIN, Opaque
 
 KIND = "kubernetes.Quantity"
 
@@ -45,7 +46,7 @@ def _compare(one: Opaque, other: Opaque) -> int:
     return int(one.value > other.value) - int(one.value < other.value)
 
 
-def _counted(count: Callable[[int, int], int]) -> Implementation:
+def _arithmetic(count: Callable[[int, int], int]) -> Implementation:
     return lambda one, other: Opaque(KIND, count(one.value, _nano(other)))
 
 
@@ -60,7 +61,7 @@ FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("kubernetes.Quantity::isGreaterThan(kubernetes.Quantity): bool", lambda a, b: _compare(a, b) > 0),
     ("kubernetes.Quantity::compareTo(kubernetes.Quantity): int", _compare),
     *(
-        (f"kubernetes.Quantity::{name}({other}): kubernetes.Quantity", _counted(count))
+        (f"kubernetes.Quantity::{name}({other}): kubernetes.Quantity", _arithmetic(count))
         for name, count in (("add", lambda a, b: a + b), ("sub", lambda a, b: a - b))
         for other in (KIND, "int")
     ),

@@ -1,6 +1,6 @@
-"""Timestamps and durations: reading, writing, and their parts. Upstream: cel-go common/types/{timestamp,duration}.go.
+"""Parsing, formatting and accessors of timestamps and durations. Upstream: cel-go common/types.
 
-Finer than microseconds is cut off: Python's datetime holds no more.
+Values are truncated to microseconds, the precision of Python's datetime.
 """
 
 from __future__ import annotations
@@ -10,8 +10,8 @@ from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from typing import Any
 from zoneinfo import ZoneInfo
 
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import EvaluationError
 
 _RFC3339 = re.compile(r"(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:\.(\d+))?(?:([Zz])|([+-])(\d\d):(\d\d))\Z")
 _UNITS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
@@ -22,9 +22,9 @@ _OFFSET = re.compile(r"([+-]?)(\d\d):(\d\d)\Z")
 def parse_timestamp(text: str) -> datetime:
     """RFC 3339 to a time in UTC."""
     found = _RFC3339.match(text)
-    words = f'parsing time "{text}" as "2006-01-02T15:04:05Z07:00": cannot parse "{text}" as "2006"'
+    message = f'parsing time "{text}" as "2006-01-02T15:04:05Z07:00": cannot parse "{text}" as "2006"'
     if found is None:
-        raise EvaluationError(words)
+        raise EvaluationError(message)
     micros = int(((found[7] or "") + "000000")[:6])
     offset = timedelta(hours=int(found[10] or 0), minutes=int(found[11] or 0))
     try:
@@ -32,7 +32,7 @@ def parse_timestamp(text: str) -> datetime:
         moment = datetime(year, month, day, hour, minute, second, micros, UTC)
         return moment + offset if found[9] == "-" else moment - offset
     except (ValueError, OverflowError):
-        raise EvaluationError(words) from None
+        raise EvaluationError(message) from None
 
 
 def timestamp_text(moment: datetime) -> str:
@@ -43,7 +43,7 @@ def timestamp_text(moment: datetime) -> str:
 
 
 def parse_duration(text: str) -> timedelta:
-    """Go's way of writing durations."""
+    """Parses a duration in Go's format, such as `1h30m`."""
     rest = text[1:] if text[:1] in ("-", "+") else text
     seconds = 0.0
     at = 0

@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import Any
 from urllib.parse import SplitResult, parse_qs, quote, urlsplit
 
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import EvaluationError, Opaque
+from kubesim.apiserver.cel.values import Opaque
 
 KIND = "kubernetes.URL"
 
@@ -20,8 +21,8 @@ def _parse(text: str) -> Opaque:
             return Opaque(KIND, parts)
     except ValueError:
         pass
-    why = "empty url" if not text else "invalid URI for request"
-    raise EvaluationError(f'URL parse error during conversion from string: parse "{text}": {why}')
+    reason = "empty url" if not text else "invalid URI for request"
+    raise EvaluationError(f'URL parse error during conversion from string: parse "{text}": {reason}')
 
 
 def _is_url(text: str) -> bool:
@@ -41,20 +42,23 @@ def _hostname(parts: SplitResult) -> str:
     return host[1:].partition("]")[0] if host.startswith("[") else host.partition(":")[0]
 
 
-def _of(part: Any) -> Implementation:
+def _url_accessor(part: Any) -> Implementation:
     return lambda url: part(url.value)
 
 
 FUNCTIONS: tuple[tuple[str, Implementation], ...] = (
     ("url(string): kubernetes.URL", _parse),
     ("isURL(string): bool", _is_url),
-    ("kubernetes.URL::getScheme(): string", _of(lambda parts: parts.scheme)),
-    ("kubernetes.URL::getHost(): string", _of(_host)),
-    ("kubernetes.URL::getHostname(): string", _of(_hostname)),
-    ("kubernetes.URL::getPort(): string", _of(lambda parts: "" if parts.port is None else str(parts.port))),
-    ("kubernetes.URL::getEscapedPath(): string", _of(lambda parts: quote(parts.path, safe="/%:@!$&'()*+,;=~"))),
+    ("kubernetes.URL::getScheme(): string", _url_accessor(lambda parts: parts.scheme)),
+    ("kubernetes.URL::getHost(): string", _url_accessor(_host)),
+    ("kubernetes.URL::getHostname(): string", _url_accessor(_hostname)),
+    ("kubernetes.URL::getPort(): string", _url_accessor(lambda parts: "" if parts.port is None else str(parts.port))),
+    (
+        "kubernetes.URL::getEscapedPath(): string",
+        _url_accessor(lambda parts: quote(parts.path, safe="/%:@!$&'()*+,;=~")),
+    ),
     (
         "kubernetes.URL::getQuery(): map(string, list(string))",
-        _of(lambda parts: parse_qs(parts.query, keep_blank_values=True)),
+        _url_accessor(lambda parts: parse_qs(parts.query, keep_blank_values=True)),
     ),
 )

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 
+from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.overload import Implementation
-from kubesim.apiserver.cel.values import EvaluationError, Opaque
+from kubesim.apiserver.cel.values import Opaque
 
 KIND = "kubernetes.Semver"
 _NUMBER = r"(0|[1-9]\d*)"
@@ -14,19 +15,19 @@ Key = tuple[int, int, int, bool, tuple[tuple[bool, int, str], ...]]
 
 
 def _parse(text: str, normalize: bool = False) -> Opaque:
-    """The version as something that compares as versions do."""
-    given = _normalized(text) if normalize else text
+    """Parses a version into a tuple that sorts by semantic version precedence."""
+    given = _normalize(text) if normalize else text
     found = _VERSION.match(given)
     if found is None:
-        why = "Version string empty" if not given else _why(given)
-        raise EvaluationError(f"semver parse error during conversion from string: {why}")
+        reason = "Version string empty" if not given else _parse_error(given)
+        raise EvaluationError(f"semver parse error during conversion from string: {reason}")
     parts = (found[4] or "").split(".") if found[4] else []
     pre = tuple((not part.isdigit(), int(part) if part.isdigit() else 0, part) for part in parts)
     key: Key = (int(found[1]), int(found[2]), int(found[3]), not pre, pre)
     return Opaque(KIND, key)
 
 
-def _normalized(text: str) -> str:
+def _normalize(text: str) -> str:
     text = text.removeprefix("v")
     match = re.match(r"([^-+]*)([-+]?)(.*)\Z", text, re.DOTALL)
     assert match is not None, "every text has these three parts"
@@ -35,7 +36,7 @@ def _normalized(text: str) -> str:
     return ".".join(numbers + ["0"] * (3 - len(numbers))) + sign + rest
 
 
-def _why(text: str) -> str:
+def _parse_error(text: str) -> str:
     parts = text.split(".", 2)
     if len(parts) != 3:
         return "No Major.Minor.Patch elements found"

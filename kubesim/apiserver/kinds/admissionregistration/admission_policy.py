@@ -24,11 +24,12 @@ from kubesim.apiserver.kinds.admissionregistration.rules import (
     validate_match_conditions,
     validate_match_resources,
 )
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
 REASONS = ("Forbidden", "Invalid", "RequestEntityTooLarge", "Unauthorized")
-MUTATING_OPERATIONS = ("*", "CONNECT", "CREATE", "UPDATE")  # What is deleted cannot be changed.
+MUTATING_OPERATIONS = ("*", "CONNECT", "CREATE", "UPDATE")  # A DELETE request has no object to mutate.
 REINVOCATIONS = ("IfNeeded", "Never")
 ANNOTATIONS_MAX = 20
 ANNOTATION_BYTES_MAX = 5 * 1024
@@ -43,7 +44,7 @@ LABEL_1035 = (
 
 
 def default_policy(obj: Object) -> Object:
-    """A ValidatingAdmissionPolicy or MutatingAdmissionPolicy: what it cannot decide, it refuses."""
+    """Sets the defaults of a ValidatingAdmissionPolicy or MutatingAdmissionPolicy, which fail closed."""
 
     def spec(part: Object) -> Object:
         return map_field(fill_defaults(part, {"failurePolicy": "Fail"}), "matchConstraints", default_match_resources)
@@ -52,16 +53,16 @@ def default_policy(obj: Object) -> Object:
 
 
 class PolicyStrategy(Strategy):
-    """What both kinds of policy have in common."""
+    """The validation that both kinds of policy share."""
 
     def validate(self, obj: Object) -> Problems:
-        """What it is about, when it counts, and that everything in it compiles."""
+        """Validates the match constraints and match conditions, and compiles all expressions."""
         spec: Object = obj.get("spec") or {}
         problems = []
         if spec.get("failurePolicy") not in FAILURE_POLICIES:
             problems.append(not_supported("spec.failurePolicy", spec.get("failurePolicy", ""), FAILURE_POLICIES))
         if spec.get("paramKind") is not None:
-            problems += _param_kind(spec["paramKind"])
+            problems += _validate_param_kind(spec["paramKind"])
         match = spec.get("matchConstraints")
         if match is None:
             problems.append(required("spec.matchConstraints"))
@@ -75,37 +76,37 @@ class PolicyStrategy(Strategy):
         )
         compiler = self.compiler(has_params)
         for index, variable in enumerate(spec.get("variables") or ()):
-            problems += _variable(compiler, variable, f"spec.variables[{index}]")
+            problems += _validate_variable(compiler, variable, f"spec.variables[{index}]")
         return problems + self.validate_rules(obj, spec, compiler)
 
     def compiler(self, has_params: bool) -> Compiler:
-        """What compiles the policy's own expressions."""
+        """Returns the CEL compiler for the policy's expressions."""
         return Compiler(has_params=has_params)
 
     def validate_rules(self, obj: Object, spec: Object, compiler: Compiler) -> Problems:
-        """What the policy says itself."""
+        """Validates the fields that are specific to this kind of policy."""
         raise NotImplementedError
 
 
 class ValidatingPolicyStrategy(PolicyStrategy):
-    """ValidatingAdmissionPolicy."""
+    """The strategy for ValidatingAdmissionPolicies."""
 
     def validate_rules(self, obj: Object, spec: Object, compiler: Compiler) -> Problems:
-        """Validations and audit annotations."""
+        """Validates the validations and audit annotations."""
         validations = spec.get("validations") or ()
         annotations = spec.get("auditAnnotations") or ()
         if not validations and not annotations:
             return [required("spec.validations", ONE_ITEM), required("spec.auditAnnotations", ONE_ITEM)]
         problems = []
         for index, validation in enumerate(validations):
-            problems += _validation(compiler, validation, f"spec.validations[{index}]")
+            problems += _validate_validation(compiler, validation, f"spec.validations[{index}]")
         if len(annotations) > ANNOTATIONS_MAX:
-            words = f"must not have more than {ANNOTATIONS_MAX} auditAnnotations"
-            problems.append(invalid("spec.auditAnnotations", annotations, words))
+            message = f"must not have more than {ANNOTATIONS_MAX} auditAnnotations"
+            problems.append(invalid("spec.auditAnnotations", annotations, message))
         seen: set[str] = set()
         for index, annotation in enumerate(annotations):
             path = f"spec.auditAnnotations[{index}]"
-            problems += _annotation(compiler, obj["metadata"].get("name", ""), annotation, path)
+            problems += _validate_audit_annotation(compiler, obj["metadata"].get("name", ""), annotation, path)
             if annotation.get("key", "") in seen:
                 problems.append(duplicate(f"{path}.key", annotation["key"]))
             seen.add(annotation.get("key", ""))
@@ -113,15 +114,15 @@ class ValidatingPolicyStrategy(PolicyStrategy):
 
 
 class MutatingPolicyStrategy(PolicyStrategy):
-    """MutatingAdmissionPolicy."""
+    """The strategy for MutatingAdmissionPolicies."""
 
     def compiler(self, has_params: bool) -> Compiler:
-        """Objects and patches may be written down."""
+        """Returns a compiler that also accepts `Object{...}` and `JSONPatch{...}` literals."""
         return Compiler(has_params=has_params, structs=STRUCTS)
 
     def validate_rules(self, obj: Object, spec: Object, compiler: Compiler) -> Problems:
-        """Mutations."""
-        del obj  # Its name does not matter.
+        """Validates the mutations, their operations and the reinvocation policy."""
+        del obj  # Only validating policies need the object's name.
         problems = []
         for rule in (spec.get("matchConstraints") or {}).get("resourceRules") or ():
             for operation in rule.get("operations") or ():
@@ -132,7 +133,7 @@ class MutatingPolicyStrategy(PolicyStrategy):
         if not mutations:
             problems.append(required("spec.mutations", "mutations must contain at least one item"))
         for index, mutation in enumerate(mutations):
-            problems += _mutation(compiler, mutation, f"spec.mutations[{index}]")
+            problems += _validate_mutation(compiler, mutation, f"spec.mutations[{index}]")
         policy = spec.get("reinvocationPolicy")
         if not policy:
             problems.append(required("spec.reinvocationPolicy"))
@@ -141,7 +142,7 @@ class MutatingPolicyStrategy(PolicyStrategy):
         return problems
 
 
-def _param_kind(kind: Object) -> Problems:
+def _validate_param_kind(kind: Object) -> Problems:
     path = "spec.paramKind"
     problems = []
     api_version = kind.get("apiVersion") or ""
@@ -153,7 +154,7 @@ def _param_kind(kind: Object) -> Problems:
         problems.append(invalid(f"{path}.apiVersion", api_version, f"unexpected GroupVersion string: {api_version}"))
     else:
         if group:
-            problems += [invalid(f"{path}.apiVersion", group, words) for words in dns_subdomain(group)]
+            problems += [invalid(f"{path}.apiVersion", group, message) for message in dns_subdomain(group)]
         if not version:
             problems.append(invalid(f"{path}.apiVersion", api_version, "version must be specified"))
         elif not _VERSION.match(version):
@@ -161,12 +162,12 @@ def _param_kind(kind: Object) -> Problems:
     if not name:
         problems.append(required(f"{path}.kind"))
     elif not _VERSION.match(name.lower()):
-        words = f"may have mixed case, but should otherwise match: {LABEL_1035}"
-        problems.append(invalid(f"{path}.kind", name, words))
+        message = f"may have mixed case, but should otherwise match: {LABEL_1035}"
+        problems.append(invalid(f"{path}.kind", name, message))
     return problems
 
 
-def _variable(compiler: Compiler, variable: Object, path: str) -> Problems:
+def _validate_variable(compiler: Compiler, variable: Object, path: str) -> Problems:
     problems = []
     name = variable.get("name") or ""
     expression = variable.get("expression") or ""
@@ -184,7 +185,7 @@ def _variable(compiler: Compiler, variable: Object, path: str) -> Problems:
     return problems
 
 
-def _validation(compiler: Compiler, validation: Object, path: str) -> Problems:
+def _validate_validation(compiler: Compiler, validation: Object, path: str) -> Problems:
     problems = []
     expression = validation.get("expression") or ""
     message = validation.get("message") or ""
@@ -208,12 +209,12 @@ def _validation(compiler: Compiler, validation: Object, path: str) -> Problems:
     return problems
 
 
-def _annotation(compiler: Compiler, name: str, annotation: Object, path: str) -> Problems:
+def _validate_audit_annotation(compiler: Compiler, name: str, annotation: Object, path: str) -> Problems:
     key = annotation.get("key") or ""
     expression = (annotation.get("valueExpression") or "").strip()
     if name:
         whole = f"{name}/{key}"
-        problems = [invalid(f"{path}.key", whole, words) for words in qualified_name(whole)]
+        problems = [invalid(f"{path}.key", whole, message) for message in qualified_name(whole)]
     else:
         problems = [invalid(f"{path}.key", key, "requires metadata.name be non-empty")]
     here = f"{path}.valueExpression"
@@ -224,7 +225,7 @@ def _annotation(compiler: Compiler, name: str, annotation: Object, path: str) ->
     return problems + check_expression(compiler, expression, here, (STRING, NULL))
 
 
-def _mutation(compiler: Compiler, mutation: Object, path: str) -> Problems:
+def _validate_mutation(compiler: Compiler, mutation: Object, path: str) -> Problems:
     kinds = {"ApplyConfiguration": ("applyConfiguration", OBJECT_TYPE), "JSONPatch": ("jsonPatch", LIST_OF_PATCHES)}
     kind = mutation.get("patchType") or ""
     if not kind:
@@ -235,8 +236,8 @@ def _mutation(compiler: Compiler, mutation: Object, path: str) -> Problems:
     problems = []
     for other, _ in kinds.values():
         if other != field and mutation.get(other) is not None:
-            words = f"must not be specified when patchType is {kind}"
-            problems.append(invalid(f"{path}.{other}", f"{{{other}}}", words))
+            message = f"must not be specified when patchType is {kind}"
+            problems.append(invalid(f"{path}.{other}", f"{{{other}}}", message))
     if mutation.get(field) is None:
         return [*problems, required(f"{path}.{field}", f"must be specified when patchType is {kind}")]
     expression = mutation[field].get("expression") or ""

@@ -1,4 +1,4 @@
-"""The bindings of admission policies: where they hold, and with which parameters.
+"""Admission policy bindings: the resources that a policy applies to, and its parameters.
 
 Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, printValidatingAdmissionPolicyBinding.
 """
@@ -18,7 +18,8 @@ from kubesim.apiserver.kinds.admissionregistration.rules import (
     validate_match_resources,
     validate_selector,
 )
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
 ACTIONS = ("Audit", "Deny", "Warn")
@@ -30,32 +31,32 @@ EXCLUSIVE = "name and selector are mutually exclusive"
 
 
 def default_policy_binding(obj: Object) -> Object:
-    """A binding of either."""
+    """Sets the defaults of a validating or mutating policy binding."""
     return map_field(obj, "spec", lambda spec: map_field(spec, "matchResources", default_match_resources))
 
 
 class MutatingPolicyBindingStrategy(Strategy):
-    """MutatingAdmissionPolicyBinding."""
+    """The strategy for MutatingAdmissionPolicyBindings."""
 
     def validate(self, obj: Object) -> Problems:
-        """Which policy, with which parameters, where."""
+        """Validates the policy name, the parameter reference and the matched resources."""
         spec: Object = obj.get("spec") or {}
         problems = []
         name = spec.get("policyName") or ""
         if name:
-            problems += [invalid("spec.policyName", name, words) for words in dns_subdomain(name)]
+            problems += [invalid("spec.policyName", name, message) for message in dns_subdomain(name)]
         else:
             problems.append(required("spec.policyName"))
         if spec.get("paramRef") is not None:
-            problems += _param_ref(spec["paramRef"])
+            problems += _validate_param_ref(spec["paramRef"])
         return problems + validate_match_resources(spec.get("matchResources"), "spec.matchResources")
 
 
 class ValidatingPolicyBindingStrategy(MutatingPolicyBindingStrategy):
-    """ValidatingAdmissionPolicyBinding: says what happens too."""
+    """The strategy for ValidatingAdmissionPolicyBindings, which also have validation actions."""
 
     def validate(self, obj: Object) -> Problems:
-        """Actions, none twice."""
+        """Also validates `validationActions`."""
         problems = super().validate(obj)
         actions: Sequence[Any] = (obj.get("spec") or {}).get("validationActions") or ()
         path = "spec.validationActions"
@@ -71,14 +72,14 @@ class ValidatingPolicyBindingStrategy(MutatingPolicyBindingStrategy):
         return problems
 
 
-def _param_ref(ref: Object) -> Problems:
+def _validate_param_ref(ref: Object) -> Problems:
     path = "spec.paramRef"
     problems = []
     name = ref.get("name") or ""
     selector = ref.get("selector")
     action = ref.get("parameterNotFoundAction")
     if name:
-        problems += [invalid(f"{path}.name", name, words) for words in path_segment(name)]
+        problems += [invalid(f"{path}.name", name, message) for message in path_segment(name)]
         if selector is not None:
             problems.append(forbidden(f"{path}.name", EXCLUSIVE))
     if selector is not None:

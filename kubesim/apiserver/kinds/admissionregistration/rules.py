@@ -1,4 +1,4 @@
-"""What rules, selectors, match conditions and their expressions must look like, in policies and webhooks alike.
+"""Defaults and validation that admission policies and webhooks share: rules, selectors and match conditions.
 
 Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, k8s.io/apimachinery/pkg/apis/meta/v1/validation.
 """
@@ -26,24 +26,24 @@ Problems = list[FieldError]
 
 
 def validate_rule(rule: Object, path: str) -> Problems:
-    """operations, apiGroups, apiVersions, resources, scope."""
+    """Validates the operations, API groups, versions, resources and scope of a rule."""
     operations = rule.get("operations") or []
-    problems = _wildcard_alone(operations, f"{path}.operations", "operations")
+    problems = _validate_wildcard(operations, f"{path}.operations", "operations")
     for index, operation in enumerate(operations):
         if operation not in OPERATIONS:
             problems.append(not_supported(f"{path}.operations[{index}]", operation, OPERATIONS))
-    problems += _wildcard_alone(rule.get("apiGroups") or [], f"{path}.apiGroups", "API groups")
+    problems += _validate_wildcard(rule.get("apiGroups") or [], f"{path}.apiGroups", "API groups")
     versions = rule.get("apiVersions") or []
-    problems += _wildcard_alone(versions, f"{path}.apiVersions", "API versions")
+    problems += _validate_wildcard(versions, f"{path}.apiVersions", "API versions")
     problems += [required(f"{path}.apiVersions[{at}]") for at, version in enumerate(versions) if not version]
-    problems += _resources(rule.get("resources") or [], f"{path}.resources")
+    problems += _validate_resources(rule.get("resources") or [], f"{path}.resources")
     scope = rule.get("scope")
     if scope is not None and scope not in SCOPES:
         problems.append(not_supported(f"{path}.scope", scope, SCOPES))
     return problems
 
 
-def _wildcard_alone(values: Sequence[str], path: str, what: str) -> Problems:
+def _validate_wildcard(values: Sequence[str], path: str, what: str) -> Problems:
     if not values:
         return [required(path)]
     if len(values) > 1 and ANY in values:
@@ -51,7 +51,7 @@ def _wildcard_alone(values: Sequence[str], path: str, what: str) -> Problems:
     return []
 
 
-def _resources(resources: Sequence[str], path: str) -> Problems:
+def _validate_resources(resources: Sequence[str], path: str) -> Problems:
     if not resources:
         return [required(path)]
     problems = []
@@ -76,18 +76,18 @@ def _resources(resources: Sequence[str], path: str) -> Problems:
     if len(resources) > 1 and "*/*" in resources:
         problems.append(invalid(path, resources, "if '*/*' is present, must not specify other resources"))
     if ANY in resources and any("/" not in one and one != ANY for one in resources):
-        words = "if '*' is present, must not specify other resources without subresources"
-        problems.append(invalid(path, resources, words))
+        message = "if '*' is present, must not specify other resources without subresources"
+        problems.append(invalid(path, resources, message))
     return problems
 
 
 def validate_named_rule(rule: Object, path: str) -> Problems:
-    """A rule that may name objects."""
+    """Validates a rule that can have `resourceNames`."""
     problems = []
     seen: set[str] = set()
     for index, name in enumerate(rule.get("resourceNames") or ()):
         here = f"{path}.resourceNames[{index}]"
-        problems += [invalid(here, name, words) for words in path_segment(name)]
+        problems += [invalid(here, name, message) for message in path_segment(name)]
         if name in seen:
             problems.append(duplicate(here, name))
         seen.add(name)
@@ -95,7 +95,7 @@ def validate_named_rule(rule: Object, path: str) -> Problems:
 
 
 def validate_match_resources(match: Object | None, path: str) -> Problems:
-    """matchConstraints, matchResources."""
+    """Validates `matchConstraints` or `matchResources`."""
     if match is None:
         return []
     problems = []
@@ -111,17 +111,17 @@ def validate_match_resources(match: Object | None, path: str) -> Problems:
 
 
 def validate_selector(selector: Object, path: str) -> Problems:
-    """A label selector."""
+    """Validates a label selector."""
     problems = []
     for key, value in (selector.get("matchLabels") or {}).items():
-        problems += [invalid(f"{path}.matchLabels", key, words) for words in qualified_name(key)]
-        problems += [invalid(f"{path}.matchLabels", value, words) for words in label_value(value)]
+        problems += [invalid(f"{path}.matchLabels", key, message) for message in qualified_name(key)]
+        problems += [invalid(f"{path}.matchLabels", value, message) for message in label_value(value)]
     for index, requirement in enumerate(selector.get("matchExpressions") or ()):
-        problems += _requirement(requirement, f"{path}.matchExpressions[{index}]")
+        problems += _validate_requirement(requirement, f"{path}.matchExpressions[{index}]")
     return problems
 
 
-def _requirement(requirement: Object, path: str) -> Problems:
+def _validate_requirement(requirement: Object, path: str) -> Problems:
     problems = []
     key = requirement.get("key", "")
     operator = requirement.get("operator", "")
@@ -131,24 +131,24 @@ def _requirement(requirement: Object, path: str) -> Problems:
             problems.append(required(f"{path}.values", "must be specified when `operator` is 'In' or 'NotIn'"))
     elif operator in ("Exists", "DoesNotExist"):
         if values:
-            words = "may not be specified when `operator` is 'Exists' or 'DoesNotExist'"
-            problems.append(forbidden(f"{path}.values", words))
+            message = "may not be specified when `operator` is 'Exists' or 'DoesNotExist'"
+            problems.append(forbidden(f"{path}.values", message))
     else:
         problems.append(invalid(f"{path}.operator", operator, "not a valid selector operator"))
-    problems += [invalid(f"{path}.key", key, words) for words in qualified_name(key)]
+    problems += [invalid(f"{path}.key", key, message) for message in qualified_name(key)]
     for index, value in enumerate(values):
-        problems += [invalid(f"{path}.values[{index}]", value, words) for words in label_value(value)]
+        problems += [invalid(f"{path}.values[{index}]", value, message) for message in label_value(value)]
     return problems
 
 
 def validate_match_conditions(conditions: Sequence[Object] | None, path: str, *, has_params: bool) -> Problems:
-    """Names that differ, and expressions that give true or false."""
+    """Validates match conditions: names must be unique, and expressions must return a bool."""
     problems = []
     seen: set[str] = set()
     conditions = conditions or ()
     if len(conditions) > CONDITIONS_MAX:
-        words = f"Too many: {len(conditions)}: must have at most {CONDITIONS_MAX} items"
-        problems.append(FieldError("FieldValueTooMany", path, words))
+        message = f"Too many: {len(conditions)}: must have at most {CONDITIONS_MAX} items"
+        problems.append(FieldError("FieldValueTooMany", path, message))
     for index, condition in enumerate(conditions):
         here = f"{path}[{index}]"
         expression = (condition.get("expression") or "").strip()
@@ -159,7 +159,7 @@ def validate_match_conditions(conditions: Sequence[Object] | None, path: str, *,
             problems.append(required(f"{here}.expression"))
         name = condition.get("name") or ""
         if name:
-            problems += [invalid(f"{here}.name", name, words) for words in qualified_name(name)]
+            problems += [invalid(f"{here}.name", name, message) for message in qualified_name(name)]
             if name in seen:
                 problems.append(duplicate(f"{here}.name", name))
             seen.add(name)
@@ -171,7 +171,7 @@ def validate_match_conditions(conditions: Sequence[Object] | None, path: str, *,
 def check_expression(
     compiler: Compiler, expression: str, path: str, results: Sequence[Any], *, authorizes: bool = True
 ) -> Problems:
-    """What the compiler has to say of an expression."""
+    """Compiles an expression and returns the compile error, if any."""
     try:
         compiler.compile(expression, results, authorizes=authorizes)
     except ValueError as error:
@@ -180,11 +180,11 @@ def check_expression(
 
 
 def default_match_resources(match: Object) -> Object:
-    """What a policy or binding is about, with defaults."""
+    """Sets the defaults of `matchConstraints` or `matchResources`."""
     match = fill_defaults(match, {"matchPolicy": "Equivalent", "namespaceSelector": {}, "objectSelector": {}})
     return map_field_items(map_field_items(match, "resourceRules", default_rule), "excludeResourceRules", default_rule)
 
 
 def default_rule(rule: Object) -> Object:
-    """A rule of a policy or webhook, with defaults."""
+    """Sets the default scope of a rule."""
     return fill_defaults(rule, {"scope": "*"})

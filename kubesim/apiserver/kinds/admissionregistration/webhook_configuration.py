@@ -1,4 +1,4 @@
-"""ValidatingWebhookConfigurations and MutatingWebhookConfigurations: who is asked about what.
+"""ValidatingWebhookConfigurations and MutatingWebhookConfigurations: which webhook is called for which requests.
 
 Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, k8s.io/apiserver/pkg/util/webhook/validation.go.
 """
@@ -23,7 +23,8 @@ from kubesim.apiserver.kinds.admissionregistration.rules import (
     validate_rule,
     validate_selector,
 )
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
 TIMEOUT_SECONDS = 10
@@ -46,7 +47,7 @@ LABEL_1035 = (
 
 
 def default_webhook_configuration(obj: Object) -> Object:
-    """A ValidatingWebhookConfiguration or MutatingWebhookConfiguration."""
+    """Sets the defaults of a ValidatingWebhookConfiguration or MutatingWebhookConfiguration."""
     more = {"reinvocationPolicy": "Never"} if obj.get("kind") == "MutatingWebhookConfiguration" else {}
     defaults = {
         "failurePolicy": "Fail",
@@ -69,16 +70,18 @@ def _default_service(service: Object) -> Object:
 
 
 class WebhookConfigurationStrategy(Strategy):
-    """The webhooks and what each of them is asked about."""
+    """The strategy for both kinds of webhook configuration."""
 
     def validate(self, obj: Object) -> Problems:
-        """Every webhook, and that their names differ."""
+        """Validates each webhook. Names must be unique."""
         problems: Problems = []
         seen: set[str] = set()
         for index, hook in enumerate(obj.get("webhooks") or ()):
             path = f"webhooks[{index}]"
-            problems += self._hook(hook, path)
-            problems += _versions(hook.get("admissionReviewVersions") or [], f"{path}.admissionReviewVersions")
+            problems += self._validate_webhook(hook, path)
+            problems += _validate_admission_review_versions(
+                hook.get("admissionReviewVersions") or [], f"{path}.admissionReviewVersions"
+            )
             name = hook.get("name") or ""
             if name and name in seen:
                 problems.append(duplicate(f"{path}.name", name))
@@ -86,19 +89,19 @@ class WebhookConfigurationStrategy(Strategy):
         return problems
 
     def validate_update(self, obj: Object, old: Object) -> Problems:
-        """The same; what did not change is not looked at."""
+        """Validates the webhooks only if they changed."""
         return [] if obj.get("webhooks") == old.get("webhooks") else self.validate(obj)
 
     def is_new_generation(self, obj: Object, old: Object) -> bool:
-        """Its webhooks are what is wanted."""
+        """Whether the webhooks changed. This kind has no spec."""
         return bool(obj.get("webhooks") != old.get("webhooks"))
 
-    def _hook(self, hook: Object, path: str) -> Problems:
-        problems = _name(hook.get("name") or "", f"{path}.name")
+    def _validate_webhook(self, hook: Object, path: str) -> Problems:
+        problems = _validate_name(hook.get("name") or "", f"{path}.name")
         for index, rule in enumerate(hook.get("rules") or ()):
             problems += validate_rule(rule, f"{path}.rules[{index}]")
-        problems += _choice(hook, "failurePolicy", FAILURE_POLICIES, path)
-        problems += _choice(hook, "matchPolicy", MATCH_POLICIES, path)
+        problems += _validate_choice(hook, "failurePolicy", FAILURE_POLICIES, path)
+        problems += _validate_choice(hook, "matchPolicy", MATCH_POLICIES, path)
         effects = hook.get("sideEffects")
         if effects is None:
             problems.append(required(f"{path}.sideEffects", f"must specify one of {', '.join(SIDE_EFFECTS)}"))
@@ -106,22 +109,22 @@ class WebhookConfigurationStrategy(Strategy):
             problems.append(not_supported(f"{path}.sideEffects", effects, SIDE_EFFECTS))
         seconds = hook.get("timeoutSeconds")
         if seconds is not None and not TIMEOUT_MIN <= seconds <= TIMEOUT_MAX:
-            words = "the timeout value must be between 1 and 30 seconds"
-            problems.append(invalid(f"{path}.timeoutSeconds", seconds, words))
+            message = "the timeout value must be between 1 and 30 seconds"
+            problems.append(invalid(f"{path}.timeoutSeconds", seconds, message))
         for name in ("namespaceSelector", "objectSelector"):
             problems += validate_selector(hook.get(name) or {}, f"{path}.{name}")
-        problems += _choice(hook, "reinvocationPolicy", REINVOCATIONS, path)
-        problems += _client_config(hook.get("clientConfig") or {}, f"{path}.clientConfig")
+        problems += _validate_choice(hook, "reinvocationPolicy", REINVOCATIONS, path)
+        problems += _validate_client_config(hook.get("clientConfig") or {}, f"{path}.clientConfig")
         conditions = hook.get("matchConditions")
         return problems + validate_match_conditions(conditions, f"{path}.matchConditions", has_params=False)
 
 
-def _choice(hook: Object, name: str, choices: Sequence[str], path: str) -> Problems:
+def _validate_choice(hook: Object, name: str, choices: Sequence[str], path: str) -> Problems:
     value = hook.get(name)
     return [] if value is None or value in choices else [not_supported(f"{path}.{name}", value, choices)]
 
 
-def _name(name: str, path: str) -> Problems:
+def _validate_name(name: str, path: str) -> Problems:
     if not name:
         return [required(path)]
     problems = dns_subdomain(name)
@@ -132,7 +135,7 @@ def _name(name: str, path: str) -> Problems:
     return []
 
 
-def _versions(versions: Sequence[str], path: str) -> Problems:
+def _validate_admission_review_versions(versions: Sequence[str], path: str) -> Problems:
     if not versions:
         return [required(path, f"must specify one of {', '.join(VERSIONS)}")]
     problems = []
@@ -147,15 +150,15 @@ def _versions(versions: Sequence[str], path: str) -> Problems:
     return problems
 
 
-def _client_config(config: Object, path: str) -> Problems:
+def _validate_client_config(config: Object, path: str) -> Problems:
     url = config.get("url")
     service = config.get("service")
     if (url is None) == (service is None):
         return [required(path, "exactly one of url or service is required")]
-    return _url(url, f"{path}.url") if url is not None else _service(service or {}, f"{path}.service")
+    return _validate_url(url, f"{path}.url") if url is not None else _validate_service(service or {}, f"{path}.service")
 
 
-def _url(url: str, path: str) -> Problems:
+def _validate_url(url: str, path: str) -> Problems:
     try:
         parts = urlsplit(url)
     except ValueError as error:
@@ -175,7 +178,7 @@ def _url(url: str, path: str) -> Problems:
     return problems
 
 
-def _service(service: Object, path: str) -> Problems:
+def _validate_service(service: Object, path: str) -> Problems:
     problems = []
     if not service.get("name"):
         problems.append(required(f"{path}.name", "service name is required"))
@@ -183,12 +186,12 @@ def _service(service: Object, path: str) -> Problems:
         problems.append(required(f"{path}.namespace", "service namespace is required"))
     port = service.get("port", 443)
     if not 1 <= port <= PORT_MAX:
-        words = f"port is not valid: must be between 1 and {PORT_MAX}, inclusive"
-        problems.append(invalid(f"{path}.port", port, words))
-    return problems + _path(service.get("path"), f"{path}.path")
+        message = f"port is not valid: must be between 1 and {PORT_MAX}, inclusive"
+        problems.append(invalid(f"{path}.port", port, message))
+    return problems + _validate_path(service.get("path"), f"{path}.path")
 
 
-def _path(path: str | None, field: str) -> Problems:
+def _validate_path(path: str | None, field: str) -> Problems:
     if path is None or path in ("/", ""):
         return []
     if path == "//":
@@ -201,7 +204,7 @@ def _path(path: str | None, field: str) -> Problems:
         if not step:
             problems.append(invalid(field, path, f"segment[{index}] may not be empty"))
         elif not _SEGMENT.match(step):
-            problems += [invalid(field, path, f"segment[{index}]: {words}") for words in dns_subdomain(step)]
+            problems += [invalid(field, path, f"segment[{index}]: {message}") for message in dns_subdomain(step)]
     return problems
 
 

@@ -1,4 +1,4 @@
-"""ControllerRevisions: the templates that StatefulSets and DaemonSets had.
+"""ControllerRevisions: the revision history of StatefulSets and DaemonSets.
 
 Upstream: pkg/registry/apps/controllerrevision, pkg/apis/apps/validation, printControllerRevision.
 """
@@ -11,21 +11,22 @@ from kubesim.api.errors import FieldError
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, NOT_NEGATIVE, invalid, required
-from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Kind, Moment, Printer
+from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Moment, Printer
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
 
 class ControllerRevisionStrategy(Strategy):
-    """Data that never changes, under a number that may."""
+    """The strategy for ControllerRevisions: the data is immutable, the revision number is not."""
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """A number and data."""
+        """The revision must not be negative, and the data is required."""
         number = obj.get("revision", 0)
         problems = [invalid("revision", number, NOT_NEGATIVE)] if number < 0 else []
         return problems if obj.get("data") is not None else [*problems, required("data", "data is mandatory")]
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """What was, was."""
+        """The data is immutable."""
         problems = self.validate(obj)
         if obj.get("data") != old.get("data"):
             problems.append(invalid("data", obj.get("data"), IMMUTABLE))

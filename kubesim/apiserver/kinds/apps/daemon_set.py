@@ -1,6 +1,6 @@
-"""DaemonSets: one Pod on every node.
+"""DaemonSets: one Pod on every eligible node.
 
-They still count their templates, in an annotation that only the server may change.
+The API server keeps the template generation in an annotation, which clients cannot change.
 Upstream: pkg/apis/apps/{v1/defaults.go,validation}, pkg/registry/apps/daemonset, printDaemonSet.
 """
 
@@ -22,11 +22,11 @@ from kubesim.apiserver.kinds.apps.workload import (
     ROLLING_BY_DEFAULT,
     TEMPLATE,
     WorkloadStrategy,
-    in_order,
-    int_or_percent,
-    not_more_than_all,
-    not_negative,
-    validate_lasting_template,
+    is_not_more_than_100_percent,
+    validate_nonnegative_field,
+    validate_pod_template_spec_for_workload,
+    validate_positive_int_or_percent,
+    with_struct_value,
 )
 from kubesim.apiserver.kinds.columns import (
     AGE,
@@ -34,7 +34,6 @@ from kubesim.apiserver.kinds.columns import (
     IMAGES,
     NAME,
     Column,
-    Kind,
     Moment,
     Printer,
     labels_text,
@@ -44,11 +43,12 @@ from kubesim.apiserver.kinds.columns import (
     wide,
 )
 from kubesim.apiserver.kinds.core.pod_defaults import default_template
-from kubesim.apiserver.validation.selectors import is_empty, shown_selector, validate_label_selector
+from kubesim.apiserver.kinds.kind import Kind
+from kubesim.apiserver.validation.selectors import is_empty, selector_as_go_struct, validate_label_selector
 
 
 def default_daemon_set(obj: Object) -> Object:
-    """A DaemonSet."""
+    """Sets the defaults of a DaemonSet."""
     counts = ("currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady")
     return map_field_or_empty(add_missing_fields(obj, {"status": dict.fromkeys(counts, 0)}), "spec", _default_spec)
 
@@ -68,41 +68,46 @@ def _default_strategy(strategy: Object) -> Object:
 
 
 class DaemonSetStrategy(WorkloadStrategy):
-    """Counts its templates in an annotation, as extensions/v1beta1 did in a field."""
+    """The strategy for DaemonSets. The template generation was a field in extensions/v1beta1."""
 
     warns_of_name: ClassVar[bool] = False
 
     def prepare_for_create(self, obj: Object) -> None:
-        """The first template, unless the client says which."""
+        """Sets the template generation to 1, unless the client sent a higher one."""
         super().prepare_for_create(obj)
-        _keep_generation(obj, str(max(1, _generation_of(obj))))
+        _set_template_generation(obj, str(max(1, _template_generation(obj))))
 
     def prepare_for_update(self, obj: Object, old: Object) -> None:
-        """One more when the template changed; what the client says counts for nothing."""
+        """Increments the template generation if the template changed. The client's value is ignored."""
         super().prepare_for_update(obj, old)
         before, after = ((o.get("spec") or {}).get("template") for o in (old, obj))
-        _keep_generation(obj, str(_generation_of(old) + (before != after)))
+        generation = _template_generation(old)
+        if before != after:
+            generation += 1
+        _set_template_generation(obj, str(generation))
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Selector, template and the strategy of updates."""
+        """Validates the selector, the template and the update strategy."""
         spec: Object = obj.get("spec") or {}
-        problems = _selector(spec) + validate_lasting_template(spec.get("template") or {}, "DaemonSet")
-        problems += not_negative(spec, "minReadySeconds")
-        problems += _update_strategy(spec.get("updateStrategy") or {})
-        return problems + not_negative(spec, "revisionHistoryLimit")
+        problems = _validate_selector(spec) + validate_pod_template_spec_for_workload(
+            spec.get("template") or {}, "DaemonSet"
+        )
+        problems += validate_nonnegative_field(spec, "minReadySeconds")
+        problems += _validate_update_strategy(spec.get("updateStrategy") or {})
+        return problems + validate_nonnegative_field(spec, "revisionHistoryLimit")
 
 
-def _generation_of(obj: Object) -> int:
+def _template_generation(obj: Object) -> int:
     text = (obj["metadata"].get("annotations") or {}).get(TEMPLATE_GENERATION, "")
     return int(text) if text.isdecimal() else 0
 
 
-def _keep_generation(obj: Object, generation: str) -> None:
+def _set_template_generation(obj: Object, generation: str) -> None:
     annotations = obj["metadata"].get("annotations") or {}
     obj["metadata"]["annotations"] = {**annotations, TEMPLATE_GENERATION: generation}
 
 
-def _selector(spec: Object) -> list[FieldError]:
+def _validate_selector(spec: Object) -> list[FieldError]:
     selector: Object | None = spec.get("selector")
     labels = ((spec.get("template") or {}).get("metadata") or {}).get("labels")
     problems = validate_label_selector(selector, "spec.selector")
@@ -110,13 +115,13 @@ def _selector(spec: Object) -> list[FieldError]:
         if not label_selector(selector).matches(labels):
             problems.append(invalid(f"{TEMPLATE}.metadata.labels", labels, MISMATCH))
     except ValueError:
-        pass  # What is wrong with it has been said.
+        pass  # `validate_label_selector` has already reported the error.
     if selector is not None and is_empty(selector):
-        problems.append(invalid("spec.selector", shown_selector(selector), EMPTY.format("daemonset")))
+        problems.append(invalid("spec.selector", selector_as_go_struct(selector), EMPTY.format("daemonset")))
     return problems
 
 
-def _update_strategy(strategy: Object) -> list[FieldError]:
+def _validate_update_strategy(strategy: Object) -> list[FieldError]:
     path = "spec.updateStrategy"
     kind = strategy.get("type", "")
     rolling = strategy.get("rollingUpdate")
@@ -124,18 +129,18 @@ def _update_strategy(strategy: Object) -> list[FieldError]:
         return []
     if kind != ROLLING:
         problem = not_supported(path, "", (ROLLING, ON_DELETE))
-        return [in_order(problem, {"Type": kind, "RollingUpdate": None})]
+        return [with_struct_value(problem, {"Type": kind, "RollingUpdate": None})]
     if rolling is None:
         return [required(f"{path}.rollingUpdate")]
     values = {name: rolling.get(name, 0) for name in ("maxUnavailable", "maxSurge")}
     problems = []
-    for check in (int_or_percent, not_more_than_all):
+    for check in (validate_positive_int_or_percent, is_not_more_than_100_percent):
         for name, value in values.items():
             problems += check(value, f"{path}.rollingUpdate.{name}")
     zeros = [value in (0, "0%") for value in values.values()]
     if not any(zeros):
-        words = "may not be set when maxUnavailable is non-zero"
-        problems.append(invalid(f"{path}.rollingUpdate.maxSurge", values["maxSurge"], words))
+        message = "may not be set when maxUnavailable is non-zero"
+        problems.append(invalid(f"{path}.rollingUpdate.maxSurge", values["maxSurge"], message))
     if all(zeros):
         problems.append(required(f"{path}.rollingUpdate.maxUnavailable", "cannot be 0 when maxSurge is 0"))
     return problems
@@ -144,8 +149,13 @@ def _update_strategy(strategy: Object) -> list[FieldError]:
 def _cells(daemon_set: Object, _now: Moment) -> list[Any]:
     spec = spec_of(daemon_set)
     status = status_of(daemon_set)
-    counted = ("desiredNumberScheduled", "currentNumberScheduled", "numberReady", "updatedNumberScheduled",
-               "numberAvailable")  # fmt: skip
+    counted = (
+        "desiredNumberScheduled",
+        "currentNumberScheduled",
+        "numberReady",
+        "updatedNumberScheduled",
+        "numberAvailable",
+    )
     pod_spec = (spec.get("template") or {}).get("spec") or {}
     return [
         *(status.get(name, 0) for name in counted),

@@ -1,4 +1,4 @@
-"""Deployments: they replace the Pods of one template by those of the next.
+"""Deployments: declarative rollouts of Pod templates.
 
 Upstream: pkg/apis/apps/{v1/defaults.go,validation}, pkg/registry/apps/deployment, printDeployment.
 """
@@ -15,11 +15,11 @@ from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_
 from kubesim.apiserver.kinds.apps.workload import (
     ROLLING_BY_DEFAULT,
     WorkloadStrategy,
-    int_or_percent,
-    is_nothing,
-    not_more_than_all,
-    not_negative,
-    validate_selected_template,
+    is_not_more_than_100_percent,
+    is_zero_or_invalid,
+    validate_nonnegative_field,
+    validate_positive_int_or_percent,
+    validate_selector_and_template,
 )
 from kubesim.apiserver.kinds.columns import (
     AGE,
@@ -27,23 +27,23 @@ from kubesim.apiserver.kinds.columns import (
     IMAGES,
     NAME,
     Column,
-    Kind,
     Moment,
     Printer,
-    selector_words,
+    format_label_selector,
     spec_of,
     status_of,
     wide,
 )
 from kubesim.apiserver.kinds.core.pod_defaults import default_template
+from kubesim.apiserver.kinds.kind import Kind
 
 _DEFAULTS = {"replicas": 1, "revisionHistoryLimit": 10, "progressDeadlineSeconds": 600}
-_QUARTER = {"maxUnavailable": "25%", "maxSurge": "25%"}
+_ROLLING_UPDATE_DEFAULTS = {"maxUnavailable": "25%", "maxSurge": "25%"}
 STRATEGY_TYPES = ("Recreate", "RollingUpdate")
 
 
 def default_deployment(obj: Object) -> Object:
-    """A Deployment."""
+    """Sets the defaults of a Deployment."""
     return map_field_or_empty(add_missing_fields(obj, {"status": {}}), "spec", _default_spec)
 
 
@@ -57,62 +57,64 @@ def _default_strategy(strategy: Object) -> Object:
     strategy = fill_defaults(strategy, ROLLING_BY_DEFAULT)
     if strategy["type"] != "RollingUpdate":
         return strategy
-    return map_field_or_empty(strategy, "rollingUpdate", lambda part: fill_defaults(part, _QUARTER))
+    return map_field_or_empty(strategy, "rollingUpdate", lambda part: fill_defaults(part, _ROLLING_UPDATE_DEFAULTS))
 
 
 class DeploymentStrategy(WorkloadStrategy):
-    """A Deployment is newer also when its annotations are."""
+    """The strategy for Deployments."""
 
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata.labels",)}
 
     def is_new_generation(self, obj: Object, old: Object) -> bool:
-        """Annotations count: the controller copies them to the ReplicaSets."""
+        """A change of annotations also increments the generation, because the controller copies them to ReplicaSets."""
         annotations, before = (o["metadata"].get("annotations") or {} for o in (obj, old))
         return super().is_new_generation(obj, old) or annotations != before
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Replicas, selector, template, and how they are rolled out."""
+        """Validates the replicas, the selector, the template and the rollout strategy."""
         spec: Object = obj.get("spec") or {}
-        problems = not_negative(spec, "replicas") + validate_selected_template(spec, "ReplicaSet")
-        problems += _rollout(spec.get("strategy") or {}, "spec.strategy")
+        problems = validate_nonnegative_field(spec, "replicas") + validate_selector_and_template(spec, "ReplicaSet")
+        problems += _validate_deployment_strategy(spec.get("strategy") or {}, "spec.strategy")
         for name in ("minReadySeconds", "revisionHistoryLimit", "progressDeadlineSeconds"):
-            problems += not_negative(spec, name)
+            problems += validate_nonnegative_field(spec, name)
         deadline = spec.get("progressDeadlineSeconds")
         ready = spec.get("minReadySeconds", 0)
         if deadline is not None and deadline <= ready:
-            words = "must be greater than minReadySeconds"
-            problems.append(invalid("spec.progressDeadlineSeconds", deadline, words))
+            message = "must be greater than minReadySeconds"
+            problems.append(invalid("spec.progressDeadlineSeconds", deadline, message))
         return problems
 
 
-def _rollout(strategy: Object, path: str) -> list[FieldError]:
+def _validate_deployment_strategy(strategy: Object, path: str) -> list[FieldError]:
     kind = strategy.get("type")
     rolling = strategy.get("rollingUpdate")
     if kind == "Recreate":
-        words = "may not be specified when strategy `type` is 'Recreate'"
-        return [forbidden(f"{path}.rollingUpdate", words)] if rolling is not None else []
+        message = "may not be specified when strategy `type` is 'Recreate'"
+        return [forbidden(f"{path}.rollingUpdate", message)] if rolling is not None else []
     if kind != "RollingUpdate":
-        shown = Struct(Type=kind or "", RollingUpdate=_shown_rolling(rolling))
-        return [not_supported(path, shown, STRATEGY_TYPES)]
+        printed = Struct(Type=kind or "", RollingUpdate=_rolling_update_as_go_struct(rolling))
+        return [not_supported(path, printed, STRATEGY_TYPES)]
     if rolling is None:
         return [required(f"{path}.rollingUpdate", "this should be defaulted and never be nil")]
-    return _rolling_update(rolling, f"{path}.rollingUpdate")
+    return _validate_rolling_update_deployment(rolling, f"{path}.rollingUpdate")
 
 
-def _shown_rolling(rolling: Object | None) -> Object | None:
+def _rolling_update_as_go_struct(rolling: Object | None) -> Object | None:
     if rolling is None:
         return None
     return {"MaxUnavailable": rolling.get("maxUnavailable", 0), "MaxSurge": rolling.get("maxSurge", 0)}
 
 
-def _rolling_update(rolling: Object, path: str) -> list[FieldError]:
+def _validate_rolling_update_deployment(rolling: Object, path: str) -> list[FieldError]:
     unavailable = rolling.get("maxUnavailable", 0)
     surge = rolling.get("maxSurge", 0)
-    problems = int_or_percent(unavailable, f"{path}.maxUnavailable") + int_or_percent(surge, f"{path}.maxSurge")
-    if is_nothing(unavailable) and is_nothing(surge):
-        words = "may not be 0 when `maxSurge` is 0"
-        problems.append(invalid(f"{path}.maxUnavailable", unavailable, words))
-    return problems + not_more_than_all(unavailable, f"{path}.maxUnavailable")
+    problems = validate_positive_int_or_percent(
+        unavailable, f"{path}.maxUnavailable"
+    ) + validate_positive_int_or_percent(surge, f"{path}.maxSurge")
+    if is_zero_or_invalid(unavailable) and is_zero_or_invalid(surge):
+        message = "may not be 0 when `maxSurge` is 0"
+        problems.append(invalid(f"{path}.maxUnavailable", unavailable, message))
+    return problems + is_not_more_than_100_percent(unavailable, f"{path}.maxUnavailable")
 
 
 def _cells(deployment: Object, _now: Moment) -> list[Any]:
@@ -122,7 +124,7 @@ def _cells(deployment: Object, _now: Moment) -> list[Any]:
         f"{status.get('readyReplicas', 0)}/{spec.get('replicas', 0)}",
         status.get("updatedReplicas", 0),
         status.get("availableReplicas", 0),
-        selector_words(spec.get("selector")),
+        format_label_selector(spec.get("selector")),
     ]
 
 

@@ -1,4 +1,4 @@
-"""ReplicaSets: so many Pods of one template.
+"""ReplicaSets: a desired number of Pods from one template.
 
 Upstream: pkg/apis/apps/{v1/defaults.go,validation}, pkg/registry/apps/replicaset, printReplicaSet.
 """
@@ -12,9 +12,9 @@ from kubesim.api.stored import Object
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
 from kubesim.apiserver.kinds.apps.workload import (
     WorkloadStrategy,
-    not_negative,
     replicas_cells,
-    validate_selected_template,
+    validate_nonnegative_field,
+    validate_selector_and_template,
 )
 from kubesim.apiserver.kinds.columns import (
     AGE,
@@ -22,18 +22,18 @@ from kubesim.apiserver.kinds.columns import (
     IMAGES,
     NAME,
     Column,
-    Kind,
     Moment,
     Printer,
-    selector_words,
+    format_label_selector,
     spec_of,
     wide,
 )
 from kubesim.apiserver.kinds.core.pod_defaults import default_template
+from kubesim.apiserver.kinds.kind import Kind
 
 
 def default_replica_set(obj: Object) -> Object:
-    """A ReplicaSet."""
+    """Sets the defaults of a ReplicaSet."""
 
     def spec(part: Object) -> Object:
         return map_field_or_empty(fill_defaults(part, {"replicas": 1}), "template", default_template)
@@ -42,17 +42,17 @@ def default_replica_set(obj: Object) -> Object:
 
 
 class ReplicaSetStrategy(WorkloadStrategy):
-    """A number, a selector and a template."""
+    """The strategy for ReplicaSets."""
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Each of them, and that they belong together."""
+        """Validates the replicas, and that the selector matches the template."""
         spec: Object = obj.get("spec") or {}
-        problems = not_negative(spec, "replicas") + not_negative(spec, "minReadySeconds")
-        return problems + validate_selected_template(spec, "ReplicaSet")
+        problems = validate_nonnegative_field(spec, "replicas") + validate_nonnegative_field(spec, "minReadySeconds")
+        return problems + validate_selector_and_template(spec, "ReplicaSet")
 
 
 def _cells(replica_set: Object, _now: Moment) -> list[Any]:
-    return [*replicas_cells(replica_set), selector_words(spec_of(replica_set).get("selector"))]
+    return [*replicas_cells(replica_set), format_label_selector(spec_of(replica_set).get("selector"))]
 
 
 REPLICA_SET = Kind(

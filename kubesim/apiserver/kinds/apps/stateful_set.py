@@ -1,4 +1,4 @@
-"""StatefulSets: numbered Pods with claims of their own.
+"""StatefulSets: Pods with stable ordinals, each with separate PersistentVolumeClaims.
 
 Upstream: pkg/apis/apps/{v1/defaults.go,validation}, pkg/registry/apps/statefulset, printStatefulSet.
 """
@@ -19,43 +19,33 @@ from kubesim.apiserver.kinds.apps.workload import (
     ROLLING,
     ROLLING_BY_DEFAULT,
     WorkloadStrategy,
-    in_order,
-    int_or_percent,
-    not_more_than_all,
-    not_negative,
-    validate_selected_template,
+    is_not_more_than_100_percent,
+    validate_nonnegative_field,
+    validate_positive_int_or_percent,
+    validate_selector_and_template,
+    with_struct_value,
 )
-from kubesim.apiserver.kinds.columns import (
-    AGE,
-    CONTAINERS,
-    IMAGES,
-    NAME,
-    Column,
-    Kind,
-    Moment,
-    Printer,
-    spec_of,
-    status_of,
-)
+from kubesim.apiserver.kinds.columns import AGE, CONTAINERS, IMAGES, NAME, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.core.persistent_volume_claim import default_claim
 from kubesim.apiserver.kinds.core.pod_defaults import default_template
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.validation.pod_warnings import storage_warnings
 
 _DEFAULTS = {"replicas": 1, "revisionHistoryLimit": 10, "podManagementPolicy": "OrderedReady"}
 _RETAIN = {"whenDeleted": "Retain", "whenScaled": "Retain"}
 POLICIES = ("Retain", "Delete")
 ALL_REVISIONS = "a negative value retains all historical revisions; a value >= 0 is recommended"
-CHANGEABLE = ("replicas", "ordinals", "template", "updateStrategy", "revisionHistoryLimit",
+MUTABLE_FIELDS = ("replicas", "ordinals", "template", "updateStrategy", "revisionHistoryLimit",
               "persistentVolumeClaimRetentionPolicy", "minReadySeconds")  # fmt: skip
-STATEFUL_SET_FIXED = (
+IMMUTABLE_SPEC = (
     "updates to statefulset spec for fields other than "
-    + ", ".join(f"'{name}'" for name in CHANGEABLE[:-1])
-    + f" and '{CHANGEABLE[-1]}' are forbidden"
+    + ", ".join(f"'{name}'" for name in MUTABLE_FIELDS[:-1])
+    + f" and '{MUTABLE_FIELDS[-1]}' are forbidden"
 )
 
 
 def default_stateful_set(obj: Object) -> Object:
-    """A StatefulSet."""
+    """Sets the defaults of a StatefulSet."""
     return map_field_or_empty(
         add_missing_fields(obj, {"status": {"replicas": 0, "availableReplicas": 0}}), "spec", _default_spec
     )
@@ -67,7 +57,7 @@ def _default_spec(spec: Object) -> Object:
     spec = map_field_or_empty(
         spec, "persistentVolumeClaimRetentionPolicy", lambda policy: fill_defaults(policy, _RETAIN)
     )
-    return map_field_items(spec, "volumeClaimTemplates", _claim_template)
+    return map_field_items(spec, "volumeClaimTemplates", _default_claim_template)
 
 
 def _default_strategy(strategy: Object) -> Object:
@@ -77,61 +67,65 @@ def _default_strategy(strategy: Object) -> Object:
     return map_field_or_empty(strategy, "rollingUpdate", lambda part: fill_defaults(part, {"partition": 0}))
 
 
-def _claim_template(claim: Object) -> Object:
+def _default_claim_template(claim: Object) -> Object:
     return default_claim(add_missing_fields(claim, {"kind": "PersistentVolumeClaim", "apiVersion": "v1"}))
 
 
 class StatefulSetStrategy(WorkloadStrategy):
-    """The rules of StatefulSets."""
+    """The strategy for StatefulSets."""
 
     disabled_fields: ClassVar[tuple[str, ...]] = ("spec.updateStrategy.rollingUpdate.maxUnavailable",)
     has_fixed_selector: ClassVar[bool] = False
     warns_of_name: ClassVar[bool] = False
 
     def validate_name(self, name: str) -> Problems:
-        """A DNS label, since it becomes part of the hostnames of the Pods."""
+        """The name must be a DNS label, because it becomes part of the Pods' hostnames."""
         return dns_label(name)
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Policies, ordinals, selector and template."""
+        """Validates the policies, ordinals, selector and template."""
         spec: Object = obj.get("spec") or {}
-        problems = _pod_management(spec) + _update_strategy(spec.get("updateStrategy") or {})
-        problems += _retention(spec.get("persistentVolumeClaimRetentionPolicy") or {})
+        problems = _validate_pod_management(spec) + _validate_update_strategy(spec.get("updateStrategy") or {})
+        problems += _validate_retention(spec.get("persistentVolumeClaimRetentionPolicy") or {})
         for name in ("replicas", "minReadySeconds"):
-            problems += not_negative(spec, name)
+            problems += validate_nonnegative_field(spec, name)
         start = (spec.get("ordinals") or {}).get("start", 0)
         if start < 0:
             problems.append(invalid("spec.ordinals.start", start, NOT_NEGATIVE))
         if spec.get("serviceName"):
             problems += [
-                invalid("spec.serviceName", spec["serviceName"], words) for words in dns_label(spec["serviceName"])
+                invalid("spec.serviceName", spec["serviceName"], message) for message in dns_label(spec["serviceName"])
             ]
-        return problems + validate_selected_template(_with_claims(spec), "StatefulSet", EMPTY.format("statefulset"))
+        return problems + validate_selector_and_template(
+            _with_claim_volumes(spec), "StatefulSet", EMPTY.format("statefulset")
+        )
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """The template, the claims and the history."""
+        """Returns warnings about the template, the PVC templates and the revision history limit."""
         spec: Object = obj.get("spec") or {}
         return [*super().warnings_on_create(obj), *_warnings(spec)]
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
-        """The same, if anything that is wanted has changed."""
+        """Returns the same warnings as on create, if the spec changed."""
         if obj["metadata"].get("generation") == old["metadata"].get("generation"):
             return ()
         return self.warnings_on_create(obj)
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """Few fields may change."""
+        """Only the fields in `MUTABLE_FIELDS` can change."""
         spec = obj.get("spec") or {}
         before = old.get("spec") or {}
         if spec is before:
             return []
         problems = self.validate(obj)
-        fixed = [name for name in {**before, **spec} if name not in CHANGEABLE and spec.get(name) != before.get(name)]
-        return [*problems, forbidden("spec", STATEFUL_SET_FIXED)] if fixed else problems
+        fixed = [
+            name for name in {**before, **spec} if name not in MUTABLE_FIELDS and spec.get(name) != before.get(name)
+        ]
+        return [*problems, forbidden("spec", IMMUTABLE_SPEC)] if fixed else problems
 
 
-def _with_claims(spec: Object) -> Object:
-    """The spec as its Pods will have it: each claim is a volume."""
+def _with_claim_volumes(spec: Object) -> Object:
+    """Returns the spec with a volume for each PVC template, as in the Pods that the controller creates."""
     claims = [(claim.get("metadata") or {}).get("name") for claim in spec.get("volumeClaimTemplates") or ()]
     if not claims:
         return spec
@@ -152,7 +146,7 @@ def _warnings(spec: Object) -> list[str]:
     return found
 
 
-def _pod_management(spec: Object) -> list[FieldError]:
+def _validate_pod_management(spec: Object) -> list[FieldError]:
     policy = spec.get("podManagementPolicy", "")
     if policy in ("OrderedReady", "Parallel"):
         return []
@@ -161,34 +155,36 @@ def _pod_management(spec: Object) -> list[FieldError]:
     return [invalid("spec.podManagementPolicy", policy, "must be 'OrderedReady' or 'Parallel'")]
 
 
-def _update_strategy(strategy: Object) -> list[FieldError]:
+def _validate_update_strategy(strategy: Object) -> list[FieldError]:
     path = "spec.updateStrategy"
     kind = strategy.get("type", "")
     rolling = strategy.get("rollingUpdate")
     if kind == ON_DELETE:
-        words = f"only allowed for updateStrategy '{ROLLING}'"
-        shown = {
+        message = f"only allowed for updateStrategy '{ROLLING}'"
+        printed = {
             "Partition": (rolling or {}).get("partition", 0),
             "MaxUnavailable": (rolling or {}).get("maxUnavailable"),
         }
-        return [in_order(invalid(f"{path}.rollingUpdate", "", words), shown)] if rolling is not None else []
+        return (
+            [with_struct_value(invalid(f"{path}.rollingUpdate", "", message), printed)] if rolling is not None else []
+        )
     if kind != ROLLING:
         problem = invalid(path, "", f"must be '{ROLLING}' or '{ON_DELETE}'")
-        return [in_order(problem, {"Type": kind, "RollingUpdate": None})] if kind else [required(path)]
+        return [with_struct_value(problem, {"Type": kind, "RollingUpdate": None})] if kind else [required(path)]
     if rolling is None:
         return []
     partition = rolling.get("partition", 0)
     unavailable = rolling.get("maxUnavailable")
     problems = [invalid(f"{path}.rollingUpdate.partition", partition, NOT_NEGATIVE)] if partition < 0 else []
     if unavailable is not None:
-        problems += int_or_percent(unavailable, f"{path}.rollingUpdate.maxUnavailable")
+        problems += validate_positive_int_or_percent(unavailable, f"{path}.rollingUpdate.maxUnavailable")
         if unavailable in (0, "0%"):
             problems.append(invalid(f"{path}.rollingUpdate.maxUnavailable", unavailable, "cannot be 0"))
-        problems += not_more_than_all(unavailable, f"{path}.rollingUpdate.maxUnavailable")
+        problems += is_not_more_than_100_percent(unavailable, f"{path}.rollingUpdate.maxUnavailable")
     return problems
 
 
-def _retention(policy: Object) -> list[FieldError]:
+def _validate_retention(policy: Object) -> list[FieldError]:
     path = "spec.persistentVolumeClaimRetentionPolicy"
     return [
         not_supported(f"{path}.{name}", policy[name], sorted(POLICIES))

@@ -1,6 +1,7 @@
-"""What Deployments, ReplicaSets, StatefulSets, DaemonSets and ReplicationControllers have in common.
+"""The strategy and validation that workloads share.
 
-A number, a selector and a template: and that they belong together.
+Deployments, ReplicaSets, StatefulSets, DaemonSets and ReplicationControllers all have a selector and a Pod template
+that must match it.
 Upstream: pkg/apis/apps/validation.
 """
 
@@ -18,9 +19,9 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, NOT_NEGATIVE, forbidden, invalid, not_supported, required
 from kubesim.apiserver.kinds.columns import spec_of, status_of
 from kubesim.apiserver.registry.strategy import Strategy, reset_field
-from kubesim.apiserver.validation.pod import validate_template
+from kubesim.apiserver.validation.pod import validate_pod_template_spec
 from kubesim.apiserver.validation.pod_warnings import name_warnings, template_warnings
-from kubesim.apiserver.validation.selectors import is_empty, shown_selector, validate_label_selector
+from kubesim.apiserver.validation.selectors import is_empty, selector_as_go_struct, validate_label_selector
 
 ROLLING_BY_DEFAULT = {"type": "RollingUpdate"}
 TEMPLATE = "spec.template"
@@ -38,11 +39,11 @@ EMPTY = "empty selector is invalid for {}"
 
 
 class WorkloadStrategy(Strategy):
-    """What they have in common."""
+    """The base strategy for workloads."""
 
     pod_spec: ClassVar[str] = "spec.template.spec"
     has_fixed_selector: ClassVar[bool] = True
-    # Whether the name becomes part of the names of hosts, so that a warning is due if it has dots.
+    # Whether to warn about a name that is not a DNS label, because it becomes part of hostnames.
     warns_of_name: ClassVar[bool] = True
 
     def prepare_for_status_update(self, obj: Object, old: Object) -> None:
@@ -55,23 +56,23 @@ class WorkloadStrategy(Strategy):
         problems = super().validate_update(obj, old)
         selector, before = ((each.get("spec") or {}).get("selector") for each in (obj, old))
         if self.has_fixed_selector and selector != before:
-            problems.append(invalid("spec.selector", shown_selector(selector), IMMUTABLE))
+            problems.append(invalid("spec.selector", selector_as_go_struct(selector), IMMUTABLE))
         return problems
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """The name and the template."""
+        """Returns warnings about the name and the template."""
         found = name_warnings(obj["metadata"]["name"], POD_NAMES) if self.warns_of_name else []
         return found + template_warnings((obj.get("spec") or {}).get("template") or {}, TEMPLATE)
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
-        """The template, if anything that is wanted has changed."""
+        """Returns warnings about the template, if the spec changed."""
         if obj["metadata"].get("generation") == old["metadata"].get("generation"):
             return ()
         return template_warnings((obj.get("spec") or {}).get("template") or {}, TEMPLATE)
 
 
-def validate_selected_template(spec: Object, kind: str, empty: str = SELECTOR_EMPTY) -> list[FieldError]:
-    """What is wrong with a required selector and with the template that it must match."""
+def validate_selector_and_template(spec: Object, kind: str, empty: str = SELECTOR_EMPTY) -> list[FieldError]:
+    """Validates a required selector and the template that it must match."""
     problems = []
     selector: Object | None = spec.get("selector")
     template: Object = spec.get("template") or {}
@@ -82,60 +83,60 @@ def validate_selected_template(spec: Object, kind: str, empty: str = SELECTOR_EM
     else:
         problems += validate_label_selector(selector, "spec.selector")
         if is_empty(selector):
-            problems.append(invalid("spec.selector", shown_selector(selector), empty))
+            problems.append(invalid("spec.selector", selector_as_go_struct(selector), empty))
         try:
             if not is_empty(selector) and not label_selector(selector).matches(labels):
                 problems.append(invalid(f"{TEMPLATE}.metadata.labels", labels, MISMATCH))
         except ValueError:
-            return [*problems, invalid("spec.selector", shown_selector(selector), "invalid label selector")]
-    return problems + validate_lasting_template(template, kind)
+            return [*problems, invalid("spec.selector", selector_as_go_struct(selector), "invalid label selector")]
+    return problems + validate_pod_template_spec_for_workload(template, kind)
 
 
-def validate_lasting_template(template: Object, kind: str) -> list[FieldError]:
-    """What is wrong with a template whose Pods never end by themselves."""
-    problems = validate_template(template, TEMPLATE)
+def validate_pod_template_spec_for_workload(template: Object, kind: str) -> list[FieldError]:
+    """Validates the template of long-running Pods: `restartPolicy` must be Always, and there is no deadline."""
+    problems = validate_pod_template_spec(template, TEMPLATE)
     spec: Object = template.get("spec") or {}
     policy = spec.get("restartPolicy", "")
     if policy != "Always":
         problems.append(not_supported(f"{TEMPLATE}.spec.restartPolicy", policy, ("Always",)))
     if spec.get("activeDeadlineSeconds") is not None:
-        words = f"activeDeadlineSeconds in {kind} is not Supported"
-        problems.append(forbidden(f"{TEMPLATE}.spec.activeDeadlineSeconds", words))
+        message = f"activeDeadlineSeconds in {kind} is not Supported"
+        problems.append(forbidden(f"{TEMPLATE}.spec.activeDeadlineSeconds", message))
     return problems
 
 
-def not_negative(spec: Object, name: str) -> list[FieldError]:
-    """A number of `spec` that may be absent, but not below zero."""
+def validate_nonnegative_field(spec: Object, name: str) -> list[FieldError]:
+    """Validates an optional field of the spec that must not be negative."""
     value = spec.get(name)
     return [invalid(f"spec.{name}", value, NOT_NEGATIVE)] if value is not None and value < 0 else []
 
 
-def int_or_percent(value: Any, path: str) -> list[FieldError]:
-    """What is wrong with a number or percentage."""
+def validate_positive_int_or_percent(value: Any, path: str) -> list[FieldError]:
+    """Validates a number or percentage."""
     if isinstance(value, str):
         return [] if PERCENT.fullmatch(value) else [invalid(path, value, NOT_PERCENT)]
     return [invalid(path, value, NOT_NEGATIVE)] if value < 0 else []
 
 
-def not_more_than_all(value: Any, path: str) -> list[FieldError]:
-    """What is wrong with a percentage above 100."""
+def is_not_more_than_100_percent(value: Any, path: str) -> list[FieldError]:
+    """Returns an error for a percentage above 100."""
     if isinstance(value, str) and PERCENT.fullmatch(value) and int(value[:-1]) > 100:
         return [invalid(path, value, "must not be greater than 100%")]
     return []
 
 
-def is_nothing(value: Any) -> bool:
+def is_zero_or_invalid(value: Any) -> bool:
     """Whether a number or percentage is zero or not valid."""
     return value == 0 or (isinstance(value, str) and (not PERCENT.fullmatch(value) or not int(value[:-1])))
 
 
-def in_order(problem: FieldError, shown: Object) -> FieldError:
-    """The problem about a struct, whose fields Go shows in the order in which they are declared."""
-    return problem._replace(message=problem.message.replace('""', orjson.dumps(shown).decode(), 1))
+def with_struct_value(problem: FieldError, printed: Object) -> FieldError:
+    """Puts a struct into an error's message, with its fields in declaration order, as Go prints it."""
+    return problem._replace(message=problem.message.replace('""', orjson.dumps(printed).decode(), 1))
 
 
 def replicas_cells(obj: Object) -> list[Any]:
-    """Desired, Current and Ready of a ReplicaSet or ReplicationController."""
+    """Returns the Desired, Current and Ready cells of a ReplicaSet or ReplicationController."""
     spec = spec_of(obj)
     status = status_of(obj)
     return [spec.get("replicas", 0), status.get("replicas", 0), status.get("readyReplicas", 0)]

@@ -1,4 +1,4 @@
-"""CronJobs: they create Jobs on schedule.
+"""CronJobs: Jobs that are created on a schedule.
 
 Upstream: pkg/apis/batch/{v1/defaults.go,validation}, pkg/registry/batch/cronjob, printCronJob.
 """
@@ -14,14 +14,13 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, not_supported, required
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
-from kubesim.apiserver.kinds.apps.workload import POD_NAMES, not_negative
+from kubesim.apiserver.kinds.apps.workload import POD_NAMES, validate_nonnegative_field
 from kubesim.apiserver.kinds.batch.job import validate_job_spec
 from kubesim.apiserver.kinds.columns import (
     AGE,
     NAME,
     NONE,
     Column,
-    Kind,
     Moment,
     Printer,
     containers,
@@ -31,6 +30,7 @@ from kubesim.apiserver.kinds.columns import (
     wide,
 )
 from kubesim.apiserver.kinds.core.pod_defaults import default_template
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.pod_warnings import name_warnings, template_warnings
 
@@ -45,45 +45,45 @@ CRON_JOB_NAME_MAX = 52
 
 
 def default_cron_job(obj: Object) -> Object:
-    """A CronJob. The Jobs that it will make get their own defaults when they are made."""
+    """Sets the defaults of a CronJob. Job defaults are set later, when each Job is created."""
 
     def spec(part: Object) -> Object:
-        return map_field_or_empty(fill_defaults(part, _DEFAULTS), "jobTemplate", _job_template)
+        return map_field_or_empty(fill_defaults(part, _DEFAULTS), "jobTemplate", _default_job_template)
 
     return map_field_or_empty(add_missing_fields(obj, {"status": {}}), "spec", spec)
 
 
-def _job_template(part: Object) -> Object:
+def _default_job_template(part: Object) -> Object:
     part = add_missing_fields(part, {"metadata": {}})
     return map_field_or_empty(part, "spec", lambda spec: map_field_or_empty(spec, "template", default_template))
 
 
 class CronJobStrategy(Strategy):
-    """The rules of CronJobs."""
+    """The strategy for CronJobs."""
 
     pod_spec: ClassVar[str] = "spec.jobTemplate.spec.template.spec"
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """Warnings about the name and the template of Jobs."""
+        """Returns warnings about the name and the Job template."""
         return name_warnings(obj["metadata"]["name"], POD_NAMES) + _job_template_warnings(obj)
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
-        """Warnings about the template of Jobs, if it has changed."""
+        """Returns warnings about the Job template, if the spec changed."""
         if obj["metadata"].get("generation") == old["metadata"].get("generation"):
             return ()
         return _job_template_warnings(obj)
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Schedule, time zone, and the Job that it makes."""
+        """Validates the schedule, the time zone and the Job template."""
         spec: Object = obj.get("spec") or {}
         problems: list[FieldError] = []
         schedule = spec.get("schedule", "")
         if not schedule:
             problems.append(required("spec.schedule"))
-        problems += [invalid("spec.schedule", schedule, problem) for problem in schedule_problems(schedule)]
-        problems += not_negative(spec, "startingDeadlineSeconds")
+        problems += [invalid("spec.schedule", schedule, problem) for problem in validate_schedule_format(schedule)]
+        problems += validate_nonnegative_field(spec, "startingDeadlineSeconds")
         zone = spec.get("timeZone")
-        if zone is not None and (problem := zone_problem(zone)):
+        if zone is not None and (problem := validate_time_zone(zone)):
             problems.append(invalid("spec.timeZone", zone, problem))
         policy = spec.get("concurrencyPolicy")
         if policy not in (None, *CONCURRENCY):
@@ -91,10 +91,10 @@ class CronJobStrategy(Strategy):
         job = (spec.get("jobTemplate") or {}).get("spec") or {}
         problems += validate_job_spec(job, "spec.jobTemplate.spec")
         if "selector" in job:
-            words = "`selector` will be auto-generated"
-            problems.append(invalid("spec.jobTemplate.spec.selector", job["selector"], words))
+            message = "`selector` will be auto-generated"
+            problems.append(invalid("spec.jobTemplate.spec.selector", job["selector"], message))
         for field in ("successfulJobsHistoryLimit", "failedJobsHistoryLimit"):
-            problems += not_negative(spec, field)
+            problems += validate_nonnegative_field(spec, field)
         name = obj["metadata"].get("name", "")
         if len(name) > CRON_JOB_NAME_MAX:
             problems.append(invalid("metadata.name", name, f"must be no more than {CRON_JOB_NAME_MAX} characters"))
@@ -106,8 +106,8 @@ def _job_template_warnings(obj: Object) -> list[str]:
     return template_warnings(template, "spec.jobTemplate.spec.template")
 
 
-def zone_problem(zone: str) -> str:
-    """What is wrong with the name of a time zone; "" if nothing is."""
+def validate_time_zone(zone: str) -> str:
+    """Returns the error message for an invalid time zone, or ""."""
     if not zone:
         return "timeZone must be nil or non-empty string"
     if zone.lower() == "local":
@@ -119,8 +119,8 @@ def zone_problem(zone: str) -> str:
     return ""
 
 
-def schedule_problems(schedule: str) -> list[str]:
-    """What is wrong with a schedule, in the parser's words; a time zone has a field of its own."""
+def validate_schedule_format(schedule: str) -> list[str]:
+    """Returns the error messages for a schedule. The time zone belongs in `spec.timeZone`, not here."""
     problems = []
     try:
         if schedule:

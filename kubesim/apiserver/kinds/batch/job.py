@@ -1,7 +1,7 @@
 """Jobs: Pods that run to completion.
 
-A Job finds its Pods by its own uid: the server writes labels and a selector with it into every new Job. Its template is
-for life, but for what the scheduler reads while the Job is suspended.
+A Job selects its Pods by its UID: the API server generates the labels and the selector on create. The template is
+immutable, except for the scheduling fields of a suspended Job.
 Upstream: pkg/apis/batch/{v1/defaults.go,validation}, pkg/registry/batch/job, printJob.
 Left out: limits on the number and length of indexes in success policies.
 """
@@ -29,7 +29,6 @@ from kubesim.apiserver.kinds.columns import (
     IMAGES,
     NAME,
     Column,
-    Kind,
     Moment,
     Printer,
     selector_text,
@@ -38,8 +37,9 @@ from kubesim.apiserver.kinds.columns import (
     wide,
 )
 from kubesim.apiserver.kinds.core.pod_defaults import default_template
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.pod import NOT_NEGATIVE, validate_template
+from kubesim.apiserver.validation.pod import NOT_NEGATIVE, validate_pod_template_spec
 from kubesim.apiserver.validation.pod_warnings import name_warnings, template_warnings
 from kubesim.apiserver.validation.selectors import validate_label_selector
 from kubesim.sim.clock import parse_timestamp_ns
@@ -59,18 +59,18 @@ ACTIONS = ("Count", "FailIndex", "FailJob", "Ignore")
 OPERATORS = ("In", "NotIn")
 NEEDS_INDEXES = "requires indexed completion mode"
 INDEXED_PARALLELISM_MAX = 100_000
-FIXED = (
+IMMUTABLE_FIELDS = (
     "selector", "completionMode", "podFailurePolicy", "backoffLimitPerIndex", "managedBy", "successPolicy",
 )  # fmt: skip
-# What the scheduler reads, and what may change while a Job is halted; so may node affinity and resources.
+# Scheduling fields that can change while a Job is suspended. Node affinity and resources can change too.
 SCHEDULING = ("nodeSelector", "tolerations", "schedulingGates")
-# The first of these conditions that holds is the status; between the two, a Job that is being deleted is Terminating.
+# STATUS shows the first condition that is True. For a deleted Job, Terminating ranks between these two groups.
 FINISHED = ("Complete", "Failed")
 UNFINISHED = ("Suspended", "FailureTarget", "SuccessCriteriaMet")
 
 
 def default_job(obj: Object) -> Object:
-    """A Job; one without labels takes those of its template."""
+    """Sets the defaults of a Job. A Job without labels gets those of its template."""
     obj = map_field_or_empty(add_missing_fields(obj, {"status": {}}), "spec", _default_spec)
     labels = obj["spec"]["template"]["metadata"].get("labels")
     metadata = obj.get("metadata") or {}
@@ -78,22 +78,22 @@ def default_job(obj: Object) -> Object:
 
 
 def _default_spec(spec: Object) -> Object:
-    """The spec of a Job. With neither completions nor parallelism it is one run of one Pod."""
+    """Sets the defaults of a Job's spec. Without completions and parallelism, it runs one Pod once."""
     defaults: dict[str, Any] = {"parallelism": 1, "completionMode": "NonIndexed", "suspend": False}
     if spec.get("completions") is None and spec.get("parallelism") is None:
         defaults["completions"] = 1
     defaults["backoffLimit"] = 6 if spec.get("backoffLimitPerIndex") is None else INT32_MAX
     defaults["podReplacementPolicy"] = "Failed" if spec.get("podFailurePolicy") else "TerminatingOrFailed"
     spec = map_field_or_empty(fill_defaults(spec, defaults), "template", default_template)
-    return map_field(spec, "podFailurePolicy", lambda policy: map_field_items(policy, "rules", _failure_rule))
+    return map_field(spec, "podFailurePolicy", lambda policy: map_field_items(policy, "rules", _default_failure_rule))
 
 
-def _failure_rule(rule: Object) -> Object:
+def _default_failure_rule(rule: Object) -> Object:
     return map_field_items(rule, "onPodConditions", lambda pattern: fill_defaults(pattern, {"status": "True"}))
 
 
 class JobStrategy(Strategy):
-    """The rules of Jobs."""
+    """The strategy for Jobs."""
 
     pod_spec: ClassVar[str] = "spec.template.spec"
     field_label_error: ClassVar[str] = 'field label "{}" not supported for Job'
@@ -110,54 +110,58 @@ class JobStrategy(Strategy):
         labels = {**dict.fromkeys(UID_LABELS, uid), **dict.fromkeys(NAME_LABELS, name)}
         template: Object = spec.get("template") or {}
         given = (template.get("metadata") or {}).get("labels") or {}
-        made = {**template, "metadata": {**(template.get("metadata") or {}), "labels": {**given, **labels}}}
+        result = {**template, "metadata": {**(template.get("metadata") or {}), "labels": {**given, **labels}}}
         own = ((spec.get("selector") or {}).get("matchLabels")) or {}
         selector = {**(spec.get("selector") or {}), "matchLabels": {**own, UID_LABELS[0]: uid}}
-        obj["spec"] = {**spec, "manualSelector": False, "template": made, "selector": selector}
+        obj["spec"] = {**spec, "manualSelector": False, "template": result, "selector": selector}
 
     def canonicalize(self, obj: Object) -> None:
-        """A Job without labels is read with those of its template."""
+        """Copies the template's labels to a Job that has none."""
         labels = obj["spec"]["template"]["metadata"].get("labels")
         if labels and not obj["metadata"].get("labels"):
             obj["metadata"]["labels"] = labels
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """The name and the template."""
+        """Returns warnings about the name and the template."""
         found = name_warnings(obj["metadata"]["name"], POD_NAMES)
         return found + template_warnings(obj["spec"]["template"], TEMPLATE)
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
-        """Warnings about the template, if the spec has changed."""
+        """Returns warnings about the template, if the spec has changed."""
         if obj["metadata"].get("generation") == old["metadata"].get("generation"):
             return ()
         return template_warnings(obj["spec"]["template"], TEMPLATE)
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Counts, and a template whose Pods may end."""
+        """Validates the spec."""
         return validate_job_spec(obj.get("spec") or {}, "spec")
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The template cannot change, except for scheduling fields of a suspended Job."""
         problems = super().validate_update(obj, old)
-        return problems + validate_job_update(obj.get("spec") or {}, old.get("spec") or {}, halted=is_halted(old))
+        return problems + validate_job_spec_update(
+            obj.get("spec") or {}, old.get("spec") or {}, halted=is_suspended_and_inactive(old)
+        )
 
 
 def validate_job_spec(spec: Object, path: str) -> list[FieldError]:
-    """What is wrong with the spec of a Job."""
+    """Validates the spec of a Job."""
     problems = [
         invalid(f"{path}.{name}", spec[name], NOT_NEGATIVE)
         for name in COUNTS
         if spec.get(name) is not None and spec[name] < 0
     ]
-    problems += validate_label_selector(spec.get("selector"), f"{path}.selector") + _indexes(spec, path)
+    problems += validate_label_selector(spec.get("selector"), f"{path}.selector") + _validate_completion_mode(
+        spec, path
+    )
     if spec.get("podFailurePolicy"):
-        problems += _failure_policy(spec, f"{path}.podFailurePolicy")
-    problems += _replacement(spec, path)
-    return problems + _template(spec, path)
+        problems += _validate_pod_failure_policy(spec, f"{path}.podFailurePolicy")
+    problems += _validate_pod_replacement_policy(spec, path)
+    return problems + _validate_template(spec, path)
 
 
-def is_halted(job: Object) -> bool:
-    """Whether a Job is suspended and none of its Pods is left: its template can then be changed in part."""
+def is_suspended_and_inactive(job: Object) -> bool:
+    """Whether a Job is suspended and has no active Pods. Parts of its template are then mutable."""
     spec = job.get("spec") or {}
     status = job.get("status") or {}
     conditions = {each.get("type"): each.get("status") for each in status.get("conditions") or ()}
@@ -165,16 +169,20 @@ def is_halted(job: Object) -> bool:
     return bool(spec.get("suspend")) and never_ran and not status.get("active")
 
 
-def validate_job_update(spec: Object, old: Object, *, halted: bool = False, path: str = "spec") -> list[FieldError]:
-    """The changes of a Job's spec that are not allowed."""
+def validate_job_spec_update(
+    spec: Object, old: Object, *, halted: bool = False, path: str = "spec"
+) -> list[FieldError]:
+    """Returns an error for each change to an immutable field. `halted` means suspended and inactive."""
     problems = [
-        invalid(f"{path}.{name}", spec.get(name), IMMUTABLE) for name in FIXED if spec.get(name) != old.get(name)
+        invalid(f"{path}.{name}", spec.get(name), IMMUTABLE)
+        for name in IMMUTABLE_FIELDS
+        if spec.get(name) != old.get(name)
     ]
     template = spec.get("template") or {}
     before = old.get("template") or {}
     if halted:
-        template = without_scheduling(template)
-        before = without_scheduling(before)
+        template = without_scheduling_fields(template)
+        before = without_scheduling_fields(before)
     if template != before:
         problems.append(invalid(f"{path}.template", spec.get("template"), IMMUTABLE))
     completions = spec.get("completions")
@@ -182,13 +190,13 @@ def validate_job_update(spec: Object, old: Object, *, halted: bool = False, path
         if spec.get("completionMode") != "Indexed" or None in (completions, old.get("completions")):
             problems.append(invalid(f"{path}.completions", completions, IMMUTABLE))
         elif completions != spec.get("parallelism"):
-            words = f"can only be modified in tandem with {path}.parallelism"
-            problems.append(invalid(f"{path}.completions", completions, words))
+            message = f"can only be modified in tandem with {path}.parallelism"
+            problems.append(invalid(f"{path}.completions", completions, message))
     return problems
 
 
-def without_scheduling(template: Object) -> Object:
-    """A template without what may change while its Job is halted."""
+def without_scheduling_fields(template: Object) -> Object:
+    """Returns the template without the fields that are mutable while the Job is suspended."""
     metadata = {
         name: value for name, value in (template.get("metadata") or {}).items() if name not in ("labels", "annotations")
     }
@@ -204,7 +212,7 @@ def without_scheduling(template: Object) -> Object:
     return {"metadata": metadata, "spec": spec}
 
 
-def _indexes(spec: Object, path: str) -> list[FieldError]:
+def _validate_completion_mode(spec: Object, path: str) -> list[FieldError]:
     mode = spec.get("completionMode")
     problems: list[FieldError] = []
     if mode is not None and mode not in MODES:
@@ -214,8 +222,8 @@ def _indexes(spec: Object, path: str) -> list[FieldError]:
             problems.append(required(f"{path}.completions", "when completion mode is Indexed"))
         parallelism = spec.get("parallelism") or 0
         if parallelism > INDEXED_PARALLELISM_MAX:
-            words = f"must be less than or equal to {INDEXED_PARALLELISM_MAX} when completion mode is Indexed"
-            problems.append(invalid(f"{path}.parallelism", parallelism, words))
+            message = f"must be less than or equal to {INDEXED_PARALLELISM_MAX} when completion mode is Indexed"
+            problems.append(invalid(f"{path}.parallelism", parallelism, message))
     else:
         if spec.get("backoffLimitPerIndex") is not None:
             problems.append(invalid(f"{path}.backoffLimitPerIndex", spec["backoffLimitPerIndex"], NEEDS_INDEXES))
@@ -226,7 +234,7 @@ def _indexes(spec: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def _failure_policy(spec: Object, path: str) -> list[FieldError]:
+def _validate_pod_failure_policy(spec: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     pod: Object = (spec.get("template") or {}).get("spec") or {}
     names = {each.get("name") for field in ("containers", "initContainers") for each in pod.get(field) or ()}
@@ -234,8 +242,8 @@ def _failure_policy(spec: Object, path: str) -> list[FieldError]:
         where = f"{path}.rules[{number}]"
         action = rule.get("action")
         if not action:
-            shown = ", ".join(f'"{each}"' for each in ACTIONS)
-            problems.append(required(f"{where}.action", f"valid values: [{shown}]"))
+            printed = ", ".join(f'"{each}"' for each in ACTIONS)
+            problems.append(required(f"{where}.action", f"valid values: [{printed}]"))
         elif action not in ACTIONS:
             problems.append(not_supported(f"{where}.action", action, ACTIONS))
         elif action == "FailIndex" and spec.get("backoffLimitPerIndex") is None:
@@ -243,24 +251,24 @@ def _failure_policy(spec: Object, path: str) -> list[FieldError]:
         codes = rule.get("onExitCodes")
         conditions = rule.get("onPodConditions")
         if codes and conditions:
-            words = "specifying both OnExitCodes and OnPodConditions is not supported"
-            problems.append(invalid(where, rule, words))
+            message = "specifying both OnExitCodes and OnPodConditions is not supported"
+            problems.append(invalid(where, rule, message))
         elif not codes and not conditions:
             problems.append(invalid(where, rule, "specifying one of OnExitCodes and OnPodConditions is required"))
         if codes:
-            problems += _exit_codes(codes, f"{where}.onExitCodes", names)
+            problems += _validate_exit_codes(codes, f"{where}.onExitCodes", names)
     return problems
 
 
-def _exit_codes(codes: Object, path: str, names: set[str | None]) -> list[FieldError]:
+def _validate_exit_codes(codes: Object, path: str, names: set[str | None]) -> list[FieldError]:
     problems: list[FieldError] = []
     operator = codes.get("operator")
     values = codes.get("values") or []
     if operator not in OPERATORS:
         problems.append(not_supported(f"{path}.operator", operator or "", OPERATORS))
     if codes.get("containerName") is not None and codes["containerName"] not in names:
-        words = "must be one of the container or initContainer names in the pod template"
-        problems.append(invalid(f"{path}.containerName", codes["containerName"], words))
+        message = "must be one of the container or initContainer names in the pod template"
+        problems.append(invalid(f"{path}.containerName", codes["containerName"], message))
     if not values:
         problems.append(invalid(f"{path}.values", values, "at least one value is required"))
     seen: set[int] = set()
@@ -275,7 +283,7 @@ def _exit_codes(codes: Object, path: str, names: set[str | None]) -> list[FieldE
     return problems
 
 
-def _replacement(spec: Object, path: str) -> list[FieldError]:
+def _validate_pod_replacement_policy(spec: Object, path: str) -> list[FieldError]:
     policy = spec.get("podReplacementPolicy")
     allowed = REPLACEMENTS[:1] if spec.get("podFailurePolicy") else REPLACEMENTS
     if policy is None or policy in allowed:
@@ -283,12 +291,12 @@ def _replacement(spec: Object, path: str) -> list[FieldError]:
     return [not_supported(f"{path}.podReplacementPolicy", policy, allowed)]
 
 
-def _template(spec: Object, path: str) -> list[FieldError]:
+def _validate_template(spec: Object, path: str) -> list[FieldError]:
     template: Object = spec.get("template") or {}
     pod_spec: Object = template.get("spec") or {}
     policy = pod_spec.get("restartPolicy")
     where = f"{path}.template.spec.restartPolicy"
-    problems = validate_template(template, f"{path}.template")
+    problems = validate_pod_template_spec(template, f"{path}.template")
     if policy in (None, "", "Always"):
         problems.append(required(where, VALID_POLICIES))
     elif policy not in RESTART_POLICIES:
@@ -303,21 +311,21 @@ def _cells(job: Object, now: Moment) -> list[Any]:
     status = status_of(job)
     started = status.get("startTime")
     ended = status.get("completionTime")
-    lasted = ""
+    elapsed = ""
     if started:
         end = parse_timestamp_ns(ended) if ended else now
-        lasted = duration(end - parse_timestamp_ns(started))
-    return [_status(job), _completions(spec, status.get("succeeded", 0)), lasted, selector_text(spec.get("selector"))]
+        elapsed = duration(end - parse_timestamp_ns(started))
+    return [_status(job), _completions(spec, status.get("succeeded", 0)), elapsed, selector_text(spec.get("selector"))]
 
 
 def _status(job: Object) -> str:
     conditions = status_of(job).get("conditions") or ()
-    holding = {c.get("type", "") for c in conditions if c.get("status", "") == "True"}
-    if finished := next((words for words in FINISHED if words in holding), ""):
+    true_conditions = {c.get("type", "") for c in conditions if c.get("status", "") == "True"}
+    if finished := next((message for message in FINISHED if message in true_conditions), ""):
         return finished
     if job["metadata"].get("deletionTimestamp"):
         return "Terminating"
-    return next((words for words in UNFINISHED if words in holding), "Running")
+    return next((message for message in UNFINISHED if message in true_conditions), "Running")
 
 
 def _completions(spec: Object, succeeded: int) -> str:

@@ -1,23 +1,27 @@
-"""The row of a ComponentStatus, which is never stored: see component_statuses.py. Upstream: printComponentStatus."""
+"""The table columns of ComponentStatuses, which are computed on request and never stored.
+
+Upstream: printComponentStatus.
+"""
 
 from __future__ import annotations
 
 from typing import Any
 
 from kubesim.api.stored import Object
-from kubesim.apiserver.kinds.columns import NAME, Column, Kind, Moment, Printer
+from kubesim.apiserver.kinds.columns import NAME, Column, Moment, Printer
+from kubesim.apiserver.kinds.kind import Kind
 
 
 def _cells(status: Object, _now: Moment) -> list[Any]:
-    words = "Unknown"
+    detail = "Unknown"
     message = ""
     error = ""
     for condition in status.get("conditions") or ():
         if condition.get("type", "") == "Healthy":
-            words = "Healthy" if condition.get("status", "") == "True" else "Unhealthy"
+            detail = "Healthy" if condition.get("status", "") == "True" else "Unhealthy"
             message = condition.get("message", "")
             error = condition.get("error", "")
-    return [words, message, error]
+    return [detail, message, error]
 
 
 COMPONENT_STATUS = Kind(

@@ -1,4 +1,4 @@
-"""ConfigMaps: their keys can be names of files, their size is limited, and they can be immutable.
+"""ConfigMaps: keys must be valid file names, the size is limited, and they can be immutable.
 
 Upstream: ValidateConfigMap in pkg/apis/core/validation, pkg/registry/core/configmap, printConfigMap.
 """
@@ -11,7 +11,8 @@ from typing import Any
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, config_key, each, forbidden, invalid, too_long
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
 IMMUTABLE_WHEN_SET = "field is immutable when `immutable` is set"
@@ -19,14 +20,14 @@ BYTES_MAX = 1024 * 1024
 
 
 class ConfigMapStrategy(Strategy):
-    """ConfigMaps and Secrets may be declared unchangeable. Upstream: pkg/registry/core/{configmap,secret}."""
+    """The strategy for ConfigMaps, and the base for that of Secrets. Both can be marked immutable."""
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Keys and size."""
+        """Validates the keys and the total size."""
         return validate_config_map(obj.get("data") or {}, obj.get("binaryData") or {})
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """An immutable one keeps its data and cannot be made mutable again."""
+        """If `immutable` is set, neither the data nor that field can change."""
         problems = []
         if "type" in old and obj.get("type") != old["type"]:
             problems.append(invalid("type", obj.get("type"), IMMUTABLE))
@@ -42,7 +43,7 @@ class ConfigMapStrategy(Strategy):
 
 
 def validate_config_map(data: Mapping[str, str], binary: Mapping[str, str]) -> list[FieldError]:
-    """Text and bytes, each key once."""
+    """Validates `data` and `binaryData`. A key must not be in both."""
     problems: list[FieldError] = []
     for key in sorted(data):
         problems += each(f"data[{key}]", key, config_key(key))
@@ -50,13 +51,13 @@ def validate_config_map(data: Mapping[str, str], binary: Mapping[str, str]) -> l
             problems.append(invalid(f"data[{key}]", key, "duplicate of key present in binaryData"))
     for key in sorted(binary):
         problems += each(f"binaryData[{key}]", key, config_key(key))
-    if sum(len(value.encode()) for value in data.values()) + size_of(binary) > BYTES_MAX:
+    if sum(len(value.encode()) for value in data.values()) + decoded_size(binary) > BYTES_MAX:
         problems.append(too_long("[]", BYTES_MAX))
     return problems
 
 
-def size_of(data: Mapping[str, str]) -> int:
-    """How many bytes the texts in base64 stand for."""
+def decoded_size(data: Mapping[str, str]) -> int:
+    """Returns the total size in bytes of base64-encoded values after decoding."""
     return sum(len(value) // 4 * 3 - value[-2:].count("=") for value in data.values())
 
 

@@ -1,4 +1,4 @@
-"""Endpoints: the old form of EndpointSlices.
+"""Endpoints: the predecessor of EndpointSlices.
 
 Upstream: pkg/apis/core/{v1/defaults.go,validation}, pkg/registry/core/endpoint, printEndpoints.
 """
@@ -14,16 +14,17 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, not_supported, port_number, required
 from kubesim.api.validation.metadata import dns_label, dns_subdomain, qualified_name
 from kubesim.apiserver.defaulting import fill_defaults, map_field_items
-from kubesim.apiserver.kinds.columns import AGE, MORE, NAME, NONE, SHOWN_MAX, Column, Kind, Moment, Printer
+from kubesim.apiserver.kinds.columns import AGE, MORE, NAME, NONE, SHOWN_MAX, Column, Moment, Printer
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.addresses import validate_address, validate_ordinary_address
+from kubesim.apiserver.validation.addresses import validate_ip, validate_non_special_ip
 from kubesim.apiserver.validation.containers import PROTOCOLS
 
 LISTS = ("addresses", "notReadyAddresses")
 
 
 def default_endpoints(obj: Object) -> Object:
-    """Endpoints."""
+    """Sets the default protocol of each port."""
     return map_field_items(
         obj,
         "subsets",
@@ -32,16 +33,16 @@ def default_endpoints(obj: Object) -> Object:
 
 
 class EndpointsStrategy(Strategy):
-    """The old form of EndpointSlices. Upstream: pkg/registry/core/endpoint."""
+    """The strategy for Endpoints."""
 
     allow_create_on_update: ClassVar[bool] = True
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Addresses and ports."""
+        """Validates the addresses and ports."""
         return validate_endpoints(obj.get("subsets") or [])
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """The same, if there are others. Of a thousand addresses usually one is new."""
+        """Validates the subsets, skipping unchanged addresses: an update usually changes one of many."""
         if obj.get("subsets") is old.get("subsets"):
             return []
         subsets = old.get("subsets") or ()
@@ -50,7 +51,7 @@ class EndpointsStrategy(Strategy):
 
 
 def validate_endpoints(subsets: list[Object], known: Mapping[Any, Object] = MappingProxyType({})) -> list[FieldError]:
-    """What is wrong with addresses and ports; `known` has addresses that are right, by their IP."""
+    """Validates addresses and ports. `known` holds already validated addresses by IP."""
     problems: list[FieldError] = []
     for index, subset in enumerate(subsets):
         at = f"subsets[{index}]"
@@ -59,24 +60,24 @@ def validate_endpoints(subsets: list[Object], known: Mapping[Any, Object] = Mapp
         for name in LISTS:
             for number, address in enumerate(subset.get(name) or ()):
                 if address != known.get(address.get("ip")):
-                    problems += _address(address, f"{at}.{name}[{number}]")
+                    problems += _validate_address(address, f"{at}.{name}[{number}]")
         ports = subset.get("ports") or []
         for number, port in enumerate(ports):
-            problems += _port(port, f"{at}.ports[{number}]", needs_name=len(ports) > 1)
+            problems += _validate_port(port, f"{at}.ports[{number}]", needs_name=len(ports) > 1)
     return problems
 
 
-def _address(address: Object, path: str) -> list[FieldError]:
+def _validate_address(address: Object, path: str) -> list[FieldError]:
     text = address.get("ip") or ""
-    problems = validate_address(text, f"{path}.ip")
+    problems = validate_ip(text, f"{path}.ip")
     if host := address.get("hostname"):
         problems += each(f"{path}.hostname", host, dns_label(host))
     if (node := address.get("nodeName")) is not None:
         problems += each(f"{path}.nodeName", node, dns_subdomain(node))
-    return problems + validate_ordinary_address(text, f"{path}.ip")
+    return problems + validate_non_special_ip(text, f"{path}.ip")
 
 
-def _port(port: Object, path: str, *, needs_name: bool) -> list[FieldError]:
+def _validate_port(port: Object, path: str, *, needs_name: bool) -> list[FieldError]:
     name = port.get("name") or ""
     number = port.get("port") or 0
     protocol = port.get("protocol") or ""
@@ -93,13 +94,13 @@ def _port(port: Object, path: str, *, needs_name: bool) -> list[FieldError]:
 
 
 def _cells(endpoints: Object, _now: Moment) -> list[Any]:
-    return [_list(endpoints.get("subsets") or ())]
+    return [_format_endpoints(endpoints.get("subsets") or ())]
 
 
-def _list(subsets: Any) -> str:
+def _format_endpoints(subsets: Any) -> str:
     if not subsets:
         return NONE
-    shown: list[str] = []
+    printed: list[str] = []
     more = 0
     for subset in subsets:
         addresses = subset.get("addresses") or ()
@@ -107,15 +108,17 @@ def _list(subsets: Any) -> str:
         if not ports:
             texts = [address.get("ip", "") for address in addresses]
         else:
-            texts = [_host_port(address.get("ip", ""), port.get("port", 0)) for port in ports for address in addresses]
-        room = SHOWN_MAX - len(shown)
-        shown += texts[:room]
+            texts = [
+                _join_host_port(address.get("ip", ""), port.get("port", 0)) for port in ports for address in addresses
+            ]
+        room = SHOWN_MAX - len(printed)
+        printed += texts[:room]
         more += max(len(texts) - room, 0)
-    text = ",".join(shown)  # Nothing if no address is ready.
+    text = ",".join(printed)  # Empty if no address is ready.
     return text + MORE.format(more) if more else text
 
 
-def _host_port(host: str, port: int) -> str:
+def _join_host_port(host: str, port: int) -> str:
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 

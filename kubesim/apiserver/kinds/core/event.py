@@ -1,4 +1,4 @@
-"""Events may be written to any name, and are forgotten after an hour.
+"""Events: they can be created by an update, and expire after an hour.
 
 Upstream: pkg/registry/core/event, printEvent.
 """
@@ -10,7 +10,8 @@ from typing import Any, ClassVar
 from kubesim.api.durations import since
 from kubesim.api.stored import Object
 from kubesim.apiserver.defaulting import add_missing_fields
-from kubesim.apiserver.kinds.columns import NAME, UNKNOWN, Column, Kind, Moment, Printer, wide
+from kubesim.apiserver.kinds.columns import NAME, UNKNOWN, Column, Moment, Printer, wide
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 
 _EVENT: Object = {
@@ -25,12 +26,12 @@ _EVENT: Object = {
 
 
 def default_event(obj: Object) -> Object:
-    """What Go writes of an Event even when it is empty."""
+    """Adds the fields that Go serializes even when they are empty."""
     return add_missing_fields(obj, _EVENT)
 
 
 class EventStrategy(Strategy):
-    """Events may be written to any name, and are forgotten after an hour. Upstream: pkg/registry/core/event."""
+    """The strategy for Events."""
 
     allow_create_on_update: ClassVar[bool] = True
     lifetime_seconds: ClassVar[int | None] = 3600

@@ -13,16 +13,16 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, forbidden, invalid, required
 from kubesim.api.validation.metadata import qualified_name
 from kubesim.apiserver.defaulting import map_field, map_field_items
-from kubesim.apiserver.kinds.columns import Kind
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.resource_names import container_name_problems, name_problems
+from kubesim.apiserver.validation.resource_names import validate_container_resource_name, validate_resource_name
 
 POD = "Pod"
 CONTAINER = "Container"
 CLAIM = "PersistentVolumeClaim"
 PARTS = ("max", "min", "default", "defaultRequest", "maxLimitRequestRatio")
 POD_MAY_NOT = "may not be specified when `type` is 'Pod'"
-# (what, than what, where it is told, whose value is shown, the words)
+# (lower bound, upper bound, field of the error, field whose value is shown, message)
 ORDERED = (
     ("min", "max", "min", "min", "min value {} is greater than max value {}"),
     ("min", "defaultRequest", "defaultRequest", "defaultRequest",
@@ -37,48 +37,48 @@ ORDERED = (
 
 
 def default_limit_range(obj: Object) -> Object:
-    """A LimitRange: for containers, absent limits come from max, absent requests from limits, then from min."""
+    """Sets container defaults: `default` falls back to max, and `defaultRequest` to `default` and then min."""
 
     def item(limit: Object) -> Object:
         if limit.get("type") != "Container":
             return limit
         limits = {**limit.get("max", {}), **limit.get("default", {})}
         requests = {**limit.get("min", {}), **limits, **limit.get("defaultRequest", {})}
-        made = {"default": limits, "defaultRequest": requests}
-        if all(limit.get(name, {}) == value for name, value in made.items()):
+        result = {"default": limits, "defaultRequest": requests}
+        if all(limit.get(name, {}) == value for name, value in result.items()):
             return limit
-        return {**limit, **{name: value for name, value in made.items() if value}}
+        return {**limit, **{name: value for name, value in result.items() if value}}
 
     return map_field(obj, "spec", lambda spec: map_field_items(spec, "limits", item))
 
 
 class LimitRangeStrategy(Strategy):
-    """The rules of LimitRanges."""
+    """The strategy for LimitRanges."""
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Each type once, with consistent bounds."""
+        """Each type can appear once, and its bounds must be consistent."""
         problems: list[FieldError] = []
         seen: set[str] = set()
         for index, item in enumerate((obj.get("spec") or {}).get("limits") or ()):
             path = f"spec.limits[{index}]"
             kind = item.get("type", "")
-            problems += _type(kind, f"{path}.type")
+            problems += _validate_type(kind, f"{path}.type")
             if kind in seen:
                 problems.append(duplicate(f"{path}.type", kind))
             seen.add(kind)
-            problems += _item(item, kind, path)
+            problems += _validate_item(item, kind, path)
         return problems
 
 
-def _type(kind: str, path: str) -> list[FieldError]:
+def _validate_type(kind: str, path: str) -> list[FieldError]:
     problems = [invalid(path, kind, problem) for problem in qualified_name(kind)]
     if problems or "/" in kind or kind in (POD, CONTAINER, CLAIM):
         return problems
     return [invalid(path, kind, "must be a standard limit type or fully qualified")]
 
 
-def _item(item: Object, kind: str, path: str) -> list[FieldError]:
-    name_rule = container_name_problems if kind in (POD, CONTAINER) else name_problems
+def _validate_item(item: Object, kind: str, path: str) -> list[FieldError]:
+    name_rule = validate_container_resource_name if kind in (POD, CONTAINER) else validate_resource_name
     problems: list[FieldError] = []
     stated: dict[str, dict[str, Any]] = {}
     for part in PARTS:
@@ -88,42 +88,48 @@ def _item(item: Object, kind: str, path: str) -> list[FieldError]:
                 problems.append(forbidden(f"{path}.{part}", POD_MAY_NOT))
             continue
         if part == "maxLimitRequestRatio" and kind == CLAIM and not any("storage" in stated[p] for p in ("min", "max")):
-            words = "either minimum or maximum storage value is required, but neither was provided"
-            problems.append(required(f"{path}.limits", words))
+            message = "either minimum or maximum storage value is required, but neither was provided"
+            problems.append(required(f"{path}.limits", message))
         for name in sorted(stated[part]):
             problems += name_rule(name, f"{path}.{part}[{name}]")
     for name in sorted({name for part in stated.values() for name in part}):
         values = {part: amounts[name] for part, amounts in stated.items() if name in amounts}
-        problems += _values(name, values, path)
+        problems += _validate_bounds(name, values, path)
     return problems
 
 
-def _values(name: str, values: dict[str, Any], path: str) -> list[FieldError]:
+def _validate_bounds(name: str, values: dict[str, Any], path: str) -> list[FieldError]:
     problems = []
     nano = {part: parse(value).nano for part, value in values.items()}
-    shown = {part: canonical(value) for part, value in values.items()}
-    for low, high, where, whose, words in ORDERED:
+    printed = {part: canonical(value) for part, value in values.items()}
+    for low, high, where, whose, message in ORDERED:
         if low in nano and high in nano and nano[low] > nano[high]:
-            problems.append(invalid(f"{path}.{where}[{name}]", shown[whose], words.format(shown[low], shown[high])))
+            problems.append(
+                invalid(f"{path}.{where}[{name}]", printed[whose], message.format(printed[low], printed[high]))
+            )
     if "maxLimitRequestRatio" in nano:
-        ratio = shown["maxLimitRequestRatio"]
+        ratio = printed["maxLimitRequestRatio"]
         at = f"{path}.maxLimitRequestRatio[{name}]"
         amount = nano["maxLimitRequestRatio"]
         if amount < 1_000_000_000:
             problems.append(invalid(at, ratio, f"ratio {ratio} is less than 1"))
         if nano.get("min") and "max" in nano and amount * nano["min"] > nano["max"] * 1_000_000_000:
-            words = f"ratio {ratio} is greater than max/min = {nano['max'] / nano['min']:f}"
-            problems.append(invalid(at, ratio, words))
-    if not _may_overcommit(name) and "default" in nano and nano.get("defaultRequest") not in (None, nano["default"]):
-        default = shown["default"]
-        request = shown["defaultRequest"]
-        words = f"default value {default} must equal to defaultRequest value {request} in {name}"
-        problems.append(invalid(f"{path}.defaultRequest[{name}]", request, words))
+            message = f"ratio {ratio} is greater than max/min = {nano['max'] / nano['min']:f}"
+            problems.append(invalid(at, ratio, message))
+    if (
+        not _is_overcommit_allowed(name)
+        and "default" in nano
+        and nano.get("defaultRequest") not in (None, nano["default"])
+    ):
+        default = printed["default"]
+        request = printed["defaultRequest"]
+        message = f"default value {default} must equal to defaultRequest value {request} in {name}"
+        problems.append(invalid(f"{path}.defaultRequest[{name}]", request, message))
     return problems
 
 
-def _may_overcommit(name: str) -> bool:
-    """Kubernetes' own resources but huge pages."""
+def _is_overcommit_allowed(name: str) -> bool:
+    """Whether a resource is a native one other than huge pages."""
     return ("/" not in name or "kubernetes.io/" in name) and not name.startswith("hugepages-")
 
 

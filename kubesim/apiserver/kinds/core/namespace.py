@@ -1,7 +1,7 @@
 """Namespaces.
 
-A deleted namespace is not removed: it becomes Terminating, nothing new can be made in it, and the namespace
-controller empties it and then takes its finalizer `kubernetes` away through the subresource `finalize`.
+A deleted namespace first becomes Terminating, and no new objects can be created in it. The namespace controller deletes
+its content, then removes the finalizer `kubernetes` through the `finalize` subresource.
 Upstream: pkg/registry/core/namespace, printNamespace.
 """
 
@@ -14,7 +14,8 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import Problems
 from kubesim.api.validation.metadata import dns_label
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, status_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, status_of
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion
 from kubesim.apiserver.registry.strategy import Strategy, reset_field
 from kubesim.sim import Clock
@@ -24,7 +25,7 @@ NAME_LABEL = "kubernetes.io/metadata.name"
 
 
 def default_namespace(obj: Object) -> Object:
-    """A Namespace carries its name as a label."""
+    """Sets the phase, and a label with the Namespace's name."""
     metadata = obj.get("metadata") or {}
     name = metadata.get("name")
     labels = metadata.get("labels") or {}
@@ -36,10 +37,10 @@ def default_namespace(obj: Object) -> Object:
 
 
 class NamespaceStrategy(Strategy):
-    """The rules of Namespaces."""
+    """The strategy for Namespaces."""
 
     def validate_name(self, name: str) -> Problems:
-        """A DNS label: it becomes part of host names."""
+        """The name must be a DNS label, because it becomes part of DNS names."""
         return dns_label(name)
 
     def prepare_for_create(self, obj: Object) -> None:
@@ -50,13 +51,13 @@ class NamespaceStrategy(Strategy):
         finalizers = spec.get("finalizers") or []
         if KUBERNETES not in finalizers:
             obj["spec"] = {**spec, "finalizers": [*finalizers, KUBERNETES]}
-        self._label(obj)
+        self._set_name_label(obj)
 
     def prepare_for_update(self, obj: Object, old: Object) -> None:
-        """Finalizers of the content change only through `finalize`."""
+        """Reverts changes to `spec.finalizers`, which only the `finalize` subresource can change."""
         super().prepare_for_update(obj, old)
         reset_field(obj, old, "spec")
-        self._label(obj)
+        self._set_name_label(obj)
 
     def prepare_for_finalize(self, obj: Object, old: Object) -> None:
         """Changes `spec.finalizers` only."""
@@ -75,14 +76,14 @@ class NamespaceStrategy(Strategy):
         return plan
 
     def should_delete_during_update(self, obj: Object, old: Object) -> bool:
-        """Deleted, empty, and without finalizers of either kind."""
+        """Whether the Namespace is deleted and has no finalizers in its spec or metadata."""
         return (
             "deletionTimestamp" in old["metadata"]
             and not (obj.get("spec") or {}).get("finalizers")
             and not obj["metadata"].get("finalizers")
         )
 
-    def _label(self, obj: Object) -> None:
+    def _set_name_label(self, obj: Object) -> None:
         metadata = obj["metadata"]
         labels = metadata.get("labels") or {}
         name = metadata.get("name", "")

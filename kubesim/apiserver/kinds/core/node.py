@@ -11,24 +11,13 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field
-from kubesim.apiserver.kinds.columns import (
-    AGE,
-    NAME,
-    NONE,
-    UNKNOWN,
-    Column,
-    Kind,
-    Moment,
-    Printer,
-    spec_of,
-    status_of,
-    wide,
-)
+from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, UNKNOWN, Column, Moment, Printer, spec_of, status_of, wide
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.addresses import validate_range
+from kubesim.apiserver.validation.addresses import validate_cidr
 from kubesim.apiserver.validation.scheduling import validate_taints
 
-# What Go writes of the status of a Node that no kubelet has registered.
+# The status fields that Go serializes even when no kubelet has set them.
 _STATUS: Object = {
     "daemonEndpoints": {"kubeletEndpoint": {"Port": 0}},
     "nodeInfo": dict.fromkeys(
@@ -41,7 +30,7 @@ ROLE_LABEL = "kubernetes.io/role"
 
 
 def default_node(obj: Object) -> Object:
-    """A Node without allocatable resources gets its capacity as allocatable."""
+    """Defaults the allocatable resources to the capacity."""
 
     def status(part: Object) -> Object:
         capacity = part.get("capacity")
@@ -51,7 +40,7 @@ def default_node(obj: Object) -> Object:
 
 
 class NodeStrategy(Strategy):
-    """A kubelet registers its Node together with its status. Upstream: pkg/registry/core/node."""
+    """The strategy for Nodes. Unlike most kinds, a Node keeps the status that it is created with."""
 
     accepts_status: ClassVar[bool] = True
 
@@ -62,23 +51,23 @@ class NodeStrategy(Strategy):
         if spec is before:
             return []
         problems = []
-        for name, shown in (("podCIDR", "podCIDRs"), ("providerID", "providerID")):
+        for name, printed in (("podCIDR", "podCIDRs"), ("providerID", "providerID")):
             if before.get(name) and spec.get(name) != before[name]:
-                words = f'node updates may not change {name} except from "" to valid'
-                problems.append(forbidden(f"spec.{shown}", words))
+                message = f'node updates may not change {name} except from "" to valid'
+                problems.append(forbidden(f"spec.{printed}", message))
         return problems + validate_taints(spec.get("taints") or [], "metadata.taints")
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Taints and ranges."""
+        """Validates the taints and Pod CIDRs."""
         spec: Object = obj.get("spec") or {}
         problems = validate_taints(spec.get("taints") or [], "metadata.taints")
         for index, text in enumerate(spec.get("podCIDRs") or ()):
-            problems += validate_range(text, f"spec.podCIDRs[{index}]")
+            problems += validate_cidr(text, f"spec.podCIDRs[{index}]")
         return problems
 
 
-def node_roles(node: Object) -> list[str]:
-    """The roles that a Node's labels give it, sorted."""
+def find_node_roles(node: Object) -> list[str]:
+    """Returns the roles in a Node's labels, sorted."""
     labels = node["metadata"].get("labels") or {}
     roles = {key[len(ROLE_PREFIX) :] for key in labels if key.startswith(ROLE_PREFIX) and key != ROLE_PREFIX}
     if labels.get(ROLE_LABEL):
@@ -88,18 +77,18 @@ def node_roles(node: Object) -> list[str]:
 
 def _cells(node: Object, _now: Moment) -> list[Any]:
     status = status_of(node)
-    words = [
+    message = [
         "Ready" if condition.get("status", "") == "True" else "NotReady"
         for condition in status.get("conditions") or ()
         if condition.get("type", "") == "Ready"
     ] or ["Unknown"]
     if spec_of(node).get("unschedulable"):
-        words.append("SchedulingDisabled")
+        message.append("SchedulingDisabled")
     info = status.get("nodeInfo") or {}
     addresses = status.get("addresses") or ()
     return [
-        ",".join(words),
-        ",".join(node_roles(node)) or NONE,
+        ",".join(message),
+        ",".join(find_node_roles(node)) or NONE,
         info.get("kubeletVersion", ""),
         next((a.get("address", "") for a in addresses if a.get("type", "") == "InternalIP"), NONE),
         next((a.get("address", "") for a in addresses if a.get("type", "") == "ExternalIP"), NONE),

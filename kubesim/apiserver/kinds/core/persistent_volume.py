@@ -1,4 +1,4 @@
-"""PersistentVolumes: their capacity and their source.
+"""PersistentVolumes (PVs).
 
 Upstream: pkg/apis/core/v1/defaults.go, ValidatePersistentVolumeSpec in pkg/apis/core/validation,
 pkg/api/persistentvolume/util.go, pkg/registry/core/persistentvolume, printPersistentVolume.
@@ -17,23 +17,17 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, each, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_label, dns_subdomain
 from kubesim.apiserver.defaulting import fill_defaults, map_field_or_empty
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of, status_of, wide
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of, wide
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.file_paths import no_backsteps
+from kubesim.apiserver.validation.file_paths import validate_path_no_backsteps
 from kubesim.apiserver.validation.go_pod import diff
-from kubesim.apiserver.validation.go_pod import shown as go_struct
+from kubesim.apiserver.validation.go_pod import internal_struct as go_struct
 from kubesim.apiserver.validation.selectors import validate_node_selector
-from kubesim.apiserver.validation.volumes import (
-    NO_TYPE,
-    NOT_POSITIVE,
-    ONE_TYPE,
-    driver_problems,
-    validate_access_modes,
-    validate_source,
-    validate_volume_mode,
-)
+from kubesim.apiserver.validation.volume_claim import NOT_POSITIVE, validate_access_modes, validate_volume_mode
+from kubesim.apiserver.validation.volumes import NO_TYPE, ONE_TYPE, validate_csi_driver_name, validate_volume_source
 
-# What of a volume's spec is no source.
+# The fields of the spec that are not volume sources.
 NOT_A_SOURCE = ("capacity", "accessModes", "claimRef", "persistentVolumeReclaimPolicy", "storageClassName",
                 "mountOptions", "volumeMode", "nodeAffinity", "volumeAttributesClassName")  # fmt: skip
 RECLAIM_POLICIES = ("Delete", "Recycle", "Retain")
@@ -53,29 +47,29 @@ SHORT_MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "
 
 
 def default_persistent_volume(obj: Object) -> Object:
-    """A PersistentVolume."""
+    """Sets the defaults of a PersistentVolume."""
     spec = {"persistentVolumeReclaimPolicy": "Retain", "volumeMode": "Filesystem"}
     obj = map_field_or_empty(obj, "spec", lambda part: fill_defaults(part, spec))
     return map_field_or_empty(obj, "status", lambda status: fill_defaults(status, {"phase": "Pending"}))
 
 
 class VolumeStrategy(Strategy):
-    """The rules of PersistentVolumes."""
+    """The strategy for PersistentVolumes."""
 
     returns_deleted: ClassVar[bool] = True
 
     def prepare_for_create(self, obj: Object) -> None:
-        """Pending until the volume controller has seen it."""
+        """Sets the phase to Pending. The PersistentVolume controller changes it later."""
         super().prepare_for_create(obj)
         obj["status"] = {"phase": "Pending"}
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """What is wrong with the capacity, the source and the other fields."""
+        """Validates the capacity, the source and the other fields."""
         return validate_persistent_volume(obj.get("spec") or {})
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """Warnings about deprecated fields."""
-        return volume_warnings(obj)
+        """Returns warnings about deprecated fields."""
+        return get_warnings_for_persistent_volume(obj)
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The source cannot change."""
@@ -86,16 +80,16 @@ class VolumeStrategy(Strategy):
         problems = self.validate(obj)
         sources = [{name: part[name] for name in part if name not in NOT_A_SOURCE} for part in (before, spec)]
         if sources[0] != sources[1]:
-            shown = diff(*(go_struct(source, "PersistentVolumeSource") for source in sources))
-            words = f"spec.persistentvolumesource is immutable after creation\n{shown}"
-            problems.append(forbidden("spec.persistentvolumesource", words))
+            printed = diff(*(go_struct(source, "PersistentVolumeSource") for source in sources))
+            message = f"spec.persistentvolumesource is immutable after creation\n{printed}"
+            problems.append(forbidden("spec.persistentvolumesource", message))
         if spec.get("volumeMode") != before.get("volumeMode"):
             problems.append(invalid("volumeMode", spec.get("volumeMode"), IMMUTABLE))
         return problems
 
 
 def validate_persistent_volume(spec: Object) -> list[FieldError]:
-    """What is wrong with the capacity, the source and the other fields."""
+    """Validates the capacity, the source and the other fields."""
     problems = validate_access_modes(spec, "spec", "")
     capacity: Object = spec.get("capacity") or {}
     if not capacity:
@@ -115,39 +109,39 @@ def validate_persistent_volume(spec: Object) -> list[FieldError]:
             problems.append(required(at, "must specify required node constraints"))
         else:
             problems += validate_node_selector(nodes["required"], at)
-    problems += _sources(spec)
+    problems += _validate_volume_source(spec)
     if (spec.get("hostPath") or {}).get("path") == "/" and policy == "Recycle":
-        words = "may not be 'recycle' for a hostPath mount of '/'"
-        problems.append(forbidden("spec.persistentVolumeReclaimPolicy", words))
+        message = "may not be 'recycle' for a hostPath mount of '/'"
+        problems.append(forbidden("spec.persistentVolumeReclaimPolicy", message))
     if storage_class := spec.get("storageClassName"):
         problems += each("spec.storageClassName", storage_class, dns_subdomain(storage_class))
     return problems + validate_volume_mode(spec, "spec")
 
 
-def _sources(spec: Object) -> list[FieldError]:
+def _validate_volume_source(spec: Object) -> list[FieldError]:
     given = [kind for kind in SOURCES if spec.get(kind) is not None]
     if not given:
         return [required("spec", NO_TYPE)]
     kind = given[0]
     source: Object = spec[kind]
     if kind == "local":
-        problems = _local(source, has_nodes=spec.get("nodeAffinity") is not None)
+        problems = _validate_local(source, has_nodes=spec.get("nodeAffinity") is not None)
     elif kind == "csi":
-        problems = _csi(source)
+        problems = _validate_csi(source)
     else:
-        problems = validate_source(kind, source, "spec")
+        problems = validate_volume_source(kind, source, "spec")
     return problems + [forbidden(f"spec.{other}", ONE_TYPE) for other in given[1:]]
 
 
-def _local(source: Object, *, has_nodes: bool) -> list[FieldError]:
+def _validate_local(source: Object, *, has_nodes: bool) -> list[FieldError]:
     at = "spec.local.path"
     path = source.get("path") or ""
-    problems = no_backsteps(path, at) if path else [required(at)]
+    problems = validate_path_no_backsteps(path, at) if path else [required(at)]
     return problems if has_nodes else [*problems, required("spec.nodeAffinity", "Local volume requires node affinity")]
 
 
-def _csi(source: Object) -> list[FieldError]:
-    problems = driver_problems(source.get("driver") or "", "spec.csi.driver")
+def _validate_csi(source: Object) -> list[FieldError]:
+    problems = validate_csi_driver_name(source.get("driver") or "", "spec.csi.driver")
     if not source.get("volumeHandle"):
         problems.append(required("spec.csi.volumeHandle"))
     for name in SECRETS:
@@ -161,12 +155,12 @@ def _csi(source: Object) -> list[FieldError]:
     return problems
 
 
-def volume_warnings(obj: Object) -> list[str]:
-    """Warnings about deprecated fields."""
+def get_warnings_for_persistent_volume(obj: Object) -> list[str]:
+    """Returns warnings about deprecated fields."""
     annotations = obj["metadata"].get("annotations") or {}
     found = [
-        f"metadata.annotations[{key}]: {words}"
-        for key, words in ((STORAGE_CLASS_ANNOTATION, CLASS_DEPRECATED), (OPTIONS_ANNOTATION, OPTIONS_DEPRECATED))
+        f"metadata.annotations[{key}]: {message}"
+        for key, message in ((STORAGE_CLASS_ANNOTATION, CLASS_DEPRECATED), (OPTIONS_ANNOTATION, OPTIONS_DEPRECATED))
         if key in annotations
     ]
     if (obj.get("spec") or {}).get("persistentVolumeReclaimPolicy") == "Recycle":
@@ -193,12 +187,12 @@ def _cells(volume: Object, _now: Moment) -> list[Any]:
 
 
 def access_modes(modes: Any) -> str:
-    """`RWO,ROX`, in the order that upstream prints."""
+    """Formats access modes as `RWO,ROX`, in upstream's order."""
     return ",".join(short for mode, short in SHORT_MODES.items() if mode in modes)
 
 
 def storage_class(obj: Object) -> str:
-    """The class's name; the annotation is what it was before there was a field."""
+    """Returns the StorageClass name. The deprecated annotation takes precedence over the field."""
     annotations = obj["metadata"].get("annotations") or {}
     name: str = annotations.get("volume.beta.kubernetes.io/storage-class") or spec_of(obj).get("storageClassName", "")
     return name

@@ -16,13 +16,18 @@ from kubesim.api.services import STORAGE_CLASS_ANNOTATION
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid
 from kubesim.apiserver.defaulting import add_missing_fields, fill_defaults, map_field_or_empty
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, spec_of, status_of, wide
-from kubesim.apiserver.kinds.core.persistent_volume import access_modes, storage_class, volume_warnings
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of, wide
+from kubesim.apiserver.kinds.core.persistent_volume import (
+    access_modes,
+    get_warnings_for_persistent_volume,
+    storage_class,
+)
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.go_pod import diff
-from kubesim.apiserver.validation.go_pod import shown as go_struct
+from kubesim.apiserver.validation.go_pod import internal_struct as go_struct
 from kubesim.apiserver.validation.pod_warnings import storage_warnings
-from kubesim.apiserver.validation.volumes import validate_claim_spec
+from kubesim.apiserver.validation.volume_claim import validate_persistent_volume_claim_spec
 
 CLAIM_IMMUTABLE = (
     "spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims"
@@ -30,7 +35,7 @@ CLAIM_IMMUTABLE = (
 
 
 def default_claim(obj: Object) -> Object:
-    """A PersistentVolumeClaim, also as a template of a StatefulSet."""
+    """Sets the defaults of a PVC, or of a StatefulSet's PVC template."""
     obj = map_field_or_empty(
         obj,
         "spec",
@@ -40,23 +45,23 @@ def default_claim(obj: Object) -> Object:
 
 
 class ClaimStrategy(Strategy):
-    """The rules of PersistentVolumeClaims."""
+    """The strategy for PersistentVolumeClaims."""
 
     returns_deleted: ClassVar[bool] = True
 
     def prepare_for_create(self, obj: Object) -> None:
-        """Pending until a volume is found. A source in another namespace needs a feature that is off in v1.36."""
+        """Sets the phase to Pending, and drops a cross-namespace data source, whose feature gate is off in v1.36."""
         super().prepare_for_create(obj)
         if field(obj, "spec.dataSourceRef.namespace"):
             obj["spec"] = with_fields(obj["spec"], {"dataSourceRef": None})
         obj["status"] = {"phase": "Pending"}
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """What is wrong with the spec."""
-        return validate_claim_spec(obj.get("spec") or {}, "spec")
+        """Validates the spec."""
+        return validate_persistent_volume_claim_spec(obj.get("spec") or {}, "spec")
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
-        """The volume may be named once; a bound claim may ask for more storage and another attributes class."""
+        """`volumeName` can be set once. A bound PVC can also change its storage request and attributes class."""
         wanted = obj.get("spec") or {}
         before = old.get("spec") or {}
         if wanted == before:
@@ -71,8 +76,8 @@ class ClaimStrategy(Strategy):
             if spec.get("volumeAttributesClassName") is not None:
                 spec = with_fields(spec, {"volumeAttributesClassName": before.get("volumeAttributesClassName")})
         if spec != before:
-            shown = diff(*(go_struct(part, "PersistentVolumeClaimSpec") for part in (before, spec)))
-            problems.append(forbidden("spec", f"{CLAIM_IMMUTABLE}\n{shown}"))
+            printed = diff(*(go_struct(part, "PersistentVolumeClaimSpec") for part in (before, spec)))
+            problems.append(forbidden("spec", f"{CLAIM_IMMUTABLE}\n{printed}"))
         sizes = [
             milli(part.get("storage", 0))
             for part in (_requests(wanted), _requests(before), status.get("capacity") or {})
@@ -84,12 +89,12 @@ class ClaimStrategy(Strategy):
         return problems
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """Warnings about fractions of bytes and a deprecated annotation."""
-        found = [text for text in volume_warnings(obj) if STORAGE_CLASS_ANNOTATION in text]
+        """Returns warnings about fractions of bytes and a deprecated annotation."""
+        found = [text for text in get_warnings_for_persistent_volume(obj) if STORAGE_CLASS_ANNOTATION in text]
         return found + storage_warnings((obj.get("spec") or {}).get("resources") or {}, "spec")
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
-        """The same."""
+        """Returns the same warnings as on create."""
         del old
         return self.warnings_on_create(obj)
 
@@ -100,7 +105,7 @@ def _requests(spec: Object) -> Object:
 
 
 def _with_requests_of(spec: Object, old: Object) -> Object:
-    """The spec of a claim that asks for as much as before."""
+    """Returns the spec with the storage request of `old`."""
     if not _requests(spec):
         return spec
     requests = with_fields(_requests(spec), {"storage": _requests(old).get("storage")})

@@ -1,9 +1,8 @@
 """Defaults of Pods and of Pod templates.
 
-A template gets those of the spec; requests from limits, service links and host ports come only with the Pod.
-A Pod's own resources (`spec.resources`) are completed only if it says something itself: what it limits but does not
-request, it requests, as much as its containers do, or else up to the limit. Huge pages cannot be overcommitted, so the
-containers' limits count for them.
+Templates get the defaults of the spec. Only Pods get requests from limits, service links and host ports.
+Pod-level resources (`spec.resources`) are defaulted only if some are set. A missing request defaults to the containers'
+total, or else to the limit. Huge pages cannot be overcommitted, so their limit defaults to the containers' total.
 Upstream: pkg/apis/core/v1/defaults.go.
 """
 
@@ -41,132 +40,134 @@ HUGE_PAGES = "hugepages-"
 
 
 def default_pod(obj: Object) -> Object:
-    """A Pod."""
-    return around_spec(map_field_or_empty(obj, "spec", _pod_spec))
+    """Sets the defaults of a Pod."""
+    return default_pod_except_spec(map_field_or_empty(obj, "spec", _default_spec_of_pod))
 
 
-def around_spec(obj: Object) -> Object:
-    """A Pod whose spec has its defaults already."""
-    return map_field_or_empty(obj, "status", pod_status)
+def default_pod_except_spec(obj: Object) -> Object:
+    """Sets the remaining defaults of a Pod whose spec is already defaulted."""
+    return map_field_or_empty(obj, "status", default_pod_status)
 
 
 def default_template(obj: Object) -> Object:
-    """The template of a workload, with `metadata` and `spec`."""
-    return map_field_or_empty(add_missing_fields(obj, {"metadata": {}}), "spec", pod_spec)
+    """Sets the defaults of a Pod template."""
+    return map_field_or_empty(add_missing_fields(obj, {"metadata": {}}), "spec", default_pod_spec)
 
 
-def pod_spec(spec: Object) -> Object:
-    """Defaults that Pods and templates have in common."""
+def default_pod_spec(spec: Object) -> Object:
+    """Sets the defaults that Pods and templates share."""
     spec = fill_defaults(spec, _SPEC)
     if "serviceAccountName" in spec and spec.get("serviceAccount") != spec["serviceAccountName"]:
-        spec = {**spec, "serviceAccount": spec["serviceAccountName"]}  # The old name of the field lives on.
+        spec = {**spec, "serviceAccount": spec["serviceAccountName"]}  # The deprecated alias.
     elif spec.get("serviceAccount") and "serviceAccountName" not in spec:
         spec = {**spec, "serviceAccountName": spec["serviceAccount"]}
     for name in _CONTAINER_LISTS:
-        spec = map_field_items(spec, name, _container)
-    return map_field_items(spec, "volumes", _volume)
+        spec = map_field_items(spec, name, _default_container)
+    return map_field_items(spec, "volumes", _default_volume)
 
 
-def _pod_spec(spec: Object) -> Object:
-    spec = fill_defaults(pod_spec(spec), {"enableServiceLinks": True})
+def _default_spec_of_pod(spec: Object) -> Object:
+    spec = fill_defaults(default_pod_spec(spec), {"enableServiceLinks": True})
     host_network = bool(spec.get("hostNetwork"))
     for name in ("containers", "initContainers"):
-        spec = map_field_items(spec, name, _requests_from_limits)
+        spec = map_field_items(spec, name, _default_requests_from_limits)
         if host_network:
-            spec = map_field_items(spec, name, _host_ports)
-    return pod_level_resources(spec) if spec.get("resources") else spec
+            spec = map_field_items(spec, name, _default_host_ports)
+    return default_pod_level_resources(spec) if spec.get("resources") else spec
 
 
-def pod_status(status: Object) -> Object:
-    """What Go writes of a status even when it is empty."""
-    status = map_field_items(status, "conditions", _condition)
+def default_pod_status(status: Object) -> Object:
+    """Adds the status fields that Go serializes even when they are empty."""
+    status = map_field_items(status, "conditions", _default_condition)
     for name in _STATUS_LISTS:
-        status = map_field_items(status, name, _container_status)
+        status = map_field_items(status, name, _default_container_status)
     return status
 
 
-def _condition(condition: Object) -> Object:
+def _default_condition(condition: Object) -> Object:
     if "lastProbeTime" in condition and "lastTransitionTime" in condition:
         return condition
     return add_missing_fields(condition, _CONDITION)
 
 
-def _container_status(container: Object) -> Object:
+def _default_container_status(container: Object) -> Object:
     return container if "state" in container and "lastState" in container else add_missing_fields(container, _STATES)
 
 
-def _container(container: Object) -> Object:
+def _default_container(container: Object) -> Object:
     container = fill_defaults(container, _CONTAINER)
     if not container.get("imagePullPolicy"):
         container = {**container, "imagePullPolicy": image_pull_policy(container.get("image", ""))}
     container = map_field_items(container, "ports", lambda port: fill_defaults(port, _PORT))
-    container = map_field_items(container, "env", _variable)
+    container = map_field_items(container, "env", _default_env_var)
     for name in ("livenessProbe", "readinessProbe", "startupProbe"):
-        container = map_field(container, name, _probe)
-    return map_field(container, "lifecycle", _lifecycle)
+        container = map_field(container, name, _default_probe)
+    return map_field(container, "lifecycle", _default_lifecycle)
 
 
 def image_pull_policy(image: str) -> str:
-    """Always for the tag `latest`, which is also that of an image without tag or digest."""
+    """Returns Always for the tag `latest`, which is implied without a tag or digest, and IfNotPresent otherwise."""
     name, at_sign, _digest = image.partition("@")
     _repository, colon, tag = name.rpartition("/")[2].partition(":")
     latest = tag == "latest" if colon else not at_sign
     return "Always" if latest else "IfNotPresent"
 
 
-def _probe(probe: Object) -> Object:
+def _default_probe(probe: Object) -> Object:
     if any(not probe.get(name) for name in _PROBE):
         probe = {**probe, **{name: value for name, value in _PROBE.items() if not probe.get(name)}}
-    return _handler(map_field(probe, "grpc", lambda action: add_missing_fields(action, {"service": ""})))
+    return _default_handler(map_field(probe, "grpc", lambda action: add_missing_fields(action, {"service": ""})))
 
 
-def _lifecycle(lifecycle: Object) -> Object:
-    return map_field(map_field(lifecycle, "postStart", _handler), "preStop", _handler)
+def _default_lifecycle(lifecycle: Object) -> Object:
+    return map_field(map_field(lifecycle, "postStart", _default_handler), "preStop", _default_handler)
 
 
-def _handler(handler: Object) -> Object:
+def _default_handler(handler: Object) -> Object:
     return map_field(handler, "httpGet", lambda action: fill_defaults(action, {"path": "/", "scheme": "HTTP"}))
 
 
-def _variable(variable: Object) -> Object:
-    return map_field(variable, "valueFrom", _references)
+def _default_env_var(variable: Object) -> Object:
+    return map_field(variable, "valueFrom", _default_references)
 
 
-def _references(holder: Object) -> Object:
-    holder = map_field(holder, "fieldRef", _field_reference)
+def _default_references(holder: Object) -> Object:
+    holder = map_field(holder, "fieldRef", _default_field_reference)
     return map_field(holder, "resourceFieldRef", lambda reference: add_missing_fields(reference, {"divisor": "0"}))
 
 
-def _field_reference(reference: Object) -> Object:
+def _default_field_reference(reference: Object) -> Object:
     return fill_defaults(reference, {"apiVersion": "v1"})
 
 
-def _downward_item(item: Object) -> Object:
-    return _references(item)
+def _default_downward_item(item: Object) -> Object:
+    return _default_references(item)
 
 
-def _projected_source(source: Object) -> Object:
+def _default_projected_source(source: Object) -> Object:
     source = map_field(source, "serviceAccountToken", lambda token: fill_defaults(token, {"expirationSeconds": 3600}))
-    return map_field(source, "downwardAPI", lambda projection: map_field_items(projection, "items", _downward_item))
+    return map_field(
+        source, "downwardAPI", lambda projection: map_field_items(projection, "items", _default_downward_item)
+    )
 
 
-def _projected(source: Object) -> Object:
-    return map_field_items(fill_defaults(source, _MODE), "sources", _projected_source)
+def _default_projected(source: Object) -> Object:
+    return map_field_items(fill_defaults(source, _MODE), "sources", _default_projected_source)
 
 
-def _downward(source: Object) -> Object:
-    return map_field_items(fill_defaults(source, _MODE), "items", _downward_item)
+def _default_downward(source: Object) -> Object:
+    return map_field_items(fill_defaults(source, _MODE), "items", _default_downward_item)
 
 
-def _with_mode(source: Object) -> Object:
+def _default_mode(source: Object) -> Object:
     return fill_defaults(source, _MODE)
 
 
-def _image(source: Object) -> Object:
+def _default_image(source: Object) -> Object:
     return fill_defaults(source, {"pullPolicy": image_pull_policy(source.get("reference", ""))})
 
 
-def _ephemeral(source: Object) -> Object:
+def _default_ephemeral(source: Object) -> Object:
     def spec(claim: Object) -> Object:
         return fill_defaults(claim, {"volumeMode": "Filesystem"})
 
@@ -177,13 +178,13 @@ def _ephemeral(source: Object) -> Object:
 
 
 _VOLUME_SOURCES = {
-    "configMap": _with_mode,
-    "secret": _with_mode,
-    "projected": _projected,
-    "downwardAPI": _downward,
+    "configMap": _default_mode,
+    "secret": _default_mode,
+    "projected": _default_projected,
+    "downwardAPI": _default_downward,
     "hostPath": lambda source: add_missing_fields(source, {"type": ""}),
-    "image": _image,
-    "ephemeral": _ephemeral,
+    "image": _default_image,
+    "ephemeral": _default_ephemeral,
     "iscsi": lambda source: fill_defaults(source, {"iscsiInterface": "default"}),
     "azureDisk": lambda source: add_missing_fields(
         source, {"cachingMode": "ReadWrite", "fsType": "ext4", "readOnly": False, "kind": "Shared"}
@@ -193,7 +194,7 @@ _VOLUME_SOURCES = {
 }
 
 
-def _volume(volume: Object) -> Object:
+def _default_volume(volume: Object) -> Object:
     for name in volume:
         function = _VOLUME_SOURCES.get(name)
         if function is not None:
@@ -201,7 +202,7 @@ def _volume(volume: Object) -> Object:
     return volume if len(volume) > 1 else {**volume, "emptyDir": {}}
 
 
-def _requests_from_limits(container: Object) -> Object:
+def _default_requests_from_limits(container: Object) -> Object:
     resources = container["resources"]
     limits: dict[str, Any] = resources.get("limits") or {}
     requests: dict[str, Any] = resources.get("requests") or {}
@@ -210,15 +211,15 @@ def _requests_from_limits(container: Object) -> Object:
     return {**container, "resources": {**resources, "requests": {**limits, **requests}}}
 
 
-def _host_ports(container: Object) -> Object:
+def _default_host_ports(container: Object) -> Object:
     def same_on_host(port: Object) -> Object:
         return port if port.get("hostPort") else {**port, "hostPort": port.get("containerPort", 0)}
 
     return map_field_items(container, "ports", same_on_host)
 
 
-def pod_level_resources(spec: Object) -> Object:
-    """The spec with defaults for the resources of the Pod as a whole."""
+def default_pod_level_resources(spec: Object) -> Object:
+    """Sets the defaults of `spec.resources`."""
     own: Object = spec.get("resources") or {}
     limits = own.get("limits") or {}
     requests = own.get("requests") or {}
@@ -234,5 +235,5 @@ def pod_level_resources(spec: Object) -> Object:
         of_containers = texts(container_total(spec, "requests"))
         asked = {name: of_containers[name] for name in COMPUTE if name in of_containers}
         requests = {**limits, **asked, **requests}
-    made = {**own, **({"limits": limits} if limits else {}), "requests": requests}
-    return spec if made == own else {**spec, "resources": made}
+    result = {**own, **({"limits": limits} if limits else {}), "requests": requests}
+    return spec if result == own else {**spec, "resources": result}

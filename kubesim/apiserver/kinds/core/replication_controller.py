@@ -17,28 +17,17 @@ from kubesim.apiserver.kinds.apps.workload import (
     MISMATCH,
     TEMPLATE,
     WorkloadStrategy,
-    not_negative,
     replicas_cells,
-    validate_lasting_template,
+    validate_nonnegative_field,
+    validate_pod_template_spec_for_workload,
 )
-from kubesim.apiserver.kinds.columns import (
-    AGE,
-    CONTAINERS,
-    IMAGES,
-    NAME,
-    NONE,
-    Column,
-    Kind,
-    Moment,
-    Printer,
-    spec_of,
-    wide,
-)
+from kubesim.apiserver.kinds.columns import AGE, CONTAINERS, IMAGES, NAME, NONE, Column, Moment, Printer, spec_of, wide
 from kubesim.apiserver.kinds.core.pod_defaults import default_template
+from kubesim.apiserver.kinds.kind import Kind
 
 
 def default_replication_controller(obj: Object) -> Object:
-    """A ReplicationController: selector and labels come from the template."""
+    """Sets the defaults of a ReplicationController. The selector and labels default to the template's labels."""
     labels = ((obj.get("spec") or {}).get("template") or {}).get("metadata", {}).get("labels")
 
     def spec(part: Object) -> Object:
@@ -52,26 +41,26 @@ def default_replication_controller(obj: Object) -> Object:
 
 
 class ReplicationControllerStrategy(WorkloadStrategy):
-    """The rules of ReplicationControllers."""
+    """The strategy for ReplicationControllers."""
 
     has_fixed_selector: ClassVar[bool] = False
     orphans_by_default: ClassVar[bool] = True
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """The same, in an order of its own."""
+        """Validates the same fields as for a ReplicaSet, in upstream's order for this kind."""
         spec: Object = obj.get("spec") or {}
         selector: Mapping[str, str] = spec.get("selector") or {}
-        problems = not_negative(spec, "minReadySeconds")
+        problems = validate_nonnegative_field(spec, "minReadySeconds")
         if not selector:
             problems.append(required("spec.selector"))
-        problems += not_negative(spec, "replicas")
+        problems += validate_nonnegative_field(spec, "replicas")
         template: Object | None = spec.get("template")
         if template is None:
             return [*problems, required(TEMPLATE)]
         labels = (template.get("metadata") or {}).get("labels")
         if selector and not equality_selector(selector).matches(labels):
             problems.append(invalid(f"{TEMPLATE}.metadata.labels", labels, MISMATCH))
-        return problems + validate_lasting_template(template, "ReplicationController")
+        return problems + validate_pod_template_spec_for_workload(template, "ReplicationController")
 
 
 def _cells(controller: Object, _now: Moment) -> list[Any]:

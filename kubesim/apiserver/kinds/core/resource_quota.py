@@ -26,9 +26,14 @@ from kubesim.api.quota.evaluator import (
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, invalid, required
 from kubesim.apiserver.defaulting import add_missing_fields
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, status_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, status_of
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.resource_names import is_quota_resource, quantity_problems, quota_name_problems
+from kubesim.apiserver.validation.resource_names import (
+    is_quota_resource,
+    validate_resource_quantity_value,
+    validate_resource_quota_resource_name,
+)
 
 POD_RESOURCES = ("pods", "cpu", "memory", "requests.cpu", "requests.memory", "limits.cpu", "limits.memory")
 ALLOWED = {
@@ -50,24 +55,26 @@ MUST_EXIST = (
 
 
 def default_resource_quota(obj: Object) -> Object:
-    """A ResourceQuota."""
+    """Sets the defaults of a ResourceQuota."""
     return add_missing_fields(obj, {"spec": {}, "status": {}})
 
 
 class ResourceQuotaStrategy(Strategy):
-    """The rules of ResourceQuotas."""
+    """The strategy for ResourceQuotas."""
 
     returns_deleted: ClassVar[bool] = True
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Known resources, sensible amounts, scopes that fit."""
+        """Validates the resource names, quantities and scopes."""
         spec: Object = obj.get("spec") or {}
         hard: Object = spec.get("hard") or {}
         problems: list[FieldError] = []
         for name in sorted(hard):
             path = f"spec.hard[{name}]"
-            problems += quota_name_problems(name, path) + quantity_problems(name, hard[name], path)
-        return problems + _scopes(spec, sorted(hard)) + _selector(spec, sorted(hard))
+            problems += validate_resource_quota_resource_name(name, path) + validate_resource_quantity_value(
+                name, hard[name], path
+            )
+        return problems + _validate_scopes(spec, sorted(hard)) + _validate_scope_selector(spec, sorted(hard))
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """Scopes cannot change."""
@@ -78,28 +85,30 @@ class ResourceQuotaStrategy(Strategy):
         return problems
 
     def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:  # noqa: ARG002
-        """Known resources and sensible amounts."""
+        """Validates the resource names and quantities in the status."""
         problems: list[FieldError] = []
         for part in ("hard", "used"):
             stated: Object = (obj.get("status") or {}).get(part) or {}
             for name in sorted(stated):
                 path = f"status.{part}[{name}]"
-                problems += quota_name_problems(name, path) + quantity_problems(name, stated[name], path)
+                problems += validate_resource_quota_resource_name(name, path) + validate_resource_quantity_value(
+                    name, stated[name], path
+                )
         return problems
 
 
-def _scopes(spec: Object, hard: list[str]) -> list[FieldError]:
+def _validate_scopes(spec: Object, hard: list[str]) -> list[FieldError]:
     scopes = list(spec.get("scopes") or ())
     path = "spec.scopes"
     problems = []
     for scope in scopes:
         if scope not in SCOPES:
             problems.append(invalid(path, scopes, "unsupported scope"))
-        problems += [invalid(path, scopes, NOT_FOR) for _ in _misfits(scope, hard)]
-    return problems + _conflicts(scopes, path, scopes)
+        problems += [invalid(path, scopes, NOT_FOR) for _ in _unsupported_resources(scope, hard)]
+    return problems + _validate_no_conflicting_scopes(scopes, path, scopes)
 
 
-def _selector(spec: Object, hard: list[str]) -> list[FieldError]:
+def _validate_scope_selector(spec: Object, hard: list[str]) -> list[FieldError]:
     selector = spec.get("scopeSelector")
     path = "spec.scopeSelector.matchExpressions"
     if selector is None:
@@ -110,13 +119,13 @@ def _selector(spec: Object, hard: list[str]) -> list[FieldError]:
         scope = expression.get("scopeName", "")
         if scope not in SCOPES:
             problems.append(invalid(f"{path}.scopeName", scope, "unsupported scope"))
-        problems += [invalid(path, selector, NOT_FOR) for _ in _misfits(scope, hard)]
-        problems += _operator(scope, expression, path)
+        problems += [invalid(path, selector, NOT_FOR) for _ in _unsupported_resources(scope, hard)]
+        problems += _validate_operator(scope, expression, path)
     names = [expression.get("scopeName", "") for expression in expressions]
-    return problems + _conflicts(names, path, spec.get("scopes"))
+    return problems + _validate_no_conflicting_scopes(names, path, spec.get("scopes"))
 
 
-def _operator(scope: str, expression: Object, path: str) -> list[FieldError]:
+def _validate_operator(scope: str, expression: Object, path: str) -> list[FieldError]:
     operator = expression.get("operator", "")
     values = expression.get("values") or []
     problems = []
@@ -124,26 +133,26 @@ def _operator(scope: str, expression: Object, path: str) -> list[FieldError]:
         problems.append(invalid(f"{path}.operator", operator, MUST_EXIST))
     if operator in (IN, NOT_IN):
         if not values:
-            words = "must be at least one value when `operator` is 'In' or 'NotIn' for scope selector"
-            problems.append(required(f"{path}.values", words))
+            message = "must be at least one value when `operator` is 'In' or 'NotIn' for scope selector"
+            problems.append(required(f"{path}.values", message))
     elif operator in (EXISTS, DOES_NOT_EXIST):
         if values:
-            words = "must be no value when `operator` is 'Exist' or 'DoesNotExist' for scope selector"
-            problems.append(invalid(f"{path}.values", values, words))
+            message = "must be no value when `operator` is 'Exist' or 'DoesNotExist' for scope selector"
+            problems.append(invalid(f"{path}.values", values, message))
     else:
         problems.append(invalid(f"{path}.operator", operator, "not a valid selector operator"))
     return problems
 
 
-def _misfits(scope: str, hard: list[str]) -> list[str]:
-    """Resources that a scope says nothing about."""
+def _unsupported_resources(scope: str, hard: list[str]) -> list[str]:
+    """Returns the resources that a scope does not support."""
     allowed = ALLOWED.get(scope)
     return [] if allowed is None else [name for name in hard if is_quota_resource(name) and name not in allowed]
 
 
-def _conflicts(scopes: Iterable[str], path: str, shown: object) -> list[FieldError]:
+def _validate_no_conflicting_scopes(scopes: Iterable[str], path: str, printed: object) -> list[FieldError]:
     present = set(scopes)
-    return [invalid(path, shown, "conflicting scopes") for pair in OPPOSITES if present.issuperset(pair)]
+    return [invalid(path, printed, "conflicting scopes") for pair in OPPOSITES if present.issuperset(pair)]
 
 
 def _cells(quota: Object, _now: Moment) -> list[Any]:

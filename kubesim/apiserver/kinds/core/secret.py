@@ -14,14 +14,15 @@ from kubesim.api.go_json import syntax_error
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import config_key, each, invalid, required, too_long
 from kubesim.apiserver.defaulting import fill_defaults
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer
-from kubesim.apiserver.kinds.core.config_map import BYTES_MAX, ConfigMapStrategy, size_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer
+from kubesim.apiserver.kinds.core.config_map import BYTES_MAX, ConfigMapStrategy, decoded_size
+from kubesim.apiserver.kinds.kind import Kind
 
 TLS = "kubernetes.io/tls"
 OPAQUE = "Opaque"
 SERVICE_ACCOUNT_TOKEN = "kubernetes.io/service-account-token"
 ACCOUNT_NAME = "kubernetes.io/service-account.name"
-# type → the keys that its data must have.
+# The required data keys of each type.
 KEYS = {
     "kubernetes.io/tls": ("tls.crt", "tls.key"),
     "kubernetes.io/ssh-auth": ("ssh-privatekey",),
@@ -37,35 +38,35 @@ KEY_MISSING = "tls: failed to find any PEM data in key input"
 
 
 def default_secret(obj: Object) -> Object:
-    """A Secret. `stringData` becomes `data` in the registry."""
+    """Defaults the type to Opaque. The strategy merges `stringData` into `data`."""
     return fill_defaults(obj, {"type": "Opaque"})
 
 
 class SecretStrategy(ConfigMapStrategy):
-    """The rules of Secrets."""
+    """The strategy for Secrets."""
 
     def prepare_for_create(self, obj: Object) -> None:
-        """`Opaque` unless said otherwise."""
+        """Defaults the type to Opaque, and merges `stringData` into `data`."""
         super().prepare_for_create(obj)
         obj.setdefault("type", OPAQUE)
-        _take_text(obj)
+        _merge_string_data(obj)
 
     def prepare_for_update(self, obj: Object, old: Object) -> None:
         """Keeps the type if the update has none."""
         super().prepare_for_update(obj, old)
         obj.setdefault("type", old.get("type", OPAQUE))
-        _take_text(obj)
+        _merge_string_data(obj)
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """Warnings about invalid TLS certificates and keys; whether they match is not checked."""
+        """Returns warnings about invalid TLS certificates and keys; whether they match is not checked."""
         if obj.get("type") != TLS:
             return ()
         texts = [b64decode((obj.get("data") or {}).get(key, "")) for key in KEYS[TLS]]
         missing = (CERTIFICATE_MISSING, KEY_MISSING)
-        return [words for text, words in zip(texts, missing, strict=True) if b"-----BEGIN " not in text][:1]
+        return [message for text, message in zip(texts, missing, strict=True) if b"-----BEGIN " not in text][:1]
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """The keys of the type."""
+        """Validates the data, including the keys that the type requires."""
         type_ = obj.get("type", OPAQUE)
         data = obj.get("data") or {}
         problems = validate_secret_data(data)
@@ -84,7 +85,7 @@ class SecretStrategy(ConfigMapStrategy):
         return problems
 
 
-def _take_text(obj: Object) -> None:
+def _merge_string_data(obj: Object) -> None:
     text: Object | None = obj.pop("stringData", None)
     if text:
         encoded = {key: b64encode(value.encode()).decode() for key, value in text.items()}
@@ -92,11 +93,11 @@ def _take_text(obj: Object) -> None:
 
 
 def validate_secret_data(data: Mapping[str, str]) -> list[FieldError]:
-    """Bytes."""
+    """Validates the keys and the total size."""
     problems: list[FieldError] = []
     for key in sorted(data):
         problems += each(f"data[{key}]", key, config_key(key))
-    return [*problems, too_long("data", BYTES_MAX)] if size_of(data) > BYTES_MAX else problems
+    return [*problems, too_long("data", BYTES_MAX)] if decoded_size(data) > BYTES_MAX else problems
 
 
 def _cells(secret: Object, _now: Moment) -> list[Any]:

@@ -1,9 +1,9 @@
-"""Services: a stable address in front of Pods that come and go.
+"""Services: a stable IP address for a changing set of Pods.
 
-The server gives each Service an address of its range (`None` asks for none: a headless Service) and, where the
-type wants them, ports that every node listens on. An address is for life.
+The API server allocates a cluster IP for each Service that is not headless (`clusterIP: None`), and node ports if the
+type needs them. The cluster IP is immutable.
 Upstream: pkg/apis/core/v1/defaults.go, pkg/registry/core/service/{strategy.go,storage/alloc.go}, printService.
-Left out: IPv6, external names' details.
+Left out: IPv6, and the details of ExternalName Services.
 """
 
 from __future__ import annotations
@@ -27,11 +27,10 @@ from kubesim.apiserver.kinds.columns import (
     NAME,
     NONE,
     Column,
-    Kind,
     Moment,
     Printer,
-    balancer_addresses,
     labels_text,
+    load_balancer_addresses,
     spec_of,
     wide,
 )
@@ -41,19 +40,20 @@ from kubesim.apiserver.kinds.core.service_allocation import (
     AddressPool,
     Pool,
     PoolError,
-    needs_address,
-    needs_health_check,
+    drop_type_dependent_fields,
+    needs_cluster_ip,
+    needs_health_check_node_port,
     needs_node_ports,
+    patch_allocated_values,
     type_of,
-    with_allocated_values,
-    without_idle_fields,
 )
 from kubesim.apiserver.kinds.core.service_rules import (
-    service_warnings,
-    validate_addresses,
+    get_warnings_for_service,
+    validate_cluster_ips_related_fields,
     validate_service,
     validate_service_update,
 )
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.sim import Simulation
 
@@ -61,11 +61,11 @@ AFFINITY_SECONDS = 10800
 SERVICE_NETWORK = IPv4Network("10.96.0.0/12")
 NODE_PORT_FIRST = 30000
 NODE_PORT_LAST = 32767
-NODE_PORT_FIRST_DRAWN = 30086
+NODE_PORT_FIRST_DYNAMIC = 30086
 
 
 def default_service(obj: Object) -> Object:
-    """A Service. Addresses and node ports are the registry's work."""
+    """Sets the defaults of a Service. The cluster IP and node ports are allocated later, by the strategy."""
     return map_field_or_empty(add_missing_fields(obj, {"status": {"loadBalancer": {}}}), "spec", _default_spec)
 
 
@@ -92,7 +92,7 @@ def _default_port(port: Object) -> Object:
 
 
 class ServiceStrategy(Strategy):
-    """The rules of Services, and the pools of addresses and ports."""
+    """The strategy for Services. It also owns the pools of cluster IPs and node ports."""
 
     returns_deleted: ClassVar[bool] = True
     uses_pools: ClassVar[bool] = True
@@ -100,8 +100,8 @@ class ServiceStrategy(Strategy):
     def __init__(self, resource: Resource, random: Random, network: IPv4Network = SERVICE_NETWORK) -> None:
         super().__init__(resource)
         self._addresses = AddressPool(network, random)
-        self._ports = Pool(NODE_PORT_FIRST, NODE_PORT_LAST, NODE_PORT_FIRST_DRAWN, random)
-        self._known: dict[str, tuple[str, list[int]]] = {}  # By key: the address and the ports of a stored Service.
+        self._ports = Pool(NODE_PORT_FIRST, NODE_PORT_LAST, NODE_PORT_FIRST_DYNAMIC, random)
+        self._known: dict[str, tuple[str, list[int]]] = {}  # The IP and ports of each stored Service, by key.
 
     @classmethod
     def for_server(cls, resource: Resource, sim: Simulation) -> Self:
@@ -109,28 +109,30 @@ class ServiceStrategy(Strategy):
         return cls(resource, sim.chance.stream("service"))
 
     def validate_name(self, name: str) -> Problems:
-        """A DNS label: it becomes part of host names."""
+        """The name must be a DNS label, because it becomes part of DNS names."""
         return dns_label(name)
 
     def sync_pools(self, key: str, stored: Stored | None) -> None:
         """Updates the pools for a stored Service (None: it is deleted), whichever server wrote it."""
         address, ports = self._known.pop(key, ("", []))
-        self._give_back(address, ports)
+        self._release_values(address, ports)
         if stored is not None:
-            address, ports = self._known[key] = _held(stored.object)
-            with suppress(PoolError):  # This server has handed it out itself.
+            address, ports = self._known[key] = _allocated_values(stored.object)
+            with suppress(PoolError):  # This API server allocated it, so it is already in use.
                 if address:
-                    self._addresses.take(address)
+                    self._addresses.allocate(address)
             for port in ports:
                 with suppress(PoolError):
-                    self._ports.take(port)
+                    self._ports.allocate(port)
 
     def prepare_for_update(self, obj: Object, old: Object) -> None:
         """Keeps allocated values that the update leaves out, and clears fields that the new type does not need."""
         super().prepare_for_update(obj, old)
         spec = obj.get("spec") or {}
         before = old["spec"]
-        changed = without_idle_fields(with_allocated_values(_normalized(spec, before), before), before)
+        changed = drop_type_dependent_fields(
+            patch_allocated_values(_normalize_cluster_ips(spec, before), before), before
+        )
         if changed is not spec:
             obj["spec"] = changed
         status = obj.get("status") or {}
@@ -138,18 +140,18 @@ class ServiceStrategy(Strategy):
             obj["status"] = {**status, "loadBalancer": {}}
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Type, ports, affinity."""
+        """Validates the cluster IPs first, and the remaining fields if those are valid."""
         spec: Object = obj.get("spec") or {}
-        return validate_addresses(spec) or validate_service(spec)
+        return validate_cluster_ips_related_fields(spec) or validate_service(spec)
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """Warnings about the Service."""
-        return service_warnings(obj)
+        """Returns warnings about the Service."""
+        return get_warnings_for_service(obj)
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
-        """The same."""
+        """Returns the same warnings as on create."""
         del old
-        return service_warnings(obj)
+        return get_warnings_for_service(obj)
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The address cannot change, unless the new type has none."""
@@ -158,33 +160,35 @@ class ServiceStrategy(Strategy):
         return validate_service_update(obj.get("spec") or {}, old["spec"])
 
     def prepare_for_status_update(self, obj: Object, old: Object) -> None:
-        """An address of a load balancer is one at which packets arrive for the Service, unless said otherwise."""
+        """Defaults the `ipMode` of each load balancer IP to VIP."""
         super().prepare_for_status_update(obj, old)
         balancer: Object = (obj.get("status") or {}).get("loadBalancer") or {}
-        ingress = [{**each, "ipMode": "VIP"} if each.get("ip") and not each.get("ipMode") else each
-                   for each in balancer.get("ingress") or ()]  # fmt: skip
+        ingress = [
+            {**each, "ipMode": "VIP"} if each.get("ip") and not each.get("ipMode") else each
+            for each in balancer.get("ingress") or ()
+        ]
         if type_of(obj.get("spec") or {}) == LOAD_BALANCER and ingress != (balancer.get("ingress") or []):
             obj["status"] = with_fields(obj["status"], {"ingress": ingress}, "loadBalancer")
 
-    def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:  # noqa: ARG002 (any change)
+    def validate_status_update(self, obj: Object, old: Object) -> list[FieldError]:  # noqa: ARG002
         """Only Services of type LoadBalancer can have ingress addresses."""
         balancer: Object = (obj.get("status") or {}).get("loadBalancer") or {}
         if balancer.get("ingress") and type_of(obj.get("spec") or {}) != LOAD_BALANCER:
-            words = 'may only be used when `spec.type` is "LoadBalancer"'
-            return [forbidden("status.loadBalancer.ingress", words)]
+            message = 'may only be used when `spec.type` is "LoadBalancer"'
+            return [forbidden("status.loadBalancer.ingress", message)]
         return []
 
     def allocate(self, obj: Object, old: Object | None) -> None:
         """Allocates the address and node ports of the Service."""
         spec: Object = dict(obj.get("spec") or {})
-        held_address, held_ports = _held(old) if old is not None else ("", [])
+        held_address, held_ports = _allocated_values(old) if old is not None else ("", [])
         try:
-            if needs_address(spec):
+            if needs_cluster_ip(spec):
                 self._allocate_address(obj, spec, held_address)
             if needs_node_ports(spec):
                 spec["ports"] = self._allocate_ports(obj, spec.get("ports") or [], held_ports)
-            if needs_health_check(spec) and not spec.get("healthCheckNodePort"):
-                spec["healthCheckNodePort"] = self._ports.draw()
+            if needs_health_check_node_port(spec) and not spec.get("healthCheckNodePort"):
+                spec["healthCheckNodePort"] = self._ports.allocate_next()
         except PoolError as error:
             raise InternalError(f"failed to allocate a serviceIP: {error}") from None
         if spec != obj.get("spec"):
@@ -192,23 +196,25 @@ class ServiceStrategy(Strategy):
 
     def release(self, obj: Object, kept: Object | None) -> None:
         """Releases the address and ports that only `obj` holds."""
-        address, ports = _held(obj)
-        kept_address, kept_ports = _held(kept) if kept is not None else ("", [])
-        self._give_back(address if address != kept_address else "", [port for port in ports if port not in kept_ports])
+        address, ports = _allocated_values(obj)
+        kept_address, kept_ports = _allocated_values(kept) if kept is not None else ("", [])
+        self._release_values(
+            address if address != kept_address else "", [port for port in ports if port not in kept_ports]
+        )
 
-    def _give_back(self, address: str, ports: list[int]) -> None:
+    def _release_values(self, address: str, ports: list[int]) -> None:
         if address:
-            self._addresses.give_back(address)
+            self._addresses.release(address)
         for port in ports:
-            self._ports.give_back(port)
+            self._ports.release(port)
 
     def _allocate_address(self, obj: Object, spec: Object, held: str) -> None:
         address = spec.get("clusterIP") or (spec.get("clusterIPs") or [""])[0]
         if not address:
-            address = self._addresses.draw()
+            address = self._addresses.allocate_next()
         elif address not in (HEADLESS, held):
             try:
-                self._addresses.take(address)
+                self._addresses.allocate(address)
             except PoolError as error:
                 problem = invalid("spec.clusterIPs", [address], str(error))
                 raise refuse(self.resource, obj["metadata"]["name"], [problem]) from None
@@ -222,25 +228,25 @@ class ServiceStrategy(Strategy):
         for index, port in enumerate(ports):
             wanted = port.get("nodePort")
             if not wanted:
-                given.append({**port, "nodePort": self._ports.draw()})
+                given.append({**port, "nodePort": self._ports.allocate_next()})
                 continue
             at = f"spec.ports[{index}].nodePort"
             name = obj["metadata"]["name"]
             if not NODE_PORT_FIRST <= wanted <= NODE_PORT_LAST:
                 valid = f"The range of valid ports is {NODE_PORT_FIRST}-{NODE_PORT_LAST}"
-                words = f"provided port is not in the valid range. {valid}"
-                raise refuse(self.resource, name, [invalid(at, wanted, words)])
+                message = f"provided port is not in the valid range. {valid}"
+                raise refuse(self.resource, name, [invalid(at, wanted, message)])
             if wanted not in held:
                 try:
-                    self._ports.take(wanted)
+                    self._ports.allocate(wanted)
                 except PoolError:
-                    words = "provided port is already allocated"
-                    raise refuse(self.resource, name, [invalid(at, wanted, words)]) from None
+                    message = "provided port is already allocated"
+                    raise refuse(self.resource, name, [invalid(at, wanted, message)]) from None
             given.append(port)
         return given
 
 
-def _normalized(spec: Object, before: Object) -> Object:
+def _normalize_cluster_ips(spec: Object, before: Object) -> Object:
     """The spec with `clusterIPs` adjusted if only `clusterIP` has changed."""
     address = spec.get("clusterIP")
     addresses = spec.get("clusterIPs")
@@ -251,8 +257,8 @@ def _normalized(spec: Object, before: Object) -> Object:
     return {name: value for name, value in spec.items() if name != "clusterIPs"}
 
 
-def _held(service: Object) -> tuple[str, list[int]]:
-    """The address and the node ports that a Service holds."""
+def _allocated_values(service: Object) -> tuple[str, list[int]]:
+    """Returns the cluster IP and the node ports that are allocated to a Service."""
     spec: Object = service.get("spec") or {}
     address = spec.get("clusterIP") or ""
     ports = [port["nodePort"] for port in spec.get("ports") or () if port.get("nodePort")]
@@ -282,7 +288,7 @@ def _external_address(service: Object) -> str:
         name: str = spec.get("externalName", "")
         return name
     if type_ == "LoadBalancer":
-        return ",".join([*balancer_addresses(service), *external]) or "<pending>"
+        return ",".join([*load_balancer_addresses(service), *external]) or "<pending>"
     return ",".join(external) or NONE
 
 

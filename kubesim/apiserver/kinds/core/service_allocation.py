@@ -1,11 +1,10 @@
-"""What the server allocates to a Service: a cluster address, and ports that every node listens on.
+"""Allocation of cluster IPs and node ports for Services.
 
-Which of them a Service needs depends on its type. `kubectl patch` may change the type alone: an update therefore clears
-the fields that only the old type needed if the client did not touch them, and keeps what was allocated if the client
-left it out.
+The type of a Service determines which of them it needs. `kubectl patch` can change only the type. An update therefore
+clears unchanged fields that only the old type needed, and keeps allocated values that the client omitted.
 
-Addresses and ports are drawn at random from the upper part of their range, as upstream does, so that the lower part
-stays free for clients that ask for a certain one. What is in use is kept in memory and read from the Services at start.
+As upstream does, dynamic allocation picks random values from the upper band of the range. The lower band stays free for
+clients that request a specific value. Allocations are kept in memory and rebuilt from the Services at startup.
 
 Upstream: pkg/registry/core/service/{ipallocator,portallocator}, dropTypeDependentFields in strategy.go,
 patchAllocatedValues and normalizeClusterIPs in storage. Left out: IPv6.
@@ -26,7 +25,7 @@ LOAD_BALANCER = "LoadBalancer"
 EXTERNAL_NAME = "ExternalName"
 TYPES = (CLUSTER_IP, EXTERNAL_NAME, LOAD_BALANCER, NODE_PORT)
 ADDRESS_FIELDS = ("ipFamilies", "ipFamilyPolicy")
-DRAWS_MAX = 64
+RANDOM_ATTEMPTS_MAX = 64
 
 
 def type_of(spec: Object) -> str:
@@ -35,19 +34,19 @@ def type_of(spec: Object) -> str:
     return kind
 
 
-def needs_address(spec: Object) -> bool:
-    """Whether it has a clusterIP, which can be "None"."""
+def needs_cluster_ip(spec: Object) -> bool:
+    """Whether the Service has a `clusterIP`, which can be "None"."""
     return type_of(spec) in (CLUSTER_IP, NODE_PORT, LOAD_BALANCER)
 
 
 def needs_node_ports(spec: Object) -> bool:
-    """Whether its ports are open on every node."""
+    """Whether the Service needs node ports."""
     kind = type_of(spec)
     return kind == NODE_PORT or (kind == LOAD_BALANCER and spec.get("allocateLoadBalancerNodePorts") is not False)
 
 
-def needs_health_check(spec: Object) -> bool:
-    """Whether it needs a health check port, by which load balancers find nodes with endpoints."""
+def needs_health_check_node_port(spec: Object) -> bool:
+    """Whether the Service needs a health check node port, which tells load balancers if a node has endpoints."""
     return type_of(spec) == LOAD_BALANCER and spec.get("externalTrafficPolicy") == "Local"
 
 
@@ -58,20 +57,20 @@ def is_externally_accessible(spec: Object) -> bool:
     )
 
 
-def without_idle_fields(spec: Object, old: Object) -> Object:
-    """The new spec without what the old type needed, the new one does not, and the client has left as it was."""
+def drop_type_dependent_fields(spec: Object, old: Object) -> Object:
+    """Returns the new spec without the unchanged fields that only the old type needed."""
     changes: Object = {}
 
     def clear(*names: str) -> None:
         changes.update({name: None for name in names if name in spec and spec[name] == old.get(name)})
 
-    if needs_address(old) and not needs_address(spec):
+    if needs_cluster_ip(old) and not needs_cluster_ip(spec):
         if spec.get("clusterIP") == old.get("clusterIP") and spec.get("clusterIPs") == old.get("clusterIPs"):
             clear("clusterIP", "clusterIPs")
         clear(*ADDRESS_FIELDS)
     if needs_node_ports(old) and not needs_node_ports(spec) and _node_ports(spec) == _node_ports(old):
         changes["ports"] = [with_fields(port, {"nodePort": None}) for port in spec.get("ports") or ()]
-    if needs_health_check(old) and not needs_health_check(spec):
+    if needs_health_check_node_port(old) and not needs_health_check_node_port(spec):
         clear("healthCheckNodePort")
     if type_of(old) == LOAD_BALANCER != type_of(spec):
         clear("allocateLoadBalancerNodePorts", "loadBalancerClass")
@@ -80,10 +79,10 @@ def without_idle_fields(spec: Object, old: Object) -> Object:
     return with_fields(spec, changes) if changes else spec
 
 
-def with_allocated_values(spec: Object, old: Object) -> Object:
-    """The new spec with the addresses and ports that the server gave before and the client does not mention."""
+def patch_allocated_values(spec: Object, old: Object) -> Object:
+    """Returns the new spec with the previously allocated IPs and ports that the client omitted."""
     changes: Object = {}
-    if needs_address(old) and needs_address(spec):
+    if needs_cluster_ip(old) and needs_cluster_ip(spec):
         if not spec.get("clusterIP") and "clusterIP" in old:
             changes["clusterIP"] = old["clusterIP"]
         address = changes.get("clusterIP", spec.get("clusterIP"))
@@ -94,7 +93,7 @@ def with_allocated_values(spec: Object, old: Object) -> Object:
         ports = _with_node_ports(spec.get("ports") or [], old.get("ports") or [])
         if ports != (spec.get("ports") or []):
             changes["ports"] = ports
-    if needs_health_check(old) and needs_health_check(spec) and not spec.get("healthCheckNodePort"):
+    if needs_health_check_node_port(old) and needs_health_check_node_port(spec) and not spec.get("healthCheckNodePort"):
         changes["healthCheckNodePort"] = old.get("healthCheckNodePort")
     return with_fields(spec, changes) if changes else spec
 
@@ -104,7 +103,7 @@ def _node_ports(spec: Object) -> list[int]:
 
 
 def _with_node_ports(ports: list[Object], old: list[Object]) -> list[Object]:
-    """A port without a node port gets the one that the port of its name had, if no other port has taken it."""
+    """Gives each port without a node port the one that its name had before, unless another port uses it now."""
     by_name = {port.get("name", ""): port.get("nodePort", 0) for port in old}
     used = {port.get("nodePort", 0) for port in ports} & {port.get("nodePort", 0) for port in old}
     given = []
@@ -123,41 +122,41 @@ class PoolError(Exception):
 
 
 class Pool:
-    """Numbers from `first` to `last`, each with at most one holder. Draws come from `first_drawn` on."""
+    """Allocates the numbers from `first` to `last`. Dynamic allocation starts at `first_dynamic`."""
 
-    def __init__(self, first: int, last: int, first_drawn: int, random: Random) -> None:
+    def __init__(self, first: int, last: int, first_dynamic: int, random: Random) -> None:
         self.first = first
         self.last = last
-        self._first_drawn = first_drawn
+        self._first_dynamic = first_dynamic
         self._random = random
         self._used: dict[int, None] = {}
 
-    def draw(self) -> int:
-        """Any free number."""
-        for _ in range(DRAWS_MAX):
-            number = self._random.randint(self._first_drawn, self.last)
+    def allocate_next(self) -> int:
+        """Allocates a random free number."""
+        for _ in range(RANDOM_ATTEMPTS_MAX):
+            number = self._random.randint(self._first_dynamic, self.last)
             if number not in self._used:
                 self._used[number] = None
                 return number
-        for number in range(self.last, self.first - 1, -1):  # Nearly full: the upper part first, then the rest.
+        for number in range(self.last, self.first - 1, -1):  # Nearly full: scan from the top.
             if number not in self._used:
                 self._used[number] = None
                 return number
         raise PoolError("range is full")
 
-    def take(self, number: int) -> None:
-        """This number."""
+    def allocate(self, number: int) -> None:
+        """Allocates a specific number. Raises PoolError if it is in use."""
         if number in self._used:
             raise PoolError("provided {} is already allocated")
         self._used[number] = None
 
-    def give_back(self, number: int) -> None:
-        """It is free again."""
+    def release(self, number: int) -> None:
+        """Releases a number."""
         self._used.pop(number, None)
 
 
 class AddressPool:
-    """The addresses of Services."""
+    """Allocates cluster IPs from the Service CIDR."""
 
     def __init__(self, network: IPv4Network, random: Random) -> None:
         self.network = network
@@ -167,12 +166,12 @@ class AddressPool:
         static = min(max(16, size // 16), 256)  # Upstream: between 16 and 256 addresses are left for the static band.
         self._pool = Pool(first, last, min(first + static, last), random)
 
-    def draw(self) -> str:
-        """Any free address."""
-        return str(IPv4Address(self._pool.draw()))
+    def allocate_next(self) -> str:
+        """Allocates a random free IP."""
+        return str(IPv4Address(self._pool.allocate_next()))
 
-    def take(self, address: str) -> None:
-        """This address; PoolError if it is taken or none of ours."""
+    def allocate(self, address: str) -> None:
+        """Allocates a specific IP. Raises PoolError if it is in use or out of range."""
         try:
             number = int(IPv4Address(address))
         except ValueError:
@@ -180,10 +179,10 @@ class AddressPool:
         if not self._pool.first <= number <= self._pool.last:
             raise PoolError(f"failed to allocate IP {address}: the provided network does not match the current range")
         try:
-            self._pool.take(number)
+            self._pool.allocate(number)
         except PoolError:
             raise PoolError(f"failed to allocate IP {address}: provided IP is already allocated") from None
 
-    def give_back(self, address: str) -> None:
-        """It is free again."""
-        self._pool.give_back(int(IPv4Address(address)))
+    def release(self, address: str) -> None:
+        """Releases an IP."""
+        self._pool.release(int(IPv4Address(address)))

@@ -1,6 +1,6 @@
 """Validation of Services and their updates, and warnings.
 
-Left out: annotations of releases long gone. Upstream: ValidateService and ValidateServiceUpdate in
+Left out: annotations of old releases. Upstream: ValidateService and ValidateServiceUpdate in
 pkg/apis/core/validation, initIPFamilyFields in pkg/registry/core/service/storage, pkg/api/service/warnings.go.
 """
 
@@ -29,13 +29,13 @@ from kubesim.apiserver.kinds.core.service_allocation import (
     LOAD_BALANCER,
     NODE_PORT,
     TYPES,
-    needs_health_check,
+    needs_health_check_node_port,
 )
 from kubesim.apiserver.validation.addresses import (
-    address_warnings,
-    validate_address,
-    validate_ordinary_address,
-    validate_range,
+    get_warnings_for_ip,
+    validate_cidr,
+    validate_ip,
+    validate_non_special_ip,
 )
 from kubesim.apiserver.validation.containers import PROTOCOLS
 
@@ -52,25 +52,25 @@ HEALTH = f"may only be set when `type` is '{LOAD_BALANCER}' and `externalTraffic
 
 
 def is_headless(spec: Object) -> bool:
-    """Whether it is headless."""
+    """Whether the Service is headless."""
     return cluster_ips(spec) == [HEADLESS]
 
 
 def cluster_ips(spec: Object) -> list[str]:
-    """The addresses; before the first one is known, the single field speaks for both."""
+    """Returns `clusterIPs`, or `clusterIP` as a list if that is not set yet."""
     return list(spec.get("clusterIPs") or ([spec["clusterIP"]] if spec.get("clusterIP") else []))
 
 
-def validate_addresses(spec: Object) -> list[FieldError]:
-    """Addresses and families: looked at first, before anything is allocated."""
+def validate_cluster_ips_related_fields(spec: Object) -> list[FieldError]:
+    """Validates the cluster IPs and IP families. This runs before anything is allocated."""
     if spec.get("type") == EXTERNAL_NAME:
         return []
     problems: list[FieldError] = []
     given = cluster_ips(spec)
     first = spec.get("clusterIP") or ""
     if spec.get("clusterIPs") and first != given[0]:
-        words = "first value must match `clusterIP`" if first else "must be empty when `clusterIP` is not specified"
-        problems.append(invalid("spec.clusterIPs", given, words))
+        message = "first value must match `clusterIP`" if first else "must be empty when `clusterIP` is not specified"
+        problems.append(invalid("spec.clusterIPs", given, message))
     families = spec.get("ipFamilies") or []
     for index, family in enumerate(families):
         at = f"spec.ipFamilies[{index}]"
@@ -81,45 +81,45 @@ def validate_addresses(spec: Object) -> list[FieldError]:
     policy = spec.get("ipFamilyPolicy")
     if policy not in (None, *FAMILY_POLICIES):
         problems.append(not_supported("spec.ipFamilyPolicy", policy, FAMILY_POLICIES))
-    wrong = []
+    errors = []
     for index, address in enumerate(given):
         if index == 0 and address == HEADLESS:
             if len(given) > 1:
-                wrong.append(invalid("spec.clusterIPs", given, "'None' must be the first and only value"))
+                errors.append(invalid("spec.clusterIPs", given, "'None' must be the first and only value"))
         else:
-            wrong += validate_address(address, f"spec.clusterIPs[{index}]")
-    problems += wrong
+            errors += validate_ip(address, f"spec.clusterIPs[{index}]")
+    problems += errors
     if len(given) > 2:
         problems.append(invalid("spec.clusterIPs", given, "may only hold up to 2 values"))
-    if not wrong:
-        problems += _families_of(given, families)
-    return problems or _one_family(spec, families)
+    if not errors:
+        problems += _validate_ips_match_families(given, families)
+    return problems or _validate_single_stack(spec, families)
 
 
-def _families_of(given: list[str], families: list[str]) -> list[FieldError]:
+def _validate_ips_match_families(given: list[str], families: list[str]) -> list[FieldError]:
     problems = []
     kinds = ["IPv6" if ":" in address else "IPv4" for address in given]
     if len(given) > 1 and len(set(kinds)) == 1:
-        words = "may specify no more than one IP for each IP family"
-        problems.append(invalid("spec.clusterIPs", given, words))
+        message = "may specify no more than one IP for each IP family"
+        problems.append(invalid("spec.clusterIPs", given, message))
     if given == [HEADLESS]:
         return problems
     for index, (address, kind, family) in enumerate(zip(given, kinds, families, strict=False)):
         if kind != family:
-            words = f"expected an {family} value as indicated by `ipFamilies[{index}]`"
-            problems.append(invalid(f"spec.clusterIPs[{index}]", address, words))
+            message = f"expected an {family} value as indicated by `ipFamilies[{index}]`"
+            problems.append(invalid(f"spec.clusterIPs[{index}]", address, message))
     return problems
 
 
-def _one_family(spec: Object, families: list[str]) -> list[FieldError]:
-    """This cluster has IPv4 alone."""
+def _validate_single_stack(spec: Object, families: list[str]) -> list[FieldError]:
+    """Rejects IPv6 and dual-stack, because the cluster only has IPv4."""
     if is_headless(spec) and not spec.get("selector"):
         return []
     problems = []
     policy = spec.get("ipFamilyPolicy")
     if policy == "RequireDualStack":
-        words = "this cluster is not configured for dual-stack services"
-        problems.append(invalid("spec.ipFamilyPolicy", policy, words))
+        message = "this cluster is not configured for dual-stack services"
+        problems.append(invalid("spec.ipFamilyPolicy", policy, message))
     for index, family in enumerate(families):
         if family != FAMILIES[0]:
             problems.append(invalid(f"spec.ipFamilies[{index}]", family, "not configured on this cluster"))
@@ -127,44 +127,48 @@ def _one_family(spec: Object, families: list[str]) -> list[FieldError]:
 
 
 def validate_service(spec: Object) -> list[FieldError]:
-    """What is wrong with a Service."""
+    """Validates a Service."""
     kind = spec.get("type") or ""
     headless = is_headless(spec)
     ports = spec.get("ports") or []
     problems: list[FieldError] = []
     if not ports and not headless and kind != EXTERNAL_NAME:
         problems.append(required("spec.ports"))
-    problems += _type(spec, kind, headless=headless)
+    problems += _validate_type(spec, kind, headless=headless)
     names: set[str] = set()
     for index, entry in enumerate(ports):
-        problems += _port(entry, f"spec.ports[{index}]", names, needs_name=len(ports) > 1)
+        problems += _validate_port(entry, f"spec.ports[{index}]", names, needs_name=len(ports) > 1)
     problems += validate_labels(spec.get("selector") or {}, "spec.selector")
-    problems += _affinity(spec) + validate_addresses(spec)
+    problems += _validate_session_affinity(spec) + validate_cluster_ips_related_fields(spec)
     for index, address in enumerate(spec.get("externalIPs") or ()):
         at = f"spec.externalIPs[{index}]"
-        problems += validate_address(address, at) or validate_ordinary_address(address, at)
+        problems += validate_ip(address, at) or validate_non_special_ip(address, at)
     if kind not in TYPES:
         problems.append(not_supported("spec.type", kind, TYPES) if kind else required("spec.type"))
-    problems += _ports_together(ports, kind) + _ranges(spec, kind)
+    problems += _validate_port_conflicts(ports, kind) + _validate_source_ranges(spec, kind)
     if spec.get("allocateLoadBalancerNodePorts") is not None and kind != LOAD_BALANCER:
         problems.append(forbidden("spec.allocateLoadBalancerNodePorts", ONLY_LOAD_BALANCER))
     if (balancer := spec.get("loadBalancerClass")) is not None:
         at = "spec.loadBalancerClass"
-        problems += each(at, balancer, qualified_name(balancer)) if kind == LOAD_BALANCER else [
-            forbidden(at, ONLY_LOAD_BALANCER)
-        ]  # fmt: skip
-    return problems + _traffic(spec, kind)
+        if kind == LOAD_BALANCER:
+            problems += each(at, balancer, qualified_name(balancer))
+        else:
+            problems.append(forbidden(at, ONLY_LOAD_BALANCER))
+    return problems + _validate_traffic_policies(spec, kind)
 
 
-def _type(spec: Object, kind: str, *, headless: bool) -> list[FieldError]:
+def _validate_type(spec: Object, kind: str, *, headless: bool) -> list[FieldError]:
     if kind in (LOAD_BALANCER, NODE_PORT):
-        words = f"may not be set to 'None' for {kind} services"
-        return [invalid("spec.clusterIPs[0]", HEADLESS, words)] if headless else []
+        message = f"may not be set to 'None' for {kind} services"
+        return [invalid("spec.clusterIPs[0]", HEADLESS, message)] if headless else []
     if kind != EXTERNAL_NAME:
         return []
     problems = []
-    for name, value in (("clusterIPs", cluster_ips(spec)), ("ipFamilies", spec.get("ipFamilies")),
-                        ("ipFamilyPolicy", spec.get("ipFamilyPolicy"))):  # fmt: skip
+    for name, value in (
+        ("clusterIPs", cluster_ips(spec)),
+        ("ipFamilies", spec.get("ipFamilies")),
+        ("ipFamilyPolicy", spec.get("ipFamilyPolicy")),
+    ):
         if value:
             problems.append(forbidden(f"spec.{name}", NOT_EXTERNAL_NAME))
     domain = (spec.get("externalName") or "").removesuffix(".")
@@ -172,7 +176,7 @@ def _type(spec: Object, kind: str, *, headless: bool) -> list[FieldError]:
     return problems + (each(at, domain, dns_subdomain(domain)) if domain else [required(at)])
 
 
-def _port(entry: Object, at: str, names: set[str], *, needs_name: bool) -> list[FieldError]:
+def _validate_port(entry: Object, at: str, names: set[str], *, needs_name: bool) -> list[FieldError]:
     problems: list[FieldError] = []
     name = entry.get("name") or ""
     number = entry.get("port") or 0
@@ -195,12 +199,12 @@ def _port(entry: Object, at: str, names: set[str], *, needs_name: bool) -> list[
     return problems
 
 
-def _ports_together(ports: list[Object], kind: str) -> list[FieldError]:
+def _validate_port_conflicts(ports: list[Object], kind: str) -> list[FieldError]:
     problems = []
     node_ports = [(index, entry) for index, entry in enumerate(ports) if entry.get("nodePort")]
     if kind == CLUSTER_IP:
-        words = f"may not be used when `type` is '{CLUSTER_IP}'"
-        problems += [forbidden(f"spec.ports[{index}].nodePort", words) for index, _ in node_ports]
+        message = f"may not be used when `type` is '{CLUSTER_IP}'"
+        problems += [forbidden(f"spec.ports[{index}].nodePort", message) for index, _ in node_ports]
     seen: set[tuple[Any, ...]] = set()
     for index, entry in node_ports:
         key: tuple[Any, ...] = (entry.get("protocol"), entry["nodePort"])
@@ -211,13 +215,13 @@ def _ports_together(ports: list[Object], kind: str) -> list[FieldError]:
     for index, entry in enumerate(ports):
         key = (entry.get("protocol", ""), entry.get("port", 0))
         if key in seen:
-            shown = Struct(Name="", Protocol=key[0], AppProtocol=None, Port=key[1], TargetPort=0, NodePort=0)
-            problems.append(duplicate(f"spec.ports[{index}]", shown))
+            printed = Struct(Name="", Protocol=key[0], AppProtocol=None, Port=key[1], TargetPort=0, NodePort=0)
+            problems.append(duplicate(f"spec.ports[{index}]", printed))
         seen.add(key)
     return problems
 
 
-def _affinity(spec: Object) -> list[FieldError]:
+def _validate_session_affinity(spec: Object) -> list[FieldError]:
     affinity = spec.get("sessionAffinity") or ""
     config = spec.get("sessionAffinityConfig")
     at = "spec.sessionAffinityConfig"
@@ -225,32 +229,32 @@ def _affinity(spec: Object) -> list[FieldError]:
         where = "spec.sessionAffinity"
         return [not_supported(where, affinity, AFFINITIES) if affinity else required(where)]
     if affinity == "None":
-        words = "must not be set when session affinity is None"
-        return [forbidden(at, words)] if config is not None else []
-    words = "when session affinity type is ClientIP"
+        message = "must not be set when session affinity is None"
+        return [forbidden(at, message)] if config is not None else []
+    message = "when session affinity type is ClientIP"
     if config is None:
-        return [required(at, words)]
+        return [required(at, message)]
     if config.get("clientIP") is None:
-        return [required(f"{at}.clientIP", words)]
+        return [required(f"{at}.clientIP", message)]
     seconds = config["clientIP"].get("timeoutSeconds")
     where = f"{at}.clientIP.timeoutSeconds"
     if seconds is None:
-        return [required(where, words)]
+        return [required(where, message)]
     if 0 < seconds <= AFFINITY_SECONDS_MAX:
         return []
     return [invalid(where, seconds, f"must be greater than 0 and less than {AFFINITY_SECONDS_MAX}")]
 
 
-def _ranges(spec: Object, kind: str) -> list[FieldError]:
+def _validate_source_ranges(spec: Object, kind: str) -> list[FieldError]:
     ranges = spec.get("loadBalancerSourceRanges") or ()
     at = "spec.LoadBalancerSourceRanges"
     problems = [forbidden(at, ONLY_LOAD_BALANCER)] if ranges and kind != LOAD_BALANCER else []
     for index, text in enumerate(ranges):
-        problems += validate_range(text.strip(), f"{at}[{index}]")
+        problems += validate_cidr(text.strip(), f"{at}[{index}]")
     return problems
 
 
-def _traffic(spec: Object, kind: str) -> list[FieldError]:
+def _validate_traffic_policies(spec: Object, kind: str) -> list[FieldError]:
     problems: list[FieldError] = []
     external = spec.get("externalTrafficPolicy") or ""
     at = "spec.externalTrafficPolicy"
@@ -261,7 +265,9 @@ def _traffic(spec: Object, kind: str) -> list[FieldError]:
         problems.append(not_supported(at, external, TRAFFIC_POLICIES) if external else required(at))
     if check := spec.get("healthCheckNodePort"):
         at = "spec.healthCheckNodePort"
-        problems += each(at, check, port_number(check)) if needs_health_check(spec) else [invalid(at, check, HEALTH)]
+        problems += (
+            each(at, check, port_number(check)) if needs_health_check_node_port(spec) else [invalid(at, check, HEALTH)]
+        )
     internal = spec.get("internalTrafficPolicy")
     at = "spec.internalTrafficPolicy"
     if internal not in (None, *TRAFFIC_POLICIES):
@@ -273,31 +279,33 @@ def _traffic(spec: Object, kind: str) -> list[FieldError]:
 
 
 def validate_service_update(spec: Object, old: Object) -> list[FieldError]:
-    """What is wrong with changing `old` to `spec`: addresses cannot change."""
+    """Validates an update from `old` to `spec`. The cluster IPs are immutable."""
     problems: list[FieldError] = []
     kinds = [each_.get("type") for each_ in (spec, old)]
     if EXTERNAL_NAME not in kinds and not (is_headless(spec) and is_headless(old)):
-        problems += _kept("clusterIPs", cluster_ips(spec), cluster_ips(old), "primary clusterIP can not be unset")
+        problems += _validate_unchanged(
+            "clusterIPs", cluster_ips(spec), cluster_ips(old), "primary clusterIP can not be unset"
+        )
         if is_headless(spec) == is_headless(old):
             families, before = (each_.get("ipFamilies") or [] for each_ in (spec, old))
-            problems += _kept("ipFamilies", families, before, "primary ipFamily can not be unset")
+            problems += _validate_unchanged("ipFamilies", families, before, "primary ipFamily can not be unset")
     if kinds == [LOAD_BALANCER, LOAD_BALANCER] and spec.get("loadBalancerClass") != old.get("loadBalancerClass"):
         problems.append(invalid("spec.loadBalancerClass", spec.get("loadBalancerClass"), NOT_ONCE_SET))
     ports = [each_.get("healthCheckNodePort") for each_ in (spec, old)]
-    if needs_health_check(spec) and needs_health_check(old) and ports[0] != ports[1]:
+    if needs_health_check_node_port(spec) and needs_health_check_node_port(old) and ports[0] != ports[1]:
         problems.append(forbidden("spec.healthCheckNodePort", "field is immutable"))
     return problems + validate_service(spec)
 
 
-def _kept(name: str, now: list[str], before: list[str], unset: str) -> list[FieldError]:
+def _validate_unchanged(name: str, now: list[str], before: list[str], unset: str) -> list[FieldError]:
     if before and not now:
         return [invalid(f"spec.{name}[0]", None, unset)]
     changed = [index for index, (old, new) in enumerate(zip(before, now, strict=False)) if old != new]
     return [invalid(f"spec.{name}[{index}]", now, NOT_ONCE_SET) for index in changed]
 
 
-def service_warnings(obj: Object) -> list[str]:
-    """Warnings about a Service that is valid."""
+def get_warnings_for_service(obj: Object) -> list[str]:
+    """Returns the warnings about a valid Service."""
     spec: Object = obj.get("spec") or {}
     kind = spec.get("type")
     headless = is_headless(spec) and spec.get("type") == CLUSTER_IP
@@ -316,11 +324,11 @@ def service_warnings(obj: Object) -> list[str]:
         if spec.get("sessionAffinity") != "None":
             found.append("spec.SessionAffinity is ignored for headless services")
     for index, address in enumerate(external):
-        found += address_warnings(address, f"spec.externalIPs[{index}]")
+        found += get_warnings_for_ip(address, f"spec.externalIPs[{index}]")
     if external and not headless and kind != EXTERNAL_NAME:
         found.append("spec.externalIPs is deprecated and may no longer be implemented in some clusters")
     if spec.get("loadBalancerIP"):
-        found += address_warnings(spec["loadBalancerIP"], "spec.loadBalancerIP")
+        found += get_warnings_for_ip(spec["loadBalancerIP"], "spec.loadBalancerIP")
     if kind == EXTERNAL_NAME and external:
         found.append(f'spec.externalIPs is ignored when spec.type is "{EXTERNAL_NAME}"')
     if kind != EXTERNAL_NAME and spec.get("externalName"):

@@ -30,14 +30,14 @@ from kubesim.apiserver.kinds.columns import (
     NAME,
     NONE,
     Column,
-    Kind,
     Moment,
     Printer,
-    balancer_addresses,
     class_name,
-    some,
+    list_with_more_string,
+    load_balancer_addresses,
     spec_of,
 )
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
 from kubesim.apiserver.validation.addresses import parse_address
 
@@ -53,12 +53,12 @@ _http_path_match = re.compile(HTTP_PATH).fullmatch
 
 
 def default_ingress(obj: Object) -> Object:
-    """An Ingress."""
+    """Sets the defaults of an Ingress."""
     return add_missing_fields(obj, {"spec": {}, "status": {"loadBalancer": {}}})
 
 
 def default_ingress_class(obj: Object) -> Object:
-    """An IngressClass: its parameters are an object of the cluster, unless they say where they are."""
+    """Sets the defaults of an IngressClass. Parameters are cluster-scoped by default."""
     parameters = {"scope": "Cluster"}
     return map_field(
         add_missing_fields(obj, {"spec": {}}),
@@ -68,16 +68,16 @@ def default_ingress_class(obj: Object) -> Object:
 
 
 class IngressStrategy(Strategy):
-    """The rules of Ingresses."""
+    """The strategy for Ingresses."""
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """What is wrong with rules, hosts and backends."""
+        """Validates rules, hosts and backends."""
         return validate_ingress(obj.get("spec") or {})
 
     def validate_create(self, obj: Object) -> list[FieldError]:
         """The annotation and the field for the class must agree."""
         annotation = (obj["metadata"].get("annotations") or {}).get(INGRESS_CLASS_ANNOTATION)
-        return ingress_annotation_problems(annotation, (obj.get("spec") or {}).get("ingressClassName"))
+        return validate_ingress_class_annotation(annotation, (obj.get("spec") or {}).get("ingressClassName"))
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """Warns about the deprecated annotation for the class."""
@@ -87,10 +87,10 @@ class IngressStrategy(Strategy):
 
 
 class IngressClassStrategy(Strategy):
-    """The rules of IngressClasses."""
+    """The strategy for IngressClasses."""
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """What is wrong with the controller or the parameters."""
+        """Validates the controller or the parameters."""
         return validate_ingress_class(obj.get("spec") or {})
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
@@ -101,20 +101,20 @@ class IngressClassStrategy(Strategy):
 
 
 def validate_ingress(spec: Object) -> list[FieldError]:
-    """What is wrong with the spec of an Ingress."""
+    """Validates the spec of an Ingress."""
     rules = spec.get("rules") or []
     backend = spec.get("defaultBackend")
     problems: list[FieldError] = []
     if not rules and backend is None:
         problems.append(invalid("spec", spec.get("rules"), "either `defaultBackend` or `rules` must be specified"))
     if backend is not None:
-        problems += _backend(backend, "spec.defaultBackend")
+        problems += _validate_backend(backend, "spec.defaultBackend")
     for index, rule in enumerate(rules):
-        problems += _rule(rule, f"spec.rules[{index}]")
+        problems += _validate_rule(rule, f"spec.rules[{index}]")
     for index, tls in enumerate(spec.get("tls") or ()):
         at = f"spec.tls[{index}]"
         for number, host in enumerate(tls.get("hosts") or ()):
-            problems += _host(host, f"{at}.hosts[{number}]")
+            problems += _validate_host(host, f"{at}.hosts[{number}]")
         if secret := tls.get("secretName"):
             problems += each(f"{at}.secretName", secret, dns_subdomain(secret))
     if (name := spec.get("ingressClassName")) is not None:
@@ -122,27 +122,27 @@ def validate_ingress(spec: Object) -> list[FieldError]:
     return problems
 
 
-def _host(host: str, path: str) -> list[FieldError]:
+def _validate_host(host: str, path: str) -> list[FieldError]:
     return each(path, host, wildcard_subdomain(host) if "*" in host else dns_subdomain(host))
 
 
-def _rule(rule: Object, path: str) -> list[FieldError]:
+def _validate_rule(rule: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     if host := rule.get("host"):
         if parse_address(host) is not None:
             problems.append(invalid(f"{path}.host", host, "must be a DNS name, not an IP address"))
-        problems += _host(host, f"{path}.host")
+        problems += _validate_host(host, f"{path}.host")
     http = rule.get("http")
     if http is None:
         return problems
     if not http.get("paths"):
         problems.append(required(f"{path}.http.paths"))
     for index, entry in enumerate(http.get("paths") or ()):
-        problems += _path(entry, f"{path}.http.paths[{index}]")
+        problems += _validate_path(entry, f"{path}.http.paths[{index}]")
     return problems
 
 
-def _path(entry: Object, at: str) -> list[FieldError]:
+def _validate_path(entry: Object, at: str) -> list[FieldError]:
     kind = entry.get("pathType")
     text = entry.get("path") or ""
     where = f"{at}.path"
@@ -158,16 +158,16 @@ def _path(entry: Object, at: str) -> list[FieldError]:
         problems += [invalid(where, text, ABSOLUTE)] if text and not text.startswith("/") else []
     else:
         problems.append(not_supported(f"{at}.pathType", kind, PATH_TYPES))
-    return problems + _backend(entry.get("backend") or {}, f"{at}.backend")
+    return problems + _validate_backend(entry.get("backend") or {}, f"{at}.backend")
 
 
-def _backend(backend: Object, path: str) -> list[FieldError]:
+def _validate_backend(backend: Object, path: str) -> list[FieldError]:
     service = backend.get("service")
     resource = backend.get("resource")
     if resource is not None:
         if service is not None:
             return [invalid(path, "", "cannot set both resource and service backends")]
-        return _reference(resource, f"{path}.resource")
+        return _validate_reference(resource, f"{path}.resource")
     if service is None:
         return [invalid(path, "", "resource or service backend is required")]
     at = f"{path}.service"
@@ -183,7 +183,7 @@ def _backend(backend: Object, path: str) -> list[FieldError]:
     return [*problems, required(path, "port name or number is required")]
 
 
-def _reference(reference: Object, path: str) -> list[FieldError]:
+def _validate_reference(reference: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     if reference.get("apiGroup") is not None:
         problems += each(f"{path}.apiGroup", reference["apiGroup"], dns_subdomain(reference["apiGroup"]))
@@ -194,16 +194,16 @@ def _reference(reference: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def ingress_annotation_problems(annotation: str | None, name: str | None) -> list[FieldError]:
-    """What is wrong with the annotation for the class beside the field."""
+def validate_ingress_class_annotation(annotation: str | None, name: str | None) -> list[FieldError]:
+    """Validates that the class annotation matches `ingressClassName`."""
     if annotation is None or name is None or annotation == name:
         return []
-    words = "must match `ingressClassName` when both are specified"
-    return [invalid("annotations.kubernetes.io/ingress.class", annotation, words)]
+    message = "must match `ingressClassName` when both are specified"
+    return [invalid("annotations.kubernetes.io/ingress.class", annotation, message)]
 
 
 def validate_ingress_class(spec: Object) -> list[FieldError]:
-    """What is wrong with the spec of an IngressClass."""
+    """Validates the spec of an IngressClass."""
     at = "spec.controller"
     controller = spec.get("controller") or ""
     problems = [] if controller else [required(at)]
@@ -216,14 +216,14 @@ def validate_ingress_class(spec: Object) -> list[FieldError]:
         else:
             problems += each(at, domain, dns_subdomain(domain))
             if not _http_path_match(rest):
-                words = f"Invalid path (regex used for validation is '{HTTP_PATH}')"
-                problems.append(invalid(at, rest, words))
+                message = f"Invalid path (regex used for validation is '{HTTP_PATH}')"
+                problems.append(invalid(at, rest, message))
     parameters = spec.get("parameters")
-    return problems + (_parameters(parameters, "spec.parameters") if parameters is not None else [])
+    return problems + (_validate_parameters(parameters, "spec.parameters") if parameters is not None else [])
 
 
-def _parameters(parameters: Object, path: str) -> list[FieldError]:
-    problems = _reference(parameters, path)
+def _validate_parameters(parameters: Object, path: str) -> list[FieldError]:
+    problems = _validate_reference(parameters, path)
     scope = parameters.get("scope")
     namespace = parameters.get("namespace")
     if scope not in SCOPES:
@@ -239,19 +239,19 @@ def _parameters(parameters: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def _ingress(ingress: Object, _now: Moment) -> list[Any]:
+def _ingress_cells(ingress: Object, _now: Moment) -> list[Any]:
     spec = spec_of(ingress)
     rules = spec.get("rules") or ()
     hosts = [rule["host"] for rule in rules if rule.get("host")]
     return [
         spec.get("ingressClassName") or NONE,
-        some(hosts) if hosts else "*",
-        ",".join(balancer_addresses(ingress)),
+        list_with_more_string(hosts) if hosts else "*",
+        ",".join(load_balancer_addresses(ingress)),
         "80, 443" if spec.get("tls") else "80",
     ]
 
 
-def _ingress_class(ingress_class: Object, _now: Moment) -> list[Any]:
+def _ingress_class_cells(ingress_class: Object, _now: Moment) -> list[Any]:
     spec = spec_of(ingress_class)
     parameters = spec.get("parameters")
     text = NONE
@@ -277,7 +277,7 @@ INGRESS = Kind(
             Column("Ports", description="Ports of TLS configurations that open"),
             AGE,
         ),
-        _ingress,
+        _ingress_cells,
     ),
 )
 INGRESS_CLASS = Kind(
@@ -290,6 +290,6 @@ INGRESS_CLASS = Kind(
             Column("Parameters", description="A reference to a resource with additional parameters"),
             AGE,
         ),
-        _ingress_class,
+        _ingress_class_cells,
     ),
 )

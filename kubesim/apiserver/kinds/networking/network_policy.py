@@ -11,9 +11,10 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, port_name, port_number, required
 from kubesim.apiserver.defaulting import fill_defaults, map_field_items, map_field_or_empty
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Kind, Moment, Printer, selector_text, spec_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, selector_text, spec_of
+from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.addresses import parse_range, validate_range
+from kubesim.apiserver.validation.addresses import parse_cidr, validate_cidr
 from kubesim.apiserver.validation.selectors import validate_label_selector
 
 TYPES = ("Ingress", "Egress")
@@ -21,7 +22,7 @@ PROTOCOLS = ("TCP", "UDP", "SCTP")
 
 
 def default_network_policy(obj: Object) -> Object:
-    """A NetworkPolicy: it is about ingress, and about egress if it has rules for it."""
+    """Sets the defaults of a NetworkPolicy. `policyTypes` is Ingress, plus Egress if there are egress rules."""
 
     def spec(part: Object) -> Object:
         for direction in ("ingress", "egress"):
@@ -38,23 +39,23 @@ def _default_rule(rule: Object) -> Object:
 
 
 class NetworkPolicyStrategy(Strategy):
-    """The rules of NetworkPolicies."""
+    """The strategy for NetworkPolicies."""
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """What is wrong with selector, peers, ports and policy types."""
+        """Validates selector, peers, ports and policy types."""
         return validate_network_policy(obj.get("spec") or {})
 
 
 def validate_network_policy(spec: Object) -> list[FieldError]:
-    """What is wrong with the spec of a NetworkPolicy."""
+    """Validates the spec of a NetworkPolicy."""
     problems = validate_label_selector(spec.get("podSelector"), "spec.podSelector")
     for direction, peers in (("ingress", "from"), ("egress", "to")):
         for index, rule in enumerate(spec.get(direction) or ()):
             at = f"spec.{direction}[{index}]"
             for number, port in enumerate(rule.get("ports") or ()):
-                problems += _port(port, f"{at}.ports[{number}]")
+                problems += _validate_port(port, f"{at}.ports[{number}]")
             for number, peer in enumerate(rule.get(peers) or ()):
-                problems += _peer(peer, f"{at}.{peers}[{number}]")
+                problems += _validate_peer(peer, f"{at}.{peers}[{number}]")
     types = spec.get("policyTypes") or []
     if len(types) > len(TYPES):
         return [*problems, invalid("spec.policyTypes", types, "may not specify more than two policyTypes")]
@@ -65,7 +66,7 @@ def validate_network_policy(spec: Object) -> list[FieldError]:
     ]
 
 
-def _port(entry: Object, path: str) -> list[FieldError]:
+def _validate_port(entry: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     protocol = entry.get("protocol")
     port = entry.get("port")
@@ -74,8 +75,8 @@ def _port(entry: Object, path: str) -> list[FieldError]:
         problems.append(not_supported(f"{path}.protocol", protocol, PROTOCOLS))
     at = f"{path}.endPort"
     if port is None:
-        words = "may not be specified when `port` is not specified"
-        return [*problems, invalid(at, end, words)] if end is not None else problems
+        message = "may not be specified when `port` is not specified"
+        return [*problems, invalid(at, end, message)] if end is not None else problems
     if isinstance(port, str):
         if end is not None:
             problems.append(invalid(at, end, "may not be specified when `port` is non-numeric"))
@@ -88,12 +89,12 @@ def _port(entry: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def _peer(peer: Object, path: str) -> list[FieldError]:
+def _validate_peer(peer: Object, path: str) -> list[FieldError]:
     problems: list[FieldError] = []
     given = [name for name in ("podSelector", "namespaceSelector", "ipBlock") if peer.get(name) is not None]
     for name in given:
         at = f"{path}.{name}"
-        problems += _block(peer[name], at) if name == "ipBlock" else validate_label_selector(peer[name], at)
+        problems += _validate_ip_block(peer[name], at) if name == "ipBlock" else validate_label_selector(peer[name], at)
     if not given:
         problems.append(required(path, "must specify a peer"))
     elif len(given) > 1 and "ipBlock" in given:
@@ -101,18 +102,18 @@ def _peer(peer: Object, path: str) -> list[FieldError]:
     return problems
 
 
-def _block(block: Object, path: str) -> list[FieldError]:
+def _validate_ip_block(block: Object, path: str) -> list[FieldError]:
     text = block.get("cidr") or ""
     if not text:
         return [required(f"{path}.cidr")]
-    problems = validate_range(text, f"{path}.cidr")
-    whole = parse_range(text)
+    problems = validate_cidr(text, f"{path}.cidr")
+    whole = parse_cidr(text)
     if whole is None:
         return problems
     for index, text in enumerate(block.get("except") or ()):
         at = f"{path}.except[{index}]"
-        problems += validate_range(text, at)
-        part = parse_range(text)
+        problems += validate_cidr(text, at)
+        part = parse_cidr(text)
         if part is None:
             continue
         is_within = part.version == whole.version and part.network_address in whole

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from kubesim.apiserver.managed_fields.fieldset.comparing import Comparison, compare, field_set, with_named_members
+from kubesim.apiserver.managed_fields.fieldset.collecting import ensure_named_fields_are_members, to_field_set
+from kubesim.apiserver.managed_fields.fieldset.comparing import Comparison, compare
 from kubesim.apiserver.managed_fields.fieldset.elements import TypedError, TypeNode, path_text
-from kubesim.apiserver.managed_fields.fieldset.merging import merge, remove_items, validate
+from kubesim.apiserver.managed_fields.fieldset.merging import merge, remove_items
 from kubesim.apiserver.managed_fields.fieldset.sets import (
     EMPTY,
     FieldSet,
@@ -14,12 +15,13 @@ from kubesim.apiserver.managed_fields.fieldset.sets import (
     field_set_of,
     has,
     intersection,
-    merged,
-    ordered,
     paths,
     recursive_difference,
+    sorted_set,
     union,
+    union_all,
 )
+from kubesim.apiserver.managed_fields.fieldset.validating import validate
 
 __all__ = [
     "Comparison",
@@ -31,18 +33,18 @@ __all__ = [
     "compare",
     "decode",
     "difference",
-    "field_set",
+    "to_field_set",
     "field_set_of",
     "has",
     "intersection",
     "merge",
-    "merged",
-    "ordered",
+    "union_all",
+    "sorted_set",
     "path_text",
     "paths",
     "recursive_difference",
     "remove_items",
     "union",
     "validate",
-    "with_named_members",
+    "ensure_named_fields_are_members",
 ]

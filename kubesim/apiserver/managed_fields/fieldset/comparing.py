@@ -1,30 +1,27 @@
-"""The fields that an object has, and those that have changed between two of its revisions, as sets.
+"""Compares two revisions of an object and returns the changed fields as sets.
 
-`taken` is what was added or modified, which belongs to the writer from now on; `removed` is what cannot have an owner
-any more. What both revisions share by identity is not walked, so the cost is that of the change.
+`taken` holds the added and modified fields, which the writer now owns. `removed` holds the fields that no longer have
+an owner. Values that both revisions share by identity are skipped, so the cost depends on the size of the change.
 
-A built-in kind is compared as the Go struct that the real server has: a struct that is no pointer is always
-there, if only empty, and so is a field without "omitempty" (`Node.zero`). That is why `f:spec` has no owner,
-and `f:labels` is.
+A built-in kind is compared like upstream's Go struct: a non-pointer struct always exists, and so does a field without
+"omitempty" (`Node.zero`). That is why `f:spec` has no owner, but `f:labels` has one.
 Upstream: sigs.k8s.io/structured-merge-diff/v6/typed/compare.go.
 
-What a type means here is worked out once per type instead of once per field and write: a `Walk` remembers what `atoms`
-says of a node of the schema, and for every declared field the element that names it, its own walk and its zero. It
-hangs on the node, so it lives as long as the schema.
+For speed, a `Walker` caches how each schema node is traversed: the path element, walker and zero value of each declared
+field. It is stored on the node, so it lives as long as the schema.
 """
 
 from __future__ import annotations
 
 from typing import Any, NamedTuple
 
-from kubesim.api.schema.node import LEFT_OUT, LIST, MAP, OBJECT, Node
+from kubesim.api.schema.node import LEFT_OUT, OBJECT, Node
 from kubesim.apiserver.managed_fields.fieldset.elements import (
     TypedError,
     TypeNode,
     child_of,
     field_element,
     is_associative_list,
-    is_declared,
     is_granular_map,
     item_keys_element,
     item_of,
@@ -32,11 +29,11 @@ from kubesim.apiserver.managed_fields.fieldset.elements import (
     keys_element,
     value_element,
 )
-from kubesim.apiserver.managed_fields.fieldset.sets import LEAF, SELF, FieldSet, ordered
+from kubesim.apiserver.managed_fields.fieldset.sets import LEAF, SELF, FieldSet, sorted_set
 
 SCALARS = frozenset((str, int, bool, float))
 COMPOUND = frozenset((dict, list))
-FLAT_MAX = 32  # Sets of one type that are kept.
+FLAT_MAX = 32  # The number of cached sets per type.
 
 
 class Comparison(NamedTuple):
@@ -47,19 +44,19 @@ class Comparison(NamedTuple):
 
     @property
     def is_same(self) -> bool:
-        """Nothing has changed."""
+        """Whether nothing changed."""
         return not self.taken and not self.removed
 
 
 def compare(node: TypeNode, old: dict[str, Any], new: dict[str, Any]) -> Comparison:
-    """What `new` changes of `old`; TypedError if an item of a list has no key."""
+    """Returns the changes from `old` to `new`. Raises TypedError if a list item has no key."""
     taken: FieldSet = {}
     removed: FieldSet = {}
-    _maps(walk_of(node), old, new, taken, removed)
+    _compare_maps(walker_of(node), old, new, taken, removed)
     return Comparison(taken, removed)
 
 
-def _maps(walk: Walk, old: dict[str, Any], new: dict[str, Any], taken: FieldSet, removed: FieldSet) -> None:
+def _compare_maps(walk: Walker, old: dict[str, Any], new: dict[str, Any], taken: FieldSet, removed: FieldSet) -> None:
     known = walk.known
     for name, after in new.items():
         before = old.get(name, LEFT_OUT)
@@ -72,43 +69,43 @@ def _maps(walk: Walk, old: dict[str, Any], new: dict[str, Any], taken: FieldSet,
             if before != after:
                 taken[element] = LEAF
         else:
-            _values(element, child, before, after, taken, removed)
+            _compare_values(element, child, before, after, taken, removed)
     for name, before in old.items():
         if name not in new:
             element, child, zero = known.get(name) or walk.step(name)
-            _values(element, child, before, zero, taken, removed)
+            _compare_values(element, child, before, zero, taken, removed)
 
 
-def _values(element: str, walk: Walk, before: Any, after: Any, taken: FieldSet, removed: FieldSet) -> None:
-    """One part, on one or both sides."""
+def _compare_values(element: str, walk: Walker, before: Any, after: Any, taken: FieldSet, removed: FieldSet) -> None:
+    """Compares one value, which can be missing on one side."""
     if before is LEFT_OUT:
-        taken[element] = everything(walk, after)
+        taken[element] = subtree_fields(walk, after)
     elif after is LEFT_OUT:
-        removed[element] = everything(walk, before)
-    elif not (before or after) or not _is_walked(walk, before, after):
+        removed[element] = subtree_fields(walk, before)
+    elif not (before or after) or not _is_granular(walk, before, after):
         if before != after:
             taken[element] = LEAF
     else:
-        _inner(element, walk, before, after, taken, removed)
+        _compare_children(element, walk, before, after, taken, removed)
 
 
-def _is_walked(walk: Walk, before: Any, after: Any) -> bool:
+def _is_granular(walk: Walker, before: Any, after: Any) -> bool:
     if type(after) is dict or type(before) is dict:
         return walk.is_map
     return (type(after) is list or type(before) is list) and walk.is_list
 
 
-def _inner(element: str, walk: Walk, before: Any, after: Any, taken: FieldSet, removed: FieldSet) -> None:
+def _compare_children(element: str, walk: Walker, before: Any, after: Any, taken: FieldSet, removed: FieldSet) -> None:
     taken_inside: FieldSet = {}
     removed_inside: FieldSet = {}
     if walk.is_list:
-        _lists(walk, before or [], after or [], taken_inside, removed_inside)
+        _compare_lists(walk, before or [], after or [], taken_inside, removed_inside)
     else:
         old = before if type(before) is dict else {}
         new = after if type(after) is dict else {}
-        _maps(walk, old, new, taken_inside, removed_inside)
+        _compare_maps(walk, old, new, taken_inside, removed_inside)
         if walk.node is None and (type(before) is not dict or type(after) is not dict) and None not in (before, after):
-            taken_inside = {SELF: LEAF, **taken_inside} if taken_inside else LEAF  # One kind of value for another.
+            taken_inside = {SELF: LEAF, **taken_inside} if taken_inside else LEAF  # The value's type changed.
             taken[element] = taken_inside
     if taken_inside:
         taken[element] = taken_inside
@@ -116,33 +113,33 @@ def _inner(element: str, walk: Walk, before: Any, after: Any, taken: FieldSet, r
         removed[element] = removed_inside
 
 
-def _lists(walk: Walk, old: list[Any], new: list[Any], taken: FieldSet, removed: FieldSet) -> None:
+def _compare_lists(walk: Walker, old: list[Any], new: list[Any], taken: FieldSet, removed: FieldSet) -> None:
     item = walk.item
     node = walk.node
-    assert node is not None, "only a type says that the items of a list have names"
-    if walk.key and are_pairs(walk.key, old, new):  # The usual case: conditions, containers.
+    assert node is not None, "an associative list has a schema"
+    if walk.key and have_same_keys(walk.key, old, new):  # The usual case: conditions, containers.
         for index, after in enumerate(new):
             if old[index] is not after:
-                _values(item_element(node, index, after), item, old[index], after, taken, removed)
+                _compare_values(item_element(node, index, after), item, old[index], after, taken, removed)
         return
-    befores = _by_element(walk, old)
-    afters = _by_element(walk, new)
-    for element, after in afters.items():
-        before = befores.get(element)
+    old_items = _by_element(walk, old)
+    new_items = _by_element(walk, new)
+    for element, after in new_items.items():
+        before = old_items.get(element)
         if before is None and len(after) == 1:
-            taken[element] = everything(item, after[0])
+            taken[element] = subtree_fields(item, after[0])
         elif before is not None and len(before) == len(after) == 1:
             if before[0] is not after[0]:
-                _values(element, item, before[0], after[0], taken, removed)
+                _compare_values(element, item, before[0], after[0], taken, removed)
         else:
-            _duplicates(element, item, before or [], after, taken, removed)
-    for element, before in befores.items():
-        if element not in afters:
-            removed[element] = everything(item, before[0]) if len(before) == 1 else LEAF
+            _compare_duplicates(element, item, before or [], after, taken, removed)
+    for element, before in old_items.items():
+        if element not in new_items:
+            removed[element] = subtree_fields(item, before[0]) if len(before) == 1 else LEAF
 
 
-def are_pairs(key: str, old: list[Any], new: list[Any]) -> bool:
-    """Whether two lists have the same items, by one key that is a text, in the same order, and none twice."""
+def have_same_keys(key: str, old: list[Any], new: list[Any]) -> bool:
+    """Whether two lists have the same unique string keys in the same order."""
     try:
         names = [item[key] for item in new]
         return (
@@ -150,12 +147,12 @@ def are_pairs(key: str, old: list[Any], new: list[Any]) -> bool:
             and len(set(names)) == len(names)
             and all(type(name) is str for name in names)
         )
-    except (TypeError, KeyError):  # Something is no item, or has no key.
+    except (TypeError, KeyError):  # An item is not a map, or has no key.
         return False
 
 
-def _duplicates(
-    element: str, item: Walk, before: list[Any], after: list[Any], taken: FieldSet, removed: FieldSet
+def _compare_duplicates(
+    element: str, item: Walker, before: list[Any], after: list[Any], taken: FieldSet, removed: FieldSet
 ) -> None:
     """Items with the same keys are compared as a whole."""
     if len(before) > 1 and len(after) > 1:
@@ -163,25 +160,25 @@ def _duplicates(
             taken[element] = LEAF
     elif len(after) > 1:
         if before:
-            removed[element] = everything(item, before[0])
+            removed[element] = subtree_fields(item, before[0])
         taken[element] = LEAF
     else:
-        taken[element] = everything(item, after[0])
+        taken[element] = subtree_fields(item, after[0])
         removed[element] = LEAF
 
 
-def _by_element(walk: Walk, items: list[Any]) -> dict[str, list[Any]]:
-    if type(items) is not list:  # A custom object is compared before its schema is asked.
+def _by_element(walk: Walker, items: list[Any]) -> dict[str, list[Any]]:
+    if type(items) is not list:  # A custom resource is compared before it is validated.
         raise TypedError(f": expected list, got {items!r}")
-    assert walk.node is not None, "only a type says that the items of a list have names"
+    assert walk.node is not None, "an associative list has a schema"
     result: dict[str, list[Any]] = {}
     for index, item in enumerate(items):
         result.setdefault(item_element(walk.node, index, item), []).append(item)
     return result
 
 
-def everything(walk: Walk, value: Any) -> FieldSet:
-    """All fields of a part that is only on one side, with the part itself."""
+def subtree_fields(walk: Walker, value: Any) -> FieldSet:
+    """Returns the set of a value that exists on only one side: the value itself and all of its fields."""
     if type(value) is dict:
         if not walk.is_map:
             return LEAF
@@ -190,32 +187,32 @@ def everything(walk: Walk, value: Any) -> FieldSet:
         result = {SELF: LEAF}
         item = walk.item
         for element, items in _by_element(walk, value).items():
-            result[element] = everything(item, items[0]) if len(items) == 1 else LEAF
+            result[element] = subtree_fields(item, items[0]) if len(items) == 1 else LEAF
         return result
     return LEAF
 
 
-def _flat_fields(walk: Walk, value: dict[str, Any]) -> FieldSet:
-    """Of a part that has only scalars, their names decide: the conditions of all Pods share a few sets."""
+def _flat_fields(walk: Walker, value: dict[str, Any]) -> FieldSet:
+    """Returns the set of a map of scalars. It depends only on the keys, so Pod conditions share a few cached sets."""
     names = tuple(value)
     found = walk.flat.get(names)
     if found is None:
         found = _all_fields(walk, value)
-        if len(walk.flat) < FLAT_MAX and walk.known.keys() >= value.keys():  # Of keys of maps there is no end.
-            found = walk.flat[names] = ordered(found)
+        if len(walk.flat) < FLAT_MAX and walk.known.keys() >= value.keys():  # Arbitrary map keys are not cached.
+            found = walk.flat[names] = sorted_set(found)
     return found
 
 
-def _all_fields(walk: Walk, value: dict[str, Any]) -> FieldSet:
+def _all_fields(walk: Walker, value: dict[str, Any]) -> FieldSet:
     result: FieldSet = {SELF: LEAF}
     known = walk.known
     for name, part in value.items():
         element, child, _ = known.get(name) or walk.step(name)
-        result[element] = everything(child, part) if type(part) in COMPOUND else LEAF
+        result[element] = subtree_fields(child, part) if type(part) in COMPOUND else LEAF
     for name in walk.always:
         if name not in value:
             element, child, zero = known.get(name) or walk.step(name)
-            result[element] = everything(child, zero)
+            result[element] = subtree_fields(child, zero)
     return result if len(result) > 1 else LEAF
 
 
@@ -235,7 +232,7 @@ def item_element(node: Node, index: int, item: Any) -> str:
     except KeyError:
         name = keys[0]
         return key_element(name, _default(node, name, index))
-    except TypeError:  # The key is no scalar.
+    except TypeError:  # The key is not a scalar.
         return keys_element({name: item.get(name) for name in keys})
 
 
@@ -259,118 +256,49 @@ def _set_element(index: int, item: Any) -> str:
     return value_element(item)
 
 
-class Walk:
-    """How the values of one type are walked."""
+class Walker:
+    """Cached information for traversing the values of one type."""
 
     __slots__ = ("_item", "always", "flat", "is_list", "is_map", "key", "known", "node")
 
     def __init__(self, node: TypeNode) -> None:
         self.node = node
-        self.is_map = is_granular_map(node)  # Its fields have owners of their own.
-        self.is_list = is_associative_list(node)  # Its items have.
-        # The one key of its items, "" if there are more or none.
+        self.is_map = is_granular_map(node)  # Whether its fields are owned separately.
+        self.is_list = is_associative_list(node)  # Whether its items are owned separately.
+        # The key field of its items, or "" unless there is exactly one.
         keys = node.list_map_keys if node is not None and node.list_type == "map" else ()
         self.key = keys[0] if len(keys) == 1 else ""
         self.always = tuple(node.always) if node is not None and node.kind == OBJECT else ()
-        # Declared field → its element, its walk, and its zero; filled as fields are met, since types can be recursive.
-        self.known: dict[str, tuple[str, Walk, Any]] = {}
+        # The element, walker and zero value of each declared field. Filled lazily, because types can be recursive.
+        self.known: dict[str, tuple[str, Walker, Any]] = {}
         self.flat: dict[tuple[str, ...], FieldSet] = {}  # See `_flat_fields`.
-        self._item: Walk | None = None
+        self._item: Walker | None = None
 
     @property
-    def item(self) -> Walk:
-        """How the items of a list are walked."""
+    def item(self) -> Walker:
+        """The walker for the items of a list."""
         if self._item is None:
             assert self.node is not None, "a list without a type has no items with owners"
-            self._item = walk_of(item_of(self.node))
+            self._item = walker_of(item_of(self.node))
         return self._item
 
-    def step(self, name: str) -> tuple[str, Walk, Any]:
-        """The element, the walk and the zero value of a field, or of a value of a map."""
+    def step(self, name: str) -> tuple[str, Walker, Any]:
+        """Returns the path element, walker and zero value of a field or map entry."""
         child = child_of(self.node, name)
-        found = field_element(name), walk_of(child), LEFT_OUT if child is None else child.zero
-        if self.node is not None and name in self.node.fields:  # Of keys of maps there is no end.
+        found = field_element(name), walker_of(child), LEFT_OUT if child is None else child.zero
+        if self.node is not None and name in self.node.fields:  # Arbitrary map keys are not cached.
             self.known[name] = found
         return found
 
 
-UNTYPED = Walk(None)
+UNTYPED = Walker(None)
 
 
-def walk_of(node: TypeNode) -> Walk:
-    """The walk of a type."""
+def walker_of(node: TypeNode) -> Walker:
+    """Returns the walker of a type."""
     if node is None:
         return UNTYPED
-    found: Walk | None = node.walk
+    found: Walker | None = node.walk
     if found is None:
-        found = node.walk = Walk(node)
+        found = node.walk = Walker(node)
     return found
-
-
-# -- collecting ----------------------------------------------------------------------------------------
-# All fields that an applied configuration mentions: what its manager wants to own.
-#
-# Unlike a comparison this takes the configuration as it is: a struct has no owner, only its leaves have, and an
-# empty list of items that have names is not mentioned at all.
-# Upstream: sigs.k8s.io/structured-merge-diff/v6/typed/tofieldset.go.
-
-
-def field_set(node: TypeNode, config: dict[str, Any]) -> FieldSet:
-    """The set of a whole configuration."""
-    return _fields(node, config)
-
-
-def with_named_members(node: TypeNode, fields: FieldSet) -> FieldSet:
-    """The set with the structs above its members, so that a struct can be removed with its last field."""
-    result: FieldSet = {}
-    for element, part in fields.items():
-        inner, named = _below(node, element)
-        made = with_named_members(inner, part) if part else part
-        if named and made and SELF not in made:
-            made = {SELF: LEAF, **made}
-        result[element] = made
-    return result
-
-
-def _below(node: TypeNode, element: str) -> tuple[TypeNode, bool]:
-    """The type at an element, and whether it is a named field of a struct."""
-    if node is None or element == SELF:
-        return None, False
-    if element[0] == "f" and node.kind in (OBJECT, MAP):
-        name = element[2:]
-        return child_of(node, name), is_declared(node, name)
-    return (item_of(node), False) if element[0] == "k" and node.kind == LIST else (None, False)
-
-
-def _fields(node: TypeNode, value: dict[str, Any]) -> FieldSet:
-    result: FieldSet = {}
-    for name, part in value.items():
-        inside = _inside(child_of(node, name), part)
-        if part is None or part == {} or not is_declared(node, name):
-            inside = {SELF: LEAF, **inside} if inside else LEAF
-        if inside is not None:
-            result[field_element(name)] = inside
-    return result
-
-
-def _inside(node: TypeNode, value: Any) -> FieldSet | None:
-    """The fields of a part: LEAF for the part as a whole, None for nothing."""
-    if is_associative_list(node) and (value is None or type(value) is list):
-        assert node is not None
-        return _items(node, value) if value else None
-    if (node is not None or type(value) is dict) and is_granular_map(node) and (value is None or type(value) is dict):
-        return _fields(node, value) or None if value else None
-    return LEAF
-
-
-def _items(node: Node, items: list[Any]) -> FieldSet:
-    result: FieldSet = {}
-    item = item_of(node)
-    for index, part in enumerate(items):
-        element = item_element(node, index, part)
-        if element in result:
-            result[element] = LEAF  # Duplicates are one whole.
-            continue
-        inside = _inside(item, part)
-        result[element] = {SELF: LEAF, **inside} if inside else LEAF
-    return result

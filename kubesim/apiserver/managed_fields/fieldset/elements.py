@@ -1,17 +1,16 @@
-"""Path elements: one step from a value to a part of it, in the text that FieldsV1 writes.
+"""Path elements: one step from a value to a child, in the FieldsV1 notation.
 
     f:spec                                          the field `spec` of a struct or map
     k:{"containerPort":80,"protocol":"TCP"}         the item of a list that has these keys
     v:"example.com/finalizer"                       the item of a set that is this value
     i:0                                             the item at an index (only in what others have written)
 
-The text itself is the element: it is hashable, shared, and what goes over the wire. Order and human form are
-derived from it.
+An element is represented by this string, which is hashable and needs no encoding. Its sort order and its form in
+messages are derived from it.
 
-Which steps there are, the schema says (`x-kubernetes-list-type`, `-list-map-keys`, `-map-type`): a value is a map with
-fields of its own, a list of items with names, or one whole. A node of None means that there is no type: then maps have
-fields, and lists are wholes. So it is for custom resources without a schema, below unknown fields that are preserved,
-and for the few fields of built-in kinds that may be anything.
+The schema (`x-kubernetes-list-type`, `-list-map-keys`, `-map-type`) determines whether a value is a granular map, an
+associative list or atomic. A node of None means that there is no schema: maps are then granular, and lists atomic. This
+applies to schemaless custom resources, preserved unknown fields, and the few untyped fields of built-in kinds.
 Upstream: fieldpath and typed/helpers.go in sigs.k8s.io/structured-merge-diff/v6, k8s.io/kube-openapi/pkg/schemaconv.
 """
 
@@ -25,12 +24,12 @@ import orjson
 
 from kubesim.api.schema.node import ANY, INT_OR_STRING, LIST, MAP, OBJECT, QUANTITY, SCHEMA_OR_OTHER, Node
 
-CACHE_SIZE = 4096  # Elements have addresses and uids in them, so a cluster that runs for days fills any cache.
+CACHE_SIZE = 4096  # Elements contain IPs and UIDs, so the caches need a limit.
 FIELD = "f:"
 KEY = "k:"
 VALUE = "v:"
 INDEX = "i:"
-# Go's JSON encoder does this for the sake of HTML.
+# Go's JSON encoder escapes these characters for HTML.
 _HTML = {ord("<"): "\\u003c", ord(">"): "\\u003e", ord("&"): "\\u0026", 0x2028: "\\u2028", 0x2029: "\\u2029"}
 # The order among kinds of elements, and of values: numbers, strings, booleans, lists, maps, null.
 _ORDER = {FIELD: 0, KEY: 1, VALUE: 2, INDEX: 3}
@@ -42,7 +41,7 @@ TypeNode = Node | None
 
 
 class ElementError(ValueError):
-    """A text is no path element."""
+    """A string is not a valid path element."""
 
 
 @lru_cache(CACHE_SIZE)
@@ -65,7 +64,7 @@ def keys_element(keys: Mapping[str, Any]) -> str:
 
 @lru_cache(CACHE_SIZE, typed=True)
 def item_keys_element(names: tuple[str, ...], *values: Any) -> str:
-    """The same from names and values, each combination worked out once."""
+    """A cached `keys_element` that takes the names and values separately."""
     return keys_element(dict(zip(names, values, strict=True)))
 
 
@@ -77,7 +76,7 @@ def value_element(value: Any) -> str:
 
 @lru_cache(CACHE_SIZE)
 def sort_key(element: str) -> tuple[Any, ...]:
-    """Elements compare as these do."""
+    """Returns the sort key of an element."""
     prefix = element[:2]
     text = element[2:]
     if prefix == FIELD:
@@ -131,11 +130,11 @@ def element_text(element: str) -> str:
         return f"[{text}]"
     value = orjson.loads(text)
     if prefix == VALUE:
-        return f"[={_shown(value)}]"
-    return f"[{','.join(f'{name}={_shown(value[name])}' for name in sorted(value))}]"
+        return f"[={_format_value(value)}]"
+    return f"[{','.join(f'{name}={_format_value(value[name])}' for name in sorted(value))}]"
 
 
-def _shown(value: Any) -> str:
+def _format_value(value: Any) -> str:
     if isinstance(value, str):
         return orjson.dumps(value).decode()
     if isinstance(value, bool):
@@ -155,21 +154,21 @@ def _value_key(value: Any) -> tuple[int, Any]:
 
 
 class TypedError(ValueError):
-    """A value does not fit its type; the text is upstream's, with the path before it."""
+    """A value does not match its type. The message is upstream's, prefixed with the path."""
 
 
-def resolved(node: TypeNode) -> TypeNode:
-    """None in place of a node that allows anything."""
+def resolve_type(node: TypeNode) -> TypeNode:
+    """Returns None for a node that allows any value, and otherwise the node."""
     return None if node is None or node.kind in UNTYPED else node
 
 
 def is_granular_map(node: TypeNode) -> bool:
-    """Whether the fields of a map or struct have owners of their own."""
+    """Whether the fields of a map or struct are owned separately."""
     return node is None or (node.kind in (OBJECT, MAP) and node.map_type != ATOMIC)
 
 
 def is_associative_list(node: TypeNode) -> bool:
-    """Whether the items of a list have owners of their own."""
+    """Whether the items of a list are owned separately."""
     return node is not None and node.kind == LIST and node.list_type in ASSOCIATIVE
 
 
@@ -177,7 +176,7 @@ def child_of(node: TypeNode, name: str) -> TypeNode:
     """The type of a field or of a value of a map."""
     if node is None:
         return None
-    return resolved(node.fields.get(name) or node.item)
+    return resolve_type(node.fields.get(name) or node.item)
 
 
 def is_declared(node: TypeNode, name: str) -> bool:
@@ -187,4 +186,4 @@ def is_declared(node: TypeNode, name: str) -> bool:
 
 def item_of(node: Node) -> TypeNode:
     """The type of the items of a list."""
-    return resolved(node.item)
+    return resolve_type(node.item)

@@ -1,14 +1,14 @@
 """Sets of field paths, and their algebra.
 
-A set is a tree in the very form that FieldsV1 has on the wire, a dict of dicts by path element:
+A set is a tree of dicts keyed by path element, exactly as FieldsV1 is serialized:
 
     {"f:metadata": {"f:labels": {".": {}, "f:app": {}}}, "f:spec": {"f:replicas": {}}}
 
-holds `.metadata.labels`, `.metadata.labels.app` and `.spec.replicas`. A node below the root is a member if it is
-empty or has a "."; `.metadata` is none, it only leads on. The empty root is the empty set.
+holds `.metadata.labels`, `.metadata.labels.app` and `.spec.replicas`. A node below the root is a member if it is empty
+or has a "."; `.metadata` is only a parent. The empty root is the empty set.
 
-Sets never change. Every operation returns what it was given when there is nothing to do, so that a set which
-stays as it was stays the same object, through any number of revisions.
+Sets are immutable. An operation that changes nothing returns its argument, so an unchanged set stays the same object
+across revisions.
 Upstream: sigs.k8s.io/structured-merge-diff/v6/fieldpath/set.go.
 """
 
@@ -20,7 +20,7 @@ from typing import Any
 
 from kubesim.apiserver.managed_fields.fieldset.elements import ElementError, canonical, field_element, sort_key
 
-FieldSet = dict[str, Any]  # Of FieldSets; mypy has no recursive alias that is as plain.
+FieldSet = dict[str, Any]  # The values are FieldSets too.
 Path = tuple[str, ...]
 
 SELF = "."
@@ -29,7 +29,7 @@ EMPTY: FieldSet = {}
 
 
 class FieldSetError(ValueError):
-    """Something is no FieldsV1."""
+    """A value is not valid FieldsV1."""
 
 
 def field_set_of(*paths: str) -> FieldSet:
@@ -44,34 +44,34 @@ def field_set_of(*paths: str) -> FieldSet:
 
 
 def union(one: FieldSet, other: FieldSet) -> FieldSet:
-    """What is in either."""
+    """Returns the members of either set."""
     if not one or one is other:
         return other
-    return _plus(one, other) if other else one
+    return _union_nodes(one, other) if other else one
 
 
 def difference(one: FieldSet, other: FieldSet) -> FieldSet:
-    """What is in one and not in the other; whether a parent or child is in the other does not matter."""
+    """Returns the members of `one` that are not in `other`. Their parents and children are not affected."""
     if not one or not other:
         return one
-    return _minus(one, other) or EMPTY
+    return _subtract_nodes(one, other) or EMPTY
 
 
 def recursive_difference(one: FieldSet, other: FieldSet) -> FieldSet:
-    """The same, but a member of the other takes everything below it along."""
+    """Like `difference`, but a member of `other` also removes everything below it."""
     if not one or not other:
         return one
-    return _minus_trees(one, other) or EMPTY
+    return _subtract_subtrees(one, other) or EMPTY
 
 
 def intersection(one: FieldSet, other: FieldSet) -> FieldSet:
-    """What is in both."""
+    """Returns the members of both sets."""
     result: FieldSet = {}
     if len(other) < len(one):
         one, other = other, one
     for element, node in one.items():
-        twin = other.get(element)
-        if element != SELF and twin is not None and (common := _common(node, twin)) is not None:
+        counterpart = other.get(element)
+        if element != SELF and counterpart is not None and (common := _intersect_nodes(node, counterpart)) is not None:
             result[element] = common
     return result
 
@@ -92,53 +92,53 @@ def is_member(node: FieldSet) -> bool:
 
 
 def paths(fields: FieldSet) -> Iterator[Path]:
-    """All members in upstream's order: on each level first the members, then what is below."""
+    """Yields all members in upstream's order: at each level the members first, then their children."""
     return _paths(fields, ())
 
 
-def ordered(fields: FieldSet) -> FieldSet:
-    """The same set with its elements in order."""
+def sorted_set(fields: FieldSet) -> FieldSet:
+    """Returns the set with its elements sorted."""
     elements = tuple(fields)
-    in_order = _in_order(elements)
+    in_order = _sort_elements(elements)
     changed = in_order != elements
     if not changed and not any(fields.values()):
         return fields
     result: FieldSet = {}
     for element in in_order:
         node = fields[element]
-        made = result[element] = ordered(node) if node else LEAF
-        changed = changed or made is not node
+        updated = result[element] = sorted_set(node) if node else LEAF
+        changed = changed or updated is not node
     return result if changed else fields
 
 
-@lru_cache(1024)  # The sets of two Pods differ in the one node that has their address.
-def _in_order(elements: tuple[str, ...]) -> tuple[str, ...]:
+@lru_cache(1024)  # The sets of two Pods differ only in the node that contains their IP.
+def _sort_elements(elements: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(sorted(elements, key=lambda element: sort_key(element) if element != SELF else ()))
 
 
 def decode(fields: Any) -> FieldSet:
-    """The set that a client has sent; FieldSetError if it is none. Unknown kinds of elements are left out."""
+    """Decodes a set that a client sent, dropping unknown element types. Raises FieldSetError if it is invalid."""
     children, _ = _decode(fields)
-    return ordered(children or EMPTY)
+    return sorted_set(children or EMPTY)
 
 
 def node_of(member: bool, children: FieldSet) -> FieldSet | None:
-    """A node below the root; None if it is empty and no member."""
+    """Builds a node below the root. Returns None if it has no children and is not a member."""
     if not member:
         return children or None
     return {SELF: LEAF, **children} if children else LEAF
 
 
-def merged(sets: Iterable[FieldSet]) -> FieldSet:
-    """The union of many."""
+def union_all(sets: Iterable[FieldSet]) -> FieldSet:
+    """Returns the union of several sets."""
     result = EMPTY
     for fields in sets:
         result = union(result, fields)
     return result
 
 
-def _plus(one: FieldSet, other: FieldSet) -> FieldSet:
-    """Of two nodes, or two roots that are not empty."""
+def _union_nodes(one: FieldSet, other: FieldSet) -> FieldSet:
+    """Returns the union of two nodes, or of two non-empty roots."""
     if one is other:
         return one
     if not one or not other:
@@ -148,17 +148,17 @@ def _plus(one: FieldSet, other: FieldSet) -> FieldSet:
     for element, node in other.items():
         mine = one.get(element)
         if mine is None:
-            made = node
-        elif element == SELF or (made := _plus(mine, node)) is mine:
+            updated = node
+        elif element == SELF or (updated := _union_nodes(mine, node)) is mine:
             continue
         if result is one:
             result = dict(one)
-        result[element] = made
+        result[element] = updated
     return result
 
 
-def _minus(one: FieldSet, other: FieldSet) -> FieldSet | None:
-    """Of two nodes, or two roots that are not empty. None: nothing remains."""
+def _subtract_nodes(one: FieldSet, other: FieldSet) -> FieldSet | None:
+    """Returns the difference of two nodes, or of two non-empty roots. None means that nothing remains."""
     if not one:
         return None if is_member(other) else one
     if not other:
@@ -170,25 +170,25 @@ def _minus(one: FieldSet, other: FieldSet) -> FieldSet | None:
         mine = one.get(element)
         if mine is None:
             continue
-        rest = None if element == SELF else _minus(mine, node)
+        rest = None if element == SELF else _subtract_nodes(mine, node)
         if rest is not mine:
-            result = _replaced(one, result, element, rest)
-    return _normal(result)
+            result = _replace_child(one, result, element, rest)
+    return _normalize(result)
 
 
-def _minus_trees(one: FieldSet, other: FieldSet) -> FieldSet | None:
+def _subtract_subtrees(one: FieldSet, other: FieldSet) -> FieldSet | None:
     result = one
     for element, node in other.items():
         mine = one.get(element)
         if mine is None or element == SELF:
             continue
-        rest = None if is_member(node) else _minus_trees(mine, node)
+        rest = None if is_member(node) else _subtract_subtrees(mine, node)
         if rest is not mine:
-            result = _replaced(one, result, element, rest)
-    return one if result is one else _normal(result)
+            result = _replace_child(one, result, element, rest)
+    return one if result is one else _normalize(result)
 
 
-def _replaced(one: FieldSet, result: FieldSet, element: str, node: FieldSet | None) -> FieldSet:
+def _replace_child(one: FieldSet, result: FieldSet, element: str, node: FieldSet | None) -> FieldSet:
     if result is one:
         result = dict(one)
     if node is None:
@@ -198,14 +198,14 @@ def _replaced(one: FieldSet, result: FieldSet, element: str, node: FieldSet | No
     return result
 
 
-def _normal(node: FieldSet) -> FieldSet | None:
+def _normalize(node: FieldSet) -> FieldSet | None:
     """A node after a removal; None if nothing is left, since an empty node would be a member."""
     if not node:
         return None
     return LEAF if len(node) == 1 and SELF in node else node
 
 
-def _common(one: FieldSet, other: FieldSet) -> FieldSet | None:
+def _intersect_nodes(one: FieldSet, other: FieldSet) -> FieldSet | None:
     return node_of(is_member(one) and is_member(other), intersection(one, other))
 
 
@@ -237,5 +237,5 @@ def _decode(fields: Any) -> tuple[FieldSet | None, bool]:
         grandchildren, is_in = _decode(part)
         node = node_of(is_in, grandchildren or EMPTY)
         if node is not None:
-            children[element] = _plus(children[element], node) if element in children else node
+            children[element] = _union_nodes(children[element], node) if element in children else node
     return (children, member) if children else (None, True)

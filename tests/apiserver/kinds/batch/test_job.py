@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubesim.apiserver.kinds.batch.job import is_halted, validate_job_spec, validate_job_update
+from kubesim.apiserver.kinds.batch.job import is_suspended_and_inactive, validate_job_spec, validate_job_spec_update
 
 POD: dict[str, Any] = {
     "restartPolicy": "Never", "dnsPolicy": "Default",
@@ -72,21 +72,21 @@ def test_a_good_job_has_no_problems() -> None:
 )
 def test_a_suspended_job_is_halted_once_its_pods_are_gone(status: dict[str, Any], halted: bool) -> None:
     """Teaches: since v1.36 also a Job that ran before may get other resources while it is suspended."""
-    assert is_halted({"spec": {"suspend": True}, "status": status}) is halted
-    assert not is_halted({"spec": {}, "status": status})
+    assert is_suspended_and_inactive({"spec": {"suspend": True}, "status": status}) is halted
+    assert not is_suspended_and_inactive({"spec": {}, "status": status})
 
 
 def test_what_may_change_and_what_may_not() -> None:
     """Teaches: a halted Job may be sent elsewhere; an Indexed one may grow; everything else is for life."""
     old: dict[str, Any] = {"template": {"spec": POD}, "completions": 2, "parallelism": 2, "completionMode": "Indexed"}
     moved = {**old, "template": {"spec": {**POD, "nodeSelector": {"a": "b"}}}}
-    fields = [each.field for each in validate_job_update(moved, old)]
+    fields = [each.field for each in validate_job_spec_update(moved, old)]
     assert fields == ["spec.template"]
-    assert validate_job_update(moved, old, halted=True) == []
-    assert validate_job_update({**old, "completions": 3, "parallelism": 3}, old) == []
-    (problem,) = validate_job_update({**old, "completions": 3}, old)
+    assert validate_job_spec_update(moved, old, halted=True) == []
+    assert validate_job_spec_update({**old, "completions": 3, "parallelism": 3}, old) == []
+    (problem,) = validate_job_spec_update({**old, "completions": 3}, old)
     assert problem.message == "Invalid value: 3: can only be modified in tandem with spec.parallelism"
-    (problem,) = validate_job_update({**old, "completionMode": "NonIndexed"}, old)
+    (problem,) = validate_job_spec_update({**old, "completionMode": "NonIndexed"}, old)
     assert (problem.field, problem.message) == (
         "spec.completionMode",
         'Invalid value: "NonIndexed": field is immutable',

@@ -10,9 +10,9 @@ from kubesim.api.errors import InvalidError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
-from kubesim.apiserver.kinds.core.pod import qos_class
-from kubesim.apiserver.kinds.core.pod_defaults import pod_spec
-from kubesim.apiserver.validation.pod import validate_only_pod, validate_pod_spec
+from kubesim.apiserver.kinds.core.pod import compute_pod_qos
+from kubesim.apiserver.kinds.core.pod_defaults import default_pod_spec
+from kubesim.apiserver.validation.pod import validate_pod_only_fields, validate_pod_spec
 from kubesim.apiserver.validation.pod_update import UPDATES_MAY_NOT
 from kubesim.sim import Simulation
 
@@ -25,7 +25,10 @@ def container(name: str = "c", **more: Any) -> Object:
 
 def problems(**spec: Any) -> list[str]:
     """What is wrong with a spec, beside being without containers."""
-    return [str(problem) for problem in validate_pod_spec(pod_spec({"containers": [container()], **spec}), "spec", "p")]
+    return [
+        str(problem)
+        for problem in validate_pod_spec(default_pod_spec({"containers": [container()], **spec}), "spec", "p")
+    ]
 
 
 @pytest.mark.parametrize(
@@ -44,7 +47,7 @@ def problems(**spec: Any) -> list[str]:
 )
 def test_quality_of_service_follows_from_the_resources(resources: list[Object], quality: str) -> None:
     """Teaches: Guaranteed, Burstable, BestEffort: who is evicted last, and who first."""
-    assert qos_class({"containers": [container(resources=entry) for entry in resources]}) == quality
+    assert compute_pod_qos({"containers": [container(resources=entry) for entry in resources]}) == quality
 
 
 @pytest.mark.parametrize(
@@ -142,7 +145,7 @@ def test_a_pod_has_containers_with_names_and_images() -> None:
     assert problems(containers=[{"name": "c", "imagePullPolicy": "Always"}]) == [
         "spec.containers[0].image: Required value"
     ]
-    assert [str(problem) for problem in validate_only_pod({"containers": [container(image=" i")]})] == [
+    assert [str(problem) for problem in validate_pod_only_fields({"containers": [container(image=" i")]})] == [
         'spec.containers[0].image: Invalid value: " i": must not have leading or trailing whitespace'
     ]
     (message,) = problems(containers=[container("Bad_")])

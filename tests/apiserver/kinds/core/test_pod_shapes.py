@@ -77,7 +77,7 @@ class Way:
         asked = context(sim, body)
         pod = self.decoder.decode(body, asked)
         pod["metadata"] = dict(pod["metadata"])
-        self.tracker.created(asked, pod)
+        self.tracker.track_create(asked, pod)
         self.strategy.prepare_for_create(pod)
         problems = self.strategy.validate(pod)
         return pod, list(pod), asked.warnings, problems, list(self.strategy.warnings_on_create(pod))
@@ -102,8 +102,10 @@ async def test_pods_of_one_template_share_their_spec(sim: Simulation, monkeypatc
     """Teaches: a thousand Pods of a Deployment differ in their names; their spec is read and checked once."""
     way = Way()
     looked: list[str] = []
-    problems = way.strategy._problems
-    monkeypatch.setattr(way.strategy, "_problems", lambda spec, name: looked.append(name) or problems(spec, name))
+    problems = way.strategy._validate_new_spec
+    monkeypatch.setattr(
+        way.strategy, "_validate_new_spec", lambda spec, name: looked.append(name) or problems(spec, name)
+    )
     bodies = [{"metadata": {"name": f"web-{n}"}, "spec": {"containers": [container()]}} for n in range(3)]
     pods = [way.go(sim, body)[0] for body in bodies]
     assert pods[0]["spec"] is pods[1]["spec"] is pods[2]["spec"]

@@ -163,19 +163,19 @@ async def test_the_rules_of_ports(sim: Simulation, boot: Any) -> None:
 def test_a_nearly_full_pool_finds_the_last_free_number() -> None:
     """Teaches: draws are tried first, then every number; a full pool says so."""
     pool = Pool(1, 5, 3, Random(1))
-    assert sorted(pool.draw() for _ in range(5)) == [1, 2, 3, 4, 5]
+    assert sorted(pool.allocate_next() for _ in range(5)) == [1, 2, 3, 4, 5]
     with pytest.raises(PoolError, match=r"^range is full$"):
-        pool.draw()
-    pool.give_back(2)
-    assert pool.draw() == 2
+        pool.allocate_next()
+    pool.release(2)
+    assert pool.allocate_next() == 2
 
 
 def test_an_address_must_be_one() -> None:
     """Teaches: text that is no address is refused."""
     pool = AddressPool(IPv4Network("10.0.0.0/28"), Random(1))
     with pytest.raises(PoolError, match="is not valid"):
-        pool.take("web")
-    assert pool.draw() in {f"10.0.0.{number}" for number in range(1, 15)}
+        pool.allocate("web")
+    assert pool.allocate_next() in {f"10.0.0.{number}" for number in range(1, 15)}
 
 
 async def patched(api: Any, **spec: Any) -> Object:

@@ -15,10 +15,10 @@ from kubesim.apiserver.managed_fields.fieldset import (
     field_set_of,
     has,
     intersection,
-    ordered,
     path_text,
     paths,
     recursive_difference,
+    sorted_set,
     union,
 )
 from kubesim.apiserver.managed_fields.fieldset.elements import key_element, keys_element, sort_key, value_element
@@ -65,13 +65,13 @@ def test_what_changes_nothing_returns_the_very_same_set(
     a = made(one | other)
     assert union(a, made(other)) is a or not a
     assert difference(a, made(frozenset(other - one - other))) is a
-    assert ordered(ordered(a)) is ordered(a) or ordered(a) == a
+    assert sorted_set(sorted_set(a)) is sorted_set(a) or sorted_set(a) == a
 
 
 @given(PATH_SETS)
 def test_a_set_goes_over_the_wire_and_back(one: frozenset[tuple[str, ...]]) -> None:
     """Teaches: the tree is what is written, "." marks a member with others below it."""
-    assert model(decode(ordered(made(one)))) == one
+    assert model(decode(sorted_set(made(one)))) == one
 
 
 def test_elements_are_written_and_shown_as_upstream_does() -> None:

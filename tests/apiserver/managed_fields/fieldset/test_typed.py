@@ -13,10 +13,10 @@ from kubesim.apiserver.managed_fields.fieldset import (
     EMPTY,
     TypedError,
     compare,
-    field_set,
     merge,
-    ordered,
     remove_items,
+    sorted_set,
+    to_field_set,
     validate,
 )
 
@@ -113,7 +113,7 @@ def test_what_does_not_fit_its_type_is_said_in_upstreams_words(pod: Node, config
 def test_a_configuration_owns_its_leaves_and_items(pod: Node) -> None:
     """Teaches: who applies owns no struct and no list, only what is in them."""
     config = {"metadata": {"labels": {"a": "1"}}, **with_containers({"name": "c", "resources": {}, "env": []})}
-    assert field_set(pod, config) == {
+    assert to_field_set(pod, config) == {
         "f:metadata": {"f:labels": {"f:a": {}}},
         "f:spec": {"f:containers": {'k:{"name":"c"}': {".": {}, "f:name": {}, "f:resources": {}}}},
     }
@@ -136,4 +136,4 @@ def test_without_a_type_a_merge_holds_all_that_was_said(live: dict[str, Any], co
     assert merge(None, made, config) == made or not made
     assert compare(None, made, made).is_same
     assert remove_items(None, live, EMPTY) == (live or None)
-    assert ordered(field_set(None, config)) == ordered(compare(None, {}, config).taken)
+    assert sorted_set(to_field_set(None, config)) == sorted_set(compare(None, {}, config).taken)

@@ -11,7 +11,7 @@ from kubesim.api.resources import NODES, PODS
 from kubesim.api.wire import Options
 from kubesim.apiserver.admission.pod_security import evaluate_pods_in_namespace
 from kubesim.apiserver.auth.users import MASTERS, User
-from kubesim.apiserver.pod_security import policy_of
+from kubesim.apiserver.pod_security import policy_to_evaluate
 from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.history.recording.facts import condition
@@ -114,7 +114,7 @@ async def test_kube_system_shows_the_parts_with_their_logs() -> None:
         await own.run_for(5)
         names = ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"]
         assert [pod.name for pod in own.all(PODS)] == [f"{name}-node-1" for name in names]
-        level = policy_of({"pod-security.kubernetes.io/enforce": "baseline"})[0].enforce
+        level = policy_to_evaluate({"pod-security.kubernetes.io/enforce": "baseline"})[0].enforce
         told = evaluate_pods_in_namespace(own.all(PODS), "kube-system", level)
         assert told[-1] == "etcd-node-1 (and 3 other pods): host namespaces, hostPath volumes"
         await own.kubectl.run("create deployment web --image=nginx --replicas=1")

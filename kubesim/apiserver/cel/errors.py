@@ -1,0 +1,26 @@
+"""The errors of CEL compilation and evaluation."""
+
+from __future__ import annotations
+
+
+class CompileError(Exception):
+    """The expression is invalid. `text` is cel-go's message, such as `ERROR: <input>:1:6: undefined field 'x'`."""
+
+    def __init__(self, text: str) -> None:
+        super().__init__(text)
+        self.text = text
+
+
+class EvaluationError(Exception):
+    """Evaluation failed for these bindings, for example with `no such key: x`."""
+
+    def __init__(self, text: str) -> None:
+        super().__init__(text)
+        self.text = text
+
+
+class CostExceededError(EvaluationError):
+    """The expression exceeded its cost limit. No operator inside the expression ignores this error."""
+
+    def __init__(self) -> None:
+        super().__init__("operation cancelled: actual cost limit exceeded")

@@ -1,0 +1,129 @@
+"""Macro expansion before type checking: `list.all(x, x > 0)` becomes a loop, and `has(a.b)` a presence test.
+
+Generated nodes have the position of the call's opening parenthesis, so errors point there. Two-variable macros remain
+calls (names.py).
+
+Upstream: cel-go parser/macro.go, cel/library.go (optMap, optFlatMap).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from kubesim.apiserver.cel.tree import (
+    Call,
+    Constant,
+    Fold,
+    Ident,
+    ListNode,
+    Node,
+    Select,
+)
+
+_RESULT = "@result"  # No expression can name it.
+_HIDDEN = (_RESULT, "__result__")
+
+
+class MacroError(Exception):
+    """A macro has invalid arguments."""
+
+    def __init__(self, at: int, message: str) -> None:
+        super().__init__(message)
+        self.at = at
+        self.message = message
+
+
+def expand(at: int, target: Node | None, function: str, arguments: tuple[Node, ...]) -> Node | None:
+    """Expands a macro call. Returns None if the call is not a macro."""
+    if target is None:
+        return _has(at, arguments[0]) if function == "has" and len(arguments) == 1 else None
+    if function == "map" and len(arguments) == 3:
+        return _map(at, target, *arguments)
+    macro = _MACROS.get(function) if len(arguments) == 2 else None
+    return macro(at, target, *arguments) if macro else None
+
+
+def _has(at: int, argument: Node) -> Node:
+    if not isinstance(argument, Select):
+        raise MacroError(argument.at, "invalid argument to has() macro")
+    return Select(at, argument.operand, argument.field, True)
+
+
+def _variable(node: Node, message: str) -> str:
+    if not isinstance(node, Ident):
+        raise MacroError(node.at, message)
+    if node.name in _HIDDEN:
+        raise MacroError(node.at, "iteration variable overwrites accumulator variable")
+    return node.name
+
+
+def _call(at: int, function: str, *arguments: Node) -> Call:
+    return Call(at, None, function, arguments)
+
+
+def _all(at: int, target: Node, variable: Node, test: Node) -> Node:
+    name = _variable(variable, "argument must be a simple name")
+    result = Ident(at, _RESULT)
+    condition = _call(at, "@not_strictly_false", result)
+    return Fold(at, name, target, _RESULT, Constant(at, True), condition, _call(at, "_&&_", result, test), result)
+
+
+def _exists(at: int, target: Node, variable: Node, test: Node) -> Node:
+    name = _variable(variable, "argument must be a simple name")
+    result = Ident(at, _RESULT)
+    condition = _call(at, "@not_strictly_false", _call(at, "!_", result))
+    return Fold(at, name, target, _RESULT, Constant(at, False), condition, _call(at, "_||_", result, test), result)
+
+
+def _exists_one(at: int, target: Node, variable: Node, test: Node) -> Node:
+    name = _variable(variable, "argument must be a simple name")
+    result = Ident(at, _RESULT)
+    one = Constant(at, 1)
+    step = _call(at, "_?_:_", test, _call(at, "_+_", result, one), result)
+    return Fold(at, name, target, _RESULT, Constant(at, 0), Constant(at, True), step, _call(at, "_==_", result, one))
+
+
+def _gather(at: int, target: Node, variable: Node, element: Node, test: Node | None) -> Node:
+    name = _variable(variable, "argument is not an identifier")
+    result = Ident(at, _RESULT)
+    step = _call(at, "_+_", result, ListNode(at, (element,), frozenset()))
+    if test is not None:
+        step = _call(at, "_?_:_", test, step, result)
+    return Fold(at, name, target, _RESULT, ListNode(at, (), frozenset()), Constant(at, True), step, result)
+
+
+def _map(at: int, target: Node, variable: Node, *test_and_element: Node) -> Node:
+    *test, element = test_and_element
+    return _gather(at, target, variable, element, test[0] if test else None)
+
+
+def _filter(at: int, target: Node, variable: Node, test: Node) -> Node:
+    return _gather(at, target, variable, variable, test)
+
+
+def _optional(at: int, target: Node, present: Node) -> Node:
+    has_value = Call(at, target, "hasValue", ())
+    return _call(at, "_?_:_", has_value, present, _call(at, "optional.none"))
+
+
+def _bind_value(macro: str, at: int, target: Node, variable: Node, value: Node) -> Node:
+    """Evaluates `value` with the variable bound to the optional's value, using a loop with no iterations."""
+    if not isinstance(variable, Ident):
+        raise MacroError(variable.at, f"{macro}() variable name must be a simple identifier")
+    start = Call(at, target, "value", ())
+    name = variable.name
+    return Fold(at, "#unused", ListNode(at, (), frozenset()), name, start, Constant(at, False), variable, value)
+
+
+def _opt_map(at: int, target: Node, variable: Node, value: Node) -> Node:
+    return _optional(at, target, _call(at, "optional.of", _bind_value("optMap", at, target, variable, value)))
+
+
+def _opt_flat_map(at: int, target: Node, variable: Node, value: Node) -> Node:
+    return _optional(at, target, _bind_value("optFlatMap", at, target, variable, value))
+
+
+_MACROS: dict[str, Callable[[int, Node, Node, Node], Node]] = {
+    "all": _all, "exists": _exists, "exists_one": _exists_one, "existsOne": _exists_one, "map": _map,
+    "filter": _filter, "optMap": _opt_map, "optFlatMap": _opt_flat_map,
+}  # fmt: skip

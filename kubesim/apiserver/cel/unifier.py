@@ -1,0 +1,88 @@
+"""Type unification: infers the type parameters of generic functions from their arguments.
+
+Upstream: cel-go checker/types.go (isAssignable, substitute).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubesim.apiserver.cel.functions import Overload
+from kubesim.apiserver.cel.types import ANY, DYN, NULL, Type
+
+_NOT_NULL = ("bool", "int", "uint", "double", "string", "bytes", "list", "map", "type")
+
+
+class Unifier:
+    """The current substitutions of type variables."""
+
+    def __init__(self) -> None:
+        self._known: dict[str, Type] = {}
+        self._count = 0
+
+    def fresh(self) -> Type:
+        """Returns a new, unbound type variable."""
+        self._count += 1
+        return Type(f"?{self._count}")
+
+    def resolve(self, type_: Type, *, final: bool = False) -> Type:
+        """Substitutes bound type variables. With `final`, unbound ones become dyn."""
+        if type_.name.startswith("?"):
+            known = self._known.get(type_.name)
+            if known is not None:
+                return self.resolve(known, final=final)
+            return DYN if final else type_
+        if not type_.params:
+            return type_
+        return Type(type_.name, tuple(self.resolve(param, final=final) for param in type_.params), type_.fields)
+
+    def is_assignable(self, wanted: Type, given: Type) -> bool:
+        """Whether `given` is assignable to `wanted`. If so, the type variables stay bound."""
+        before = dict(self._known)
+        if self._unify(wanted, given):
+            return True
+        self._known = before
+        return False
+
+    def match(self, overload: Overload, arguments: Sequence[Type]) -> Type | None:
+        """The result's type if the overload takes these arguments."""
+        if len(arguments) != len(overload.params):
+            return None
+        names: dict[str, Type] = {}
+        before = dict(self._known)
+        for param, argument in zip(overload.params, arguments, strict=True):
+            if not self._unify(self._instantiate(param, names), argument):
+                self._known = before
+                return None
+        return self._instantiate(overload.result, names)
+
+    def _instantiate(self, type_: Type, names: dict[str, Type]) -> Type:
+        if type_.is_variable:
+            if type_.name not in names:
+                names[type_.name] = self.fresh()
+            return names[type_.name]
+        if not type_.params:
+            return type_
+        return Type(type_.name, tuple(self._instantiate(param, names) for param in type_.params))
+
+    def _unify(self, wanted: Type, given: Type) -> bool:
+        wanted = self.resolve(wanted)
+        given = self.resolve(given)
+        if wanted == given or wanted in ANY:
+            return True
+        if wanted.name.startswith("?"):
+            self._known[wanted.name] = given
+            return True
+        if given.name.startswith("?"):
+            self._known[given.name] = wanted
+            return True
+        if given in ANY:
+            return True
+        if NULL in (wanted, given):
+            other = given if wanted == NULL else wanted
+            return other.name not in _NOT_NULL
+        return wanted.name == given.name == "type" or (
+            wanted.name == given.name
+            and len(wanted.params) == len(given.params)
+            and all(map(self._unify, wanted.params, given.params))
+        )
