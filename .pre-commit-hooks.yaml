@@ -1,11 +1,11 @@
-# For those who write lessons in a repository of their own: docs/tools.md.
+# Hooks for repositories that contain kubesim scenarios or exercises. See docs/tools.md.
 - id: kubesim-scenarios
-  name: kubesim scenarios come true
+  name: check the expectations of kubesim scenarios
   entry: sh -c 'for file; do kubesim run --quiet --no-ask "./$file" || exit; done' sh
   language: python
   files: (^|/)scenario\.yaml$
 - id: kubesim-exercises
-  name: kubesim exercises can be solved
+  name: check the solutions of kubesim exercises
   entry: sh -c 'for file; do kubesim exercise test "./$file" || exit; done' sh
   language: python
   files: (^|/)exercise\.yaml$

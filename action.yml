@@ -1,29 +1,29 @@
 name: kubesim
-description: A simulated Kubernetes cluster for the next steps of a job, without Docker.
+description: Starts a simulated Kubernetes cluster for the following steps of a job. Does not need Docker.
 branding: {icon: box, color: blue}
 inputs:
   nodes:
-    description: How many nodes the cluster has.
+    description: The number of nodes.
     default: "3"
   speed:
-    description: Virtual seconds per second.
+    description: The speed of the clock, in virtual seconds per real second.
     default: "1"
   addons:
-    description: Addons to enable, with commas between them.
+    description: A comma-separated list of addons to enable.
     default: ""
   python:
-    description: A Python from 3.11 on.
+    description: The Python interpreter to use, version 3.11 or later.
     default: python3
 outputs:
   kubeconfig:
-    description: The cluster's kubeconfig, which is also $KUBECONFIG in later steps.
+    description: The path of the cluster's kubeconfig. Later steps also get it as $KUBECONFIG.
     value: ${{ steps.start.outputs.kubeconfig }}
 runs:
   using: composite
   steps:
     - id: start
       shell: bash
-      env:  # As variables, so that no input is read as a command.
+      env:  # Passing inputs as variables prevents shell injection.
         NODES: ${{ inputs.nodes }}
         SPEED: ${{ inputs.speed }}
         ADDONS: ${{ inputs.addons }}
@@ -34,7 +34,7 @@ runs:
         pip=("$home/venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile)
         "${pip[@]}" --require-hashes -r "$GITHUB_ACTION_PATH/requirements/run.txt"
         "${pip[@]}" --no-deps --no-build-isolation "$GITHUB_ACTION_PATH"
-        mkdir -p "$home/bin"  # Only kubesim comes into the PATH: the job keeps its own python and pip.
+        mkdir -p "$home/bin"  # Add only kubesim to PATH: the job keeps its own python and pip.
         ln -sf "$home/venv/bin/kubesim" "$home/bin/"
         export KUBECONFIG="$home/kubeconfig" KUBESIM_HOME="$home/profiles"
         "$home/bin/kubesim" start --nodes "$NODES" --speed "$SPEED" --addons "$ADDONS"
