@@ -1,7 +1,7 @@
 """The durability check: a fix counts only if its goals also hold after the Pods have been replaced.
 
 The check runs in a copy of the cluster (`cluster_copy`) on a nested loop, so the student's cluster is not changed and
-stays responsive. Its result is cached until a user changes the cluster. See docs/adr/0030.
+stays responsive. Its result is cached until a user changes the cluster. See docs/adr/0028.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Adapts a journal's inputs to a replay in which the cluster has generated other names, UIDs and addresses.
 
 That happens when another build of kubesim has recorded the journal. A journal has the student's keys but not what the
-terminal showed, so the Pod that the student meant is inferred: one of the same workload (ADR 29).
+terminal showed, so the Pod that the student meant is inferred: one of the same workload (ADR 27).
 """
 
 from __future__ import annotations
