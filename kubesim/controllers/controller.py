@@ -34,7 +34,8 @@ from kubesim.sim import Simulation, Tasks
 CheckPolicy = Callable[[Object], list[Object]]
 BIG_SYNC_OBJECTS = 100
 # In real time the sync itself takes about as long as its pause, and would have half of the processor.
-REAL_SECONDS_PER_OBJECT, REAL_SECONDS_MAX = 1e-4, 0.25
+REAL_SECONDS_PER_OBJECT = 1e-4
+REAL_SECONDS_MAX = 0.25
 
 
 class RetryLaterError(Exception):

@@ -67,7 +67,8 @@ class CronJobController(Controller):
 
     def _updated(self, old: Stored, new: Stored) -> None:
         """A new schedule sets a new timer; any other change causes a sync now."""
-        before, after = old.view(CronJob).spec, new.view(CronJob).spec
+        before = old.view(CronJob).spec
+        after = new.view(CronJob).spec
         if (before.schedule, before.time_zone) == (after.schedule, after.time_zone):
             self.enqueue(new)
             return
@@ -317,7 +318,8 @@ def most_recent(cron_job: CronJob, now: datetime, schedule: Schedule, *, with_de
     moment = schedule.next(first + timedelta(seconds=(missed - 2) * distance))
     latest = None
     while moment is not None and moment <= now:
-        latest, moment = moment, schedule.next(moment)
+        latest = moment
+        moment = schedule.next(moment)
     return Due(earliest, latest, missed)
 
 

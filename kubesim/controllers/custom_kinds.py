@@ -44,7 +44,8 @@ class CustomKinds:
 
         def changed(stored: Stored) -> None:
             rows = rows_of(stored.object)
-            row, old = rows[0] if rows else None, known.get(stored.name)
+            row = rows[0] if rows else None
+            old = known.get(stored.name)
             if row == old:
                 return
             if old is not None:

@@ -258,7 +258,8 @@ def needs_scale(spec: PodDisruptionBudgetSpec) -> bool:
 
 def expect(spec: PodDisruptionBudgetSpec, pods: int, scale: int) -> Expected:
     """From `pods` that match, and owners that want `scale` (asked only if `needs_scale`)."""
-    maximum, minimum = spec.max_unavailable, spec.min_available
+    maximum = spec.max_unavailable
+    minimum = spec.min_available
     if maximum is not None:
         return Expected(scale, max(0, scale - scaled(maximum, scale, round_up=True)))
     if isinstance(minimum, str):
@@ -268,7 +269,8 @@ def expect(spec: PodDisruptionBudgetSpec, pods: int, scale: int) -> Expected:
 
 def find_disrupted(pods: Iterable[Stored], recorded: Mapping[str, str], now: float) -> Disrupted:
     """Which of the evicted Pods (`recorded`) exist and are not terminating yet."""
-    under_way, overdue = {}, []
+    under_way = {}
+    overdue = []
     recheck: float | None = None
     for pod in pods:
         since = recorded.get(pod.name)
@@ -297,7 +299,8 @@ def new_status(
 
     A budget without Pods allows no disruption, so that its first Pods are protected before they are counted.
     """
-    old, generation = budget.object.get("status") or {}, budget.metadata.generation
+    old = budget.object.get("status") or {}
+    generation = budget.metadata.generation
     allowed = max(0, healthy - expected.healthy) if expected.pods > 0 else 0
     status: Object = {"observedGeneration": generation} if generation else {}
     if disrupted:

@@ -99,7 +99,8 @@ class OwnerGraph:
     def updated(self, old: Stored, stored: Stored) -> Consequences:
         """An object changed; most changes do not concern the graph."""
         # Not through a view: every heartbeat of every node passes here.
-        before, after = old.object["metadata"], stored.object["metadata"]
+        before = old.object["metadata"]
+        after = stored.object["metadata"]
         if (
             before.get("ownerReferences") == after.get("ownerReferences")
             and before.get("finalizers") == after.get("finalizers")
@@ -109,7 +110,8 @@ class OwnerGraph:
         node = self.nodes.get(stored.uid)
         if node is None:
             return self.added(stored)
-        was_waiting, was_orphaning = is_deleting(old, FOREGROUND), is_deleting(old, ORPHAN)
+        was_waiting = is_deleting(old, FOREGROUND)
+        was_orphaning = is_deleting(old, ORPHAN)
         return self._changed(node, stored, was_waiting, was_orphaning)
 
     def deleted(self, uid: str) -> Consequences:
@@ -140,7 +142,8 @@ class OwnerGraph:
         return Consequences(to_delete, to_orphan)
 
     def _change_owners(self, node: OwnerNode, owners: Sequence[OwnerReference]) -> list[str]:
-        before, node.owners = node.owners, owners
+        before = node.owners
+        node.owners = owners
         if before == owners:
             return []
         was = {owner.uid: owner for owner in before}
@@ -173,7 +176,8 @@ class OwnerGraph:
 
 def identity_of(stored: Stored) -> Identity:
     """The identity of an object."""
-    api_version, kind = stored.object["apiVersion"], stored.object["kind"]
+    api_version = stored.object["apiVersion"]
+    kind = stored.object["kind"]
     return Identity(api_version, kind, stored.namespace, stored.name, stored.uid)
 
 

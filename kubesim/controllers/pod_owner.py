@@ -84,7 +84,8 @@ class PodOwnerController(Controller):
             if relabelled:
                 self._pod_deleted(old)
             return
-        old_reference, reference = old.metadata.controller, new.metadata.controller
+        old_reference = old.metadata.controller
+        reference = new.metadata.controller
         moved = not is_same_controller(old_reference, reference)
         if moved and (left := owner_in(self.sets, old.namespace, old_reference)) is not None:
             self.enqueue(left)

@@ -147,7 +147,8 @@ def status_patch(before: Object, after: Object) -> Object:
 
     The uid in it makes the write fail if a Pod of the same name took the place of this one.
     """
-    old, new = before["status"], after["status"]
+    old = before["status"]
+    new = after["status"]
     status: Object = {
         name: value for name, value in new.items() if name != "conditions" and old.get(name) != value
     }  # fmt: skip

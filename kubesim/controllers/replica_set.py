@@ -71,7 +71,8 @@ class ReplicaSetController(PodOwnerController):
         owned = self.pods.by_index("controller", owner.uid)
         orphans = [one for one in self.pods.by_index(ORPHANS, owner.namespace) if one.derived(Replica).is_active]
         active: list[Stored] = []
-        terminating, all_match = 0, True
+        terminating = 0
+        all_match = True
         for stored in owned:
             replica = stored.derived(Replica)
             if replica.is_active:
@@ -88,7 +89,8 @@ class ReplicaSetController(PodOwnerController):
 
     async def _manage(self, owner: Stored, active: Sequence[Stored]) -> Exception | None:
         """Creates or deletes Pods; returns the first error."""
-        desired, now = self._replicas_of(owner), self.sim.clock.unix_seconds()
+        desired = self._replicas_of(owner)
+        now = self.sim.clock.unix_seconds()
         plan = plan_replicas(desired, active, lambda: self._related_pods(owner), now)
         if plan.create:
             self.expectations.expect_creations(owner.key, plan.create)
@@ -112,7 +114,8 @@ class ReplicaSetController(PodOwnerController):
     ) -> None:
         spec = self.spec_of(owner)
         # Not of the view: this dict stays the same while only the status changes, and a `Replica` remembers it.
-        wanted, now = field(owner.object, "spec.template.metadata.labels") or {}, self.sim.clock.unix_seconds()
+        wanted = field(owner.object, "spec.template.metadata.labels") or {}
+        now = self.sim.clock.unix_seconds()
         counts = count_replicas(active, terminating, wanted, spec.min_ready_seconds, now)
         if counts.next_available_seconds is not None:
             self.queue.add_after(owner.key, counts.next_available_seconds)

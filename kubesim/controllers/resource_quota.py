@@ -121,7 +121,8 @@ class ResourceQuotaController(Controller):
                 self.enqueue(quota)
 
     def _quota_updated(self, old: Stored, new: Stored) -> None:
-        before, after = old.view(ResourceQuota), new.view(ResourceQuota)
+        before = old.view(ResourceQuota)
+        after = new.view(ResourceQuota)
         if not equal(amounts(after.spec.hard), amounts(after.status.hard)):
             self.enqueue(new)
         elif before.status != after.status:
@@ -140,7 +141,8 @@ class ResourceQuotaController(Controller):
 
 def is_lower(status: Object, before: ResourceQuotaStatus) -> bool:
     """Whether any usage is lower than before, or new."""
-    used, said = amounts(status["used"]), amounts(before.used)
+    used = amounts(status["used"])
+    said = amounts(before.used)
     return any(name not in said or amount < said[name] for name, amount in used.items())
 
 
@@ -151,8 +153,10 @@ def objects_of(live: dict[Resource, Sequence[Stored]], resource: Resource) -> li
 
 def new_status(quota: Stored, evaluators: list[Evaluator], find: partial[list[Object]], now: float) -> Object | None:
     """The status to write; None if it has not changed."""
-    spec, status = quota.view(ResourceQuota).spec, quota.view(ResourceQuota).status
-    hard, before = amounts(spec.hard), amounts(status.used)
+    spec = quota.view(ResourceQuota).spec
+    status = quota.view(ResourceQuota).status
+    hard = amounts(spec.hard)
+    before = amounts(status.used)
     used = mask({**before, **calculate_usage(quota.object.get("spec") or {}, evaluators, find, now)}, hard)
     is_first = status.hard is None or status.used is None
     if not is_first and equal(hard, amounts(status.hard)) and equal(used, before):

@@ -146,7 +146,8 @@ class TaintEvictionController(Controller):
 
     async def _mark_and_delete(self, key: str) -> None:
         namespace, _, name = key.partition("/")
-        live, known = await self.client.get(PODS, name, namespace), self._pods.get(key)
+        live = await self.client.get(PODS, name, namespace)
+        known = self._pods.get(key)
         if known is not None and known.uid != live.uid:
             return  # Another Pod has taken the name, and the cache does not show it yet.
         pod = live.object
@@ -177,7 +178,8 @@ class TaintEvictionController(Controller):
     def _pod_updated(self, old: Stored, pod: Stored) -> None:
         if not self._tainted or node_name(pod) not in self._tainted:
             return
-        before, after = old.view(Pod).spec, pod.view(Pod).spec
+        before = old.view(Pod).spec
+        after = pod.view(Pod).spec
         if (before.node_name, before.tolerations) != (after.node_name, after.tolerations):
             self.enqueue(pod)
 

@@ -30,7 +30,9 @@ SIGNERS: dict[str, tuple[tuple[str, ...] | None, str]] = {
 }
 SIGNING_DURATION_SECONDS = 365 * 24 * 3600  # --cluster-signing-duration; also the maximum.
 DURATION_SECONDS_MIN = 600
-CLEAN_SECONDS, DECIDED_SECONDS, PENDING_SECONDS = 3600.0, 3600, 24 * 3600
+CLEAN_SECONDS = 3600.0
+DECIDED_SECONDS = 3600
+PENDING_SECONDS = 24 * 3600
 
 
 class CertificateSigningController(Controller):

@@ -35,7 +35,8 @@ from kubesim.controllers.pod_owner import PodControl, PodOwnerController
 from kubesim.controllers.pods import NODE_INDEX, pods_by_node
 
 BURST_REPLICAS = 250
-BACK_OFF_SECONDS, BACK_OFF_SECONDS_MAX = 1.0, 900.0
+BACK_OFF_SECONDS = 1.0
+BACK_OFF_SECONDS_MAX = 900.0
 SELECTING_ALL = "This daemon set is selecting all pods. A non-empty selector is required."
 
 
@@ -117,7 +118,8 @@ class DaemonSetController(PodOwnerController):
         return await self._claimer.claim(owner, plan_claims(owner, selector, owned, orphans))
 
     async def _carry_out(self, owner: Stored, daemon: plan.Daemon, step: plan.NodePlan) -> Exception | None:
-        create, delete = step.create[:BURST_REPLICAS], step.delete[:BURST_REPLICAS]
+        create = step.create[:BURST_REPLICAS]
+        delete = step.delete[:BURST_REPLICAS]
         self.expectations.expect(owner.key, len(create), [pod.key for pod in delete])
         created = await self.pod_control.create_all(owner, [pod_for(owner, node, daemon.hash) for node in create])
         deleted = await self.pod_control.delete_all(owner, delete)
@@ -128,7 +130,8 @@ class DaemonSetController(PodOwnerController):
     def _may_kill(self, owner: Stored, node: str) -> bool:
         """Whether the back-off of a node's failed Pods is over; each replacement doubles it."""
         key = (owner.uid, owner.metadata.generation, node)
-        known, now = self._failed_pods.get(key), self.sim.clock.unix_seconds()
+        known = self._failed_pods.get(key)
+        now = self.sim.clock.unix_seconds()
         if known is None or now - known.since > 2 * BACK_OFF_SECONDS_MAX:
             self._failed_pods[key] = FailedPods(BACK_OFF_SECONDS, now)
             return True
@@ -183,7 +186,8 @@ class DaemonSetController(PodOwnerController):
         controllers = [pod.metadata.controller for pod in self.pods.by_index(NODE_INDEX, node.name)]
         owners = {controller.uid for controller in controllers if controller is not None}
         for owner in self.sets.list():
-            wanted, is_there = wanted_on(owner, node), owner.uid in owners
+            wanted = wanted_on(owner, node)
+            is_there = owner.uid in owners
             is_misplaced = owner.view(DaemonSet).status.number_misscheduled > 0
             if (not wanted.stay or is_misplaced) if is_there else wanted.run:
                 self.enqueue(owner)

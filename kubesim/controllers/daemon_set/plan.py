@@ -29,7 +29,8 @@ from kubesim.controllers.taints import (
 )
 
 PodsOfNodes = Mapping[str, Sequence[Stored]]
-FAILED, SUCCEEDED = "FailedDaemonPod", "SucceededDaemonPod"
+FAILED = "FailedDaemonPod"
+SUCCEEDED = "SucceededDaemonPod"
 
 
 class Daemon(NamedTuple):
@@ -153,7 +154,9 @@ def plan_update(daemon: Daemon, nodes: Mapping[str, Wanted], pods: PodsOfNodes) 
 
 
 def _plan_replacing(daemon: Daemon, pods: PodsOfNodes, unavailable_max: int) -> NodePlan:
-    unavailable, replaced, candidates = 0, [], []
+    unavailable = 0
+    replaced = []
+    candidates = []
     for present in pods.values():
         pair = _new_and_old(daemon, present)
         if pair is None or (pair[0] is None) == (pair[1] is None):

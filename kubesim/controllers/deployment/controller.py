@@ -175,7 +175,8 @@ class DeploymentController(Controller):
             self._enqueue_matching(stored)
 
     def _set_updated(self, old: Stored, new: Stored) -> None:
-        old_reference, reference = old.metadata.controller, new.metadata.controller
+        old_reference = old.metadata.controller
+        reference = new.metadata.controller
         moved = not is_same_controller(old_reference, reference)
         if moved:
             self._set_deleted(old)
@@ -246,7 +247,8 @@ async def _number(rollout: Rollout, new: Stored, number: int) -> None:
 
 
 async def _create(rollout: Rollout, number: int) -> None:
-    deployment, status = rollout.deployment, rollout.status_with({})
+    deployment = rollout.deployment
+    status = rollout.status_with({})
     wanted = replica_set_for(rollout, number)
     replicas = wanted["spec"]["replicas"]
     try:
@@ -268,7 +270,8 @@ async def _create(rollout: Rollout, number: int) -> None:
 
 def replica_set_for(rollout: Rollout, number: int) -> Object:
     """The set to create: named after the template's hash, labelled with it, sized for its first step."""
-    deployment, spec = rollout.deployment, rollout.spec
+    deployment = rollout.deployment
+    spec = rollout.spec
     template, selector = (deployment.object["spec"][name] for name in ("template", "selector"))
     hash_ = revision.template_hash(template, rollout.status.collision_count)
     name = f"{deployment.name}-{hash_}"
@@ -453,7 +456,8 @@ class Rollout:
         Like upstream it counts by the sets as they were before this sync scaled them.
         """
         now = self.clock.timestamp()
-        sets, new = list(self._sets_as_read.values()), self._sets_as_read.get(self._new_name)
+        sets = list(self._sets_as_read.values())
+        new = self._sets_as_read.get(self._new_name)
         status = progress.compute_status(self.deployment, self.limits, sets, new, now)
         if judge_progress:
             status = progress.with_progress(self.deployment, status, new, now, self.clock.unix_seconds())

@@ -30,7 +30,8 @@ ROLLBACK_TO = "deprecated.deployment.rollback.to"
 NOT_COPIED = (LAST_APPLIED, DEPLOYMENT_REVISION, REVISION_HISTORY, DESIRED_REPLICAS, MAX_REPLICAS, ROLLBACK_TO)
 REVISION_HISTORY_CHARACTERS_MAX = 2000
 
-FNV_OFFSET, FNV_PRIME = 2166136261, 16777619
+FNV_OFFSET = 2166136261
+FNV_PRIME = 16777619
 
 
 def template_hash(template: Object, collision_count: int | None) -> str:
@@ -217,7 +218,8 @@ def quantity(value: Any) -> str:
     match = QUANTITY.fullmatch(text)
     if match is None:
         raise UnknownFieldError(text)
-    digits, suffix = match[1], match[2]
+    digits = match[1]
+    suffix = match[2]
     binary = BINARY.get(suffix)
     digits_max = DIGITS_MAX if binary is None else 14 - binary * 3 // 10
     if len(digits) > digits_max:  # Then it is kept as a big number, whose inside depends on the machine.

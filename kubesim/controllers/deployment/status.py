@@ -15,7 +15,9 @@ from kubesim.api.views import Deployment, DeploymentCondition, DeploymentStatus,
 from kubesim.controllers.deployment.plan import INT32_MAX, Limits
 from kubesim.sim import parse_timestamp
 
-PROGRESSING, AVAILABLE, REPLICA_FAILURE = "Progressing", "Available", "ReplicaFailure"
+PROGRESSING = "Progressing"
+AVAILABLE = "Available"
+REPLICA_FAILURE = "ReplicaFailure"
 
 REPLICA_SET_CREATED = "NewReplicaSetCreated"
 REPLICA_SET_FOUND = "FoundNewReplicaSet"
@@ -23,7 +25,8 @@ REPLICA_SET_UPDATED = "ReplicaSetUpdated"
 REPLICA_SET_AVAILABLE = "NewReplicaSetAvailable"
 REPLICA_SET_CREATE_ERROR = "ReplicaSetCreateError"
 DEADLINE_EXCEEDED = "ProgressDeadlineExceeded"
-PAUSED, RESUMED = "DeploymentPaused", "DeploymentResumed"
+PAUSED = "DeploymentPaused"
+RESUMED = "DeploymentResumed"
 
 
 def progressing_condition(deployment: Stored) -> DeploymentCondition | None:
@@ -89,7 +92,8 @@ def with_progress(deployment: Stored, status: Object, new: Stored | None, now: s
     conditions = status["conditions"]
     if not has_deadline(deployment):
         return with_conditions(status, remove_condition(conditions, PROGRESSING))
-    old, counts = deployment.view(Deployment).status, read(status, DeploymentStatus)
+    old = deployment.view(Deployment).status
+    counts = read(status, DeploymentStatus)
     current = progressing_condition(deployment)
     if counts.replicas == counts.updated_replicas and current is not None and current.reason == REPLICA_SET_AVAILABLE:
         return status  # No rollout is under way, so there is no progress to judge.

@@ -189,7 +189,8 @@ class ServiceEndpoints:
             self._changed = {pod.key: None for pod in pods()}
             self._changed |= dict.fromkeys(self._placed)
             self.is_rechecking = True
-        changed, self._changed = self._changed, {}
+        changed = self._changed
+        self._changed = {}
         touched: dict[EndpointKey, None] = {}
         unplaced: list[str] = []
         view = service.view(Service)
@@ -202,7 +203,8 @@ class ServiceEndpoints:
 
     def _note_service(self, service: Stored) -> str:
         created = service.view(Service).metadata.creation_timestamp
-        is_new, self._service_time = created > self._service_time, created
+        is_new = created > self._service_time
+        self._service_time = created
         return created if is_new else ""
 
     def _replace(

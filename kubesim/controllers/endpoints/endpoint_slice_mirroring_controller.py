@@ -65,7 +65,8 @@ class EndpointSliceMirroringController(Controller):
         """Writes the slices that mirror the Endpoints, or deletes them."""
         self._writes.check(key)
         known = self._slices.by_index(MIRROR_INDEX, key)
-        endpoints, service = self._endpoints.get(key), self._services.get(key)
+        endpoints = self._endpoints.get(key)
+        service = self._services.get(key)
         if endpoints is None or service is None or service.view(Service).spec.selector or not is_mirrored(endpoints):
             for stored in known:
                 await self._delete(key, stored)
@@ -187,7 +188,8 @@ def mirrored_slice(endpoints: Stored, group: Group, entries: list[Object]) -> Ob
 
 def is_same(present: Stored, made: Object) -> bool:
     """Whether a slice has the wanted labels, annotations and endpoints."""
-    before, after = present.metadata, made["metadata"]
+    before = present.metadata
+    after = made["metadata"]
     same = (before.labels, before.annotations) == (after["labels"], after.get("annotations") or {})
     return same and (present.object.get("endpoints") or []) == made["endpoints"]
 

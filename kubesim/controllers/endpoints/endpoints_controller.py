@@ -259,7 +259,8 @@ def plan_endpoints(service: Stored, subsets: list[Object], known: Stored | None,
     labels = {**without(own_labels, HEADLESS_SERVICE), MANAGED_BY: MANAGER, **headless}
     metadata: Object = {"name": service.name, "namespace": service.namespace}
     if known is not None:
-        metadata, present = known.object["metadata"], known.metadata.labels
+        metadata = known.object["metadata"]
+        present = known.metadata.labels
         is_same = without(present, HEADLESS_SERVICE, MANAGED_BY) == without(own_labels, HEADLESS_SERVICE, MANAGED_BY)
         is_same = is_same and present.get(MANAGED_BY) == MANAGER
         is_same = is_same and OVER_CAPACITY not in known.metadata.annotations

@@ -24,7 +24,9 @@ from kubesim.controllers.horizontal_pod_autoscaler.limits import History, Said, 
 from kubesim.controllers.horizontal_pod_autoscaler.metrics_reader import MetricsReader, Target
 
 SYNC_SECONDS = 15.0  # --horizontal-pod-autoscaler-sync-period
-ABLE, ACTIVE, LIMITED = "AbleToScale", "ScalingActive", "ScalingLimited"
+ABLE = "AbleToScale"
+ACTIVE = "ScalingActive"
+LIMITED = "ScalingLimited"
 GOT_SCALE = Said("True", "SucceededGetScale", "the HPA controller was able to get the target's current scale")
 DISABLED = Said("False", "ScalingDisabled", "scaling is disabled since the replica count of the target is zero")
 NO_SELECTOR = Said("False", "InvalidSelector", "the HPA target's scale is missing a selector")
@@ -97,7 +99,8 @@ class HorizontalPodAutoscalerController(Controller):
 
     def selected_by(self, autoscaler: Stored, text: str) -> tuple[list[Stored], list[str]]:
         """The Pods that a selector finds, and all autoscalers that find one of them."""
-        namespace, key = autoscaler.namespace, autoscaler.key
+        namespace = autoscaler.namespace
+        key = autoscaler.key
         if self._groups is None:  # Made with the first autoscaler: without any it would only cost time.
             self._groups = PodGroups(self._pods)
         groups = self._groups.groups(namespace, text, parse_label_selector(text))
@@ -182,7 +185,8 @@ class _Sync:
         return resource, scale
 
     async def _recommend(self, scale: Stored, current: int, history: History) -> Recommendation:
-        minimum, maximum = deref(self._spec.min_replicas, 1), self._spec.max_replicas
+        minimum = deref(self._spec.min_replicas, 1)
+        maximum = self._spec.max_replicas
         if current == 0 and minimum != 0:
             self._say(ACTIVE, DISABLED)
             return Recommendation(0, "", [])

@@ -15,7 +15,9 @@ from kubesim.api.views import HorizontalPodAutoscalerBehavior as Behavior
 from kubesim.api.views import HorizontalPodAutoscalerSpec, HPAScalingRules, deref
 
 STABILIZATION_SECONDS = 300.0  # --horizontal-pod-autoscaler-downscale-stabilization
-SCALE_UP_FACTOR, SCALE_UP_MINIMUM = 2, 4  # Without rules: at most double, or four.
+# Without rules: at most double, or four.
+SCALE_UP_FACTOR = 2
+SCALE_UP_MINIMUM = 4
 INT32_MAX = 2**31 - 1
 
 
@@ -69,7 +71,8 @@ class History:
 
     def limit(self, spec: HorizontalPodAutoscalerSpec, current: int, desired: int, now: float) -> Limited:
         """Stabilises a recommendation and brings it within the limits."""
-        minimum, maximum = deref(spec.min_replicas, 1), spec.max_replicas
+        minimum = deref(spec.min_replicas, 1)
+        maximum = spec.max_replicas
         if spec.behavior is None:
             stable = self._highest(desired, now)
             replicas, reason = without_rules(current, stable, minimum, maximum)
@@ -120,7 +123,8 @@ class History:
         limits = []
         for policy in rules.policies:
             added, removed = (self._changed(policy.period_seconds, now, up=each) for each in (True, False))
-            start, change = current - added + removed, policy.value if up else -policy.value
+            start = current - added + removed
+            change = policy.value if up else -policy.value
             share = start * (100 + change) / 100
             limits.append(start + change if policy.type == "Pods" else math.ceil(share) if up else int(share))
         takes_lowest = up == (rules.select_policy == "Min")

@@ -103,7 +103,8 @@ class MetricsReader:
         """Reads every metric, and takes the highest proposal."""
         metrics = self._spec.metrics
         statuses: list[Object] = []
-        replicas, name = 0, ""
+        replicas = 0
+        name = ""
         failures: list[Failure] = []
         for metric, written in zip(metrics, self._autoscaler.object["spec"].get("metrics") or (), strict=True):
             try:
@@ -114,7 +115,8 @@ class MetricsReader:
                 continue
             statuses.append(status)
             if replicas == 0 or proposal.replicas > replicas:
-                replicas, name = proposal.replicas, told
+                replicas = proposal.replicas
+                name = told
         error = ""
         if failures:
             first = failures[0]
@@ -130,7 +132,8 @@ class MetricsReader:
             proposal, current, told = await self._resource(name, metric.resource.target)
             return proposal, {"type": metric.type, "resource": {"name": name, "current": current}}, told
         if metric.container_resource is not None:
-            name, container = metric.container_resource.name, metric.container_resource.container
+            name = metric.container_resource.name
+            container = metric.container_resource.container
             proposal, current, told = await self._resource(name, metric.container_resource.target, container)
             status = {"name": name, "container": container, "current": current}
             return proposal, {"type": metric.type, "containerResource": status}, told
@@ -148,7 +151,9 @@ class MetricsReader:
 
     async def _resource(self, resource: str, wanted: MetricTarget, container: str = "") -> tuple[Proposal, Object, str]:
         """The proposal for cpu or memory, its current value for the status, and its name for the condition."""
-        target, average, utilization = self._target, wanted.average_value, wanted.average_utilization
+        target = self._target
+        average = wanted.average_value
+        utilization = wanted.average_utilization
         if average is None and utilization is None:
             raise MetricsError(NO_TARGET)
         try:
@@ -156,7 +161,9 @@ class MetricsReader:
                 metrics = await resource_metrics(self._client, target.namespace, target.selector, resource, container)
             except MetricsError as error:
                 raise MetricsError(f"unable to get metrics for resource {resource}: {error}") from error
-            replicas, tolerances, now = target.replicas, self._tolerances, self._now
+            replicas = target.replicas
+            tolerances = self._tolerances
+            now = self._now
             if utilization is None or average is not None:
                 proposal = by_average(target.pods, metrics, milli(average or 0), resource, replicas, tolerances, now)
             else:
@@ -231,7 +238,8 @@ class CustomReader:
 
     async def pods(self, source: PodsMetricSource, written: Object) -> Answer:
         """The average of a custom metric of the Pods."""
-        name, target = source.metric.name, milli(source.target.average_value or 0)
+        name = source.metric.name
+        target = milli(source.target.average_value or 0)
         try:
             metrics = await pods_metric(self._client, self._namespace, self._selector, name)
         except MetricsError as error:
@@ -243,7 +251,9 @@ class CustomReader:
 
     async def object(self, source: ObjectMetricSource, written: Object) -> Answer:
         """A metric of one object, such as an Ingress."""
-        about, name, target = source.described_object, source.metric.name, source.target
+        about = source.described_object
+        name = source.metric.name
+        target = source.target
         shown = {"describedObject": written["describedObject"], "metric": written["metric"]}
         if target.value is not None:
             usage = await self._of_object(about, name)
@@ -263,7 +273,9 @@ class CustomReader:
 
     async def external(self, source: ExternalMetricSource, written: Object) -> Answer:
         """A metric of something outside the cluster, such as the length of a queue."""
-        name, selector, target = source.metric.name, source.metric.selector, source.target
+        name = source.metric.name
+        selector = source.metric.selector
+        target = source.target
         told = f"external metric {name}({text_in_go(selector)})"
         if target.average_value is None and target.value is None:
             raise MetricsError(NO_VALUE.format("external"))
@@ -321,7 +333,8 @@ class CustomReader:
 # go makes of the answer when there is no adapter. Upstream: pkg/controller/podautoscaler/metrics/client.go,
 # k8s.io/metrics/pkg/client/{custom_metrics,external_metrics}.
 
-CUSTOM, EXTERNAL = "custom metrics API", "external metrics API"
+CUSTOM = "custom metrics API"
+EXTERNAL = "external metrics API"
 NOT_REGISTERED = f"no {CUSTOM} ({CUSTOM_METRICS_GROUP}) registered"
 UNKNOWN_RESOURCE = "the server could not find the requested resource"
 

@@ -161,7 +161,8 @@ def is_starting(pod: Pod, metric: PodMetric, now: float) -> bool:
     condition = ready_condition(pod)
     if condition is None or not pod.status.start_time:
         return True
-    started, changed = parse_timestamp(pod.status.start_time), parse_timestamp(condition.last_transition_time)
+    started = parse_timestamp(pod.status.start_time)
+    changed = parse_timestamp(condition.last_transition_time)
     if started + CPU_INITIALIZATION_SECONDS > now:
         return condition.status == "False" or metric.time < changed + metric.window_seconds
     return condition.status == "False" and started + INITIAL_READINESS_SECONDS > changed

@@ -126,7 +126,8 @@ class JobController(Controller):
 
     async def _manage(self, state: JobState, tracker: Tracker, *, satisfied: bool) -> tuple[int, Exception | None]:
         """Deletes the active Pods of a Job that ends, else creates or deletes some; how many are active then."""
-        job, active = state.job, len(state.active)
+        job = state.job
+        active = len(state.active)
         if state.ending is not None:
             done = await self._job_pods.delete(job, state.active, release=False) if state.active else None
             if done is not None:
@@ -178,7 +179,8 @@ class JobController(Controller):
 
     async def _track(self, tracker: Tracker) -> None:
         """Lists the ended Pods as uncounted, removes their finalizers, then counts them: a write for each step."""
-        state, key = tracker.state, tracker.state.job.key
+        state = tracker.state
+        key = tracker.state.job.key
         now = self.sim.clock.timestamp()
         tracker.count(now)
         if tracker.is_changed:
@@ -268,7 +270,8 @@ class JobController(Controller):
         if finished_condition(job) is not None:
             for pod in self._pods.by_index("controller", job.uid):
                 self._abandon(pod)
-        started, limit = job.view(Job).status.start_time, job.view(Job).spec.active_deadline_seconds
+        started = job.view(Job).status.start_time
+        limit = job.view(Job).spec.active_deadline_seconds
         if started and limit is not None and limit != old.view(Job).spec.active_deadline_seconds:
             self.queue.add_after(job.key, limit - self.sim.clock.since(started))
 
@@ -293,7 +296,8 @@ class JobController(Controller):
         if pod.metadata.deletion_timestamp:
             self._pod_leaving(pod, is_gone=False)
             return
-        before, reference = old.metadata.controller, pod.metadata.controller
+        before = old.metadata.controller
+        reference = pod.metadata.controller
         if (
             not is_same_controller(before, reference)
             and (left := owner_in(self._jobs, old.namespace, before)) is not None

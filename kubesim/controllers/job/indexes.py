@@ -34,7 +34,8 @@ def parse_indexes(text: str, completions: int) -> Intervals:
     found: Intervals = []
     for part in filter(None, text.split(",")):
         first, _, last = part.partition("-")
-        begin, end = int(first), int(last or first)
+        begin = int(first)
+        end = int(last or first)
         if begin >= completions:
             break
         add_interval(found, begin, min(end, completions - 1))

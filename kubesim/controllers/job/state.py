@@ -133,7 +133,8 @@ class JobState:
     def _index_failure(self) -> Ending | None:
         if self.failed_indexes is None or self.completions is None:
             return None
-        failed, limit = total(self.failed_indexes), self.spec.max_failed_indexes
+        failed = total(self.failed_indexes)
+        limit = self.spec.max_failed_indexes
         if limit is not None and failed > limit:
             message = "Job has exceeded the specified maximal number of failed indexes"
             return Ending(FAILURE_TARGET, "MaxFailedIndexesExceeded", message)

@@ -478,11 +478,15 @@ class NodeHealth:
         self.is_counted = EXCLUDED_LABEL not in view.metadata.labels
         ready = next((condition for condition in view.status.conditions if condition.type == READY), None)
         if ready is None:
-            self.ready, self.heartbeat, self.grace_ns = "Unknown", None, STARTUP_GRACE_NS
+            self.ready = "Unknown"
+            self.heartbeat = None
+            self.grace_ns = STARTUP_GRACE_NS
             return
         if ready.last_heartbeat_time != self.heartbeat:
             self.probe_ns = now_ns
-        self.ready, self.heartbeat, self.grace_ns = ready.status, ready.last_heartbeat_time, GRACE_NS
+        self.ready = ready.status
+        self.heartbeat = ready.last_heartbeat_time
+        self.grace_ns = GRACE_NS
 
 
 def first_look(node: Stored, now_ns: int, unix_offset_ns: int) -> NodeHealth:

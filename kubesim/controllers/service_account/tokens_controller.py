@@ -19,7 +19,8 @@ from kubesim.api.views import Secret
 from kubesim.controllers.controller import Controller, ControllerContext
 
 TYPE = "kubernetes.io/service-account-token"
-ACCOUNT_NAME, ACCOUNT_UID = "kubernetes.io/service-account.name", "kubernetes.io/service-account.uid"
+ACCOUNT_NAME = "kubernetes.io/service-account.name"
+ACCOUNT_UID = "kubernetes.io/service-account.uid"
 BY_ACCOUNT = "token-account"
 
 
@@ -43,7 +44,8 @@ class TokensController(Controller):
         if secret is None or not account_of(secret):
             return
         annotations = secret.metadata.annotations
-        name, uid = annotations[ACCOUNT_NAME], annotations.get(ACCOUNT_UID, "")
+        name = annotations[ACCOUNT_NAME]
+        uid = annotations.get(ACCOUNT_UID, "")
         account = self._accounts.get(f"{secret.namespace}/{name}")
         if account is None or uid not in ("", account.uid):
             try:

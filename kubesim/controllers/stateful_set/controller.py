@@ -269,7 +269,8 @@ class StatefulSync:
 
     async def _fix(self, pod: Stored) -> None:
         """Restores the labels and volumes of a Pod's identity, and the owners of its claims."""
-        owner, changed = self.owner, pod.object
+        owner = self.owner
+        changed = pod.object
         if not identity.identity_matches(owner, pod):
             labels = {**pod.metadata.labels, **identity.identity_labels(pod.name)}
             changed = with_fields(changed, {"labels": labels}, "metadata")
@@ -479,7 +480,8 @@ def counted(pods: Iterable[Stored], revisions: Revisions, generation: int, minim
         if is_running_and_ready(pod):
             status["readyReplicas"] += 1
             status["availableReplicas"] += is_available(pod, minimum, now)
-    status["currentRevision"], status["updateRevision"] = revisions.current, revisions.update
+    status["currentRevision"] = revisions.current
+    status["updateRevision"] = revisions.update
     status["collisionCount"] = revisions.collisions
     return status
 

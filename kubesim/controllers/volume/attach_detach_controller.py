@@ -111,7 +111,8 @@ class AttachDetachController(Controller):
         return wanted
 
     def _note_unwanted(self, key: str, unwanted: list[str]) -> None:
-        known, now = self._unwanted_since.pop(key, {}), self.sim.clock.now()
+        known = self._unwanted_since.pop(key, {})
+        now = self.sim.clock.now()
         if unwanted:
             self._unwanted_since[key] = {node: known.get(node, now) for node in unwanted}
 
@@ -138,7 +139,9 @@ class AttachDetachController(Controller):
 
     async def _note_attached(self, volume: Stored, attachment: Stored, wanted: dict[str, list[Stored]]) -> None:
         """Reports the result of an attachment in the node's status and in events of its Pods."""
-        name, node, status = volume.name, node_of(attachment), attachment.view(VolumeAttachment).status
+        name = volume.name
+        node = node_of(attachment)
+        status = attachment.view(VolumeAttachment).status
         if node not in wanted or attachment.metadata.deletion_timestamp:
             return
         if status.attached:
@@ -194,7 +197,8 @@ class AttachDetachController(Controller):
                 self._claim_seen(claim)
 
     def _pod_updated(self, old: Stored, pod: Stored) -> None:
-        before, after = old.view(Pod), pod.view(Pod)
+        before = old.view(Pod)
+        after = pod.view(Pod)
         if not after.spec.volumes:
             return
         if not before.spec.node_name or is_terminal(before) != is_terminal(after):
@@ -225,7 +229,8 @@ class AttachDetachController(Controller):
         self._attachment_seen(attachment)
 
     def _node_updated(self, old: Stored, node: Stored) -> None:
-        before, after = old.view(Node), node.view(Node)
+        before = old.view(Node)
+        after = node.view(Node)
         if (
             before.status.volumes_in_use != after.status.volumes_in_use
             or before.status.volumes_attached != after.status.volumes_attached

@@ -220,7 +220,9 @@ class PersistentVolumeBinder(Controller):
             return
         claim = self.claims.get(f"{reference.namespace}/{reference.name}")
         if claim is None or claim.uid != reference.uid:
-            namespace, name, uid = reference.namespace, reference.name, reference.uid
+            namespace = reference.namespace
+            name = reference.name
+            uid = reference.uid
             claim = await live_object(self.client, PERSISTENT_VOLUME_CLAIMS, namespace, name, uid)
         if claim is None:
             if volume.view(PersistentVolume).status.phase not in ("Released", "Failed"):

@@ -22,7 +22,8 @@ from kubesim.client.informer import Informer, Informers
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.pods import is_terminal
 
-CLAIM_FINALIZER, VOLUME_FINALIZER = "kubernetes.io/pvc-protection", "kubernetes.io/pv-protection"
+CLAIM_FINALIZER = "kubernetes.io/pvc-protection"
+VOLUME_FINALIZER = "kubernetes.io/pv-protection"
 CLAIM_INDEX = "claim"
 
 
