@@ -25,7 +25,7 @@ from kubesim.api.views import Node, Pod, Toleration, read
 from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
 from kubesim.client.informer import Informers
-from kubesim.controllers.daemon_set.plan import matches_node
+from kubesim.controllers.daemon_set.nodes import matches_node
 from kubesim.controllers.pods import NODE_INDEX, pods_by_node
 from kubesim.history.recording.facts import condition
 from kubesim.scheduler.pod_info import amounts, pod_requests

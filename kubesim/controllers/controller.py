@@ -1,11 +1,9 @@
-"""The base of all controllers: informers enqueue keys, workers reconcile them.
+"""The control loop that all controllers share: informers enqueue keys, and workers reconcile them.
 
-A key that fails is tried again after a delay that doubles, from 5 ms to 1000 s by default, as in client-go.
-A controller reads the state in its caches, never the event that caused the sync.
-
-A real sync of thousands of objects takes some time, and all changes meanwhile make one more sync. A simulated one takes
-none, so each change would make its own: Pods times Pods. A `reconcile` of many objects therefore calls `take_time`.
-Upstream: the run/worker/processNextWorkItem trio in every package of pkg/controller.
+Controllers are level-triggered. The queue holds only the key of an object, so `reconcile` reads the current state from
+the informer caches and never sees the event that caused the sync. Missed, repeated or merged events therefore do no
+harm. A key whose sync fails is retried with exponential backoff, from 5 ms to 1000 s by default, as in client-go.
+Upstream: Run, worker and processNextWorkItem in every package of pkg/controller.
 """
 
 from __future__ import annotations
@@ -33,17 +31,17 @@ from kubesim.sim import Simulation, Tasks
 
 CheckPolicy = Callable[[Object], list[Object]]
 BIG_SYNC_OBJECTS = 100
-# In real time the sync itself takes about as long as its pause, and would have half of the processor.
+# In real time, a sync costs about as much CPU time as its virtual duration. A longer pause limits its CPU share.
 REAL_SECONDS_PER_OBJECT = 1e-4
 REAL_SECONDS_MAX = 0.25
 
 
 class RetryLaterError(Exception):
-    """A key cannot be reconciled yet, as the message says. The worker tries again after the back-off."""
+    """A key cannot be reconciled yet. The worker requeues it with backoff."""
 
 
 class ControllerContext(msgspec.Struct, frozen=True):
-    """What the controller manager passes to each controller: shared caches, and its own client and recorder."""
+    """The dependencies of a controller: the shared informers, and its own client and event recorder."""
 
     sim: Simulation
     client: Client
@@ -54,22 +52,20 @@ class ControllerContext(msgspec.Struct, frozen=True):
 
 
 class Controller:
-    """Reconciles one key after another.
+    """A control loop with a work queue and a pool of workers.
 
-    A subclass sets `name`, adds handlers to informers in `__init__`, and implements `reconcile`. Override
-    `background` to add periodic loops.
+    A subclass sets `name`, registers informer event handlers in `__init__`, and implements `reconcile`. It can override
+    `background` to start periodic loops.
     """
 
     name: ClassVar[str]  # As in `kube-controller-manager --controllers`.
     service_account: ClassVar[str] = ""  # In kube-system; "" means `name`.
-    event_source: ClassVar[str] = ""  # The component that its events name; "" means `name`.
+    event_source: ClassVar[str] = ""  # The source component of its Events; "" means `name`.
     workers: ClassVar[int] = 1
-    retries_max: ClassVar[int | None] = None  # After so many failures in a row a key is dropped until the next event.
-    retry_seconds: ClassVar[tuple[float, float]] = (
-        BASE_DELAY_SECONDS,
-        MAX_DELAY_SECONDS,
-    )  # The first delay, the longest.
-    seconds_per_object: ClassVar[float] = 2e-5  # How long a sync looks at one; see `take_time`.
+    retries_max: ClassVar[int | None] = None  # After this many retries, a key is dropped until its next event.
+    # The initial and the maximum backoff.
+    retry_seconds: ClassVar[tuple[float, float]] = (BASE_DELAY_SECONDS, MAX_DELAY_SECONDS)
+    seconds_per_object: ClassVar[float] = 2e-5  # See `simulate_sync_duration`.
 
     def __init__(self, context: ControllerContext) -> None:
         self.sim = context.sim
@@ -80,49 +76,55 @@ class Controller:
         self.queue: WorkQueue[str] = WorkQueue(context.sim, self.name, rate_limiter=self.make_rate_limiter())
 
     def make_rate_limiter(self) -> RateLimiter:
-        """Decides when a failed key is tried again."""
+        """Returns the rate limiter that decides when a failed key is retried."""
         return default_controller_rate_limiter(self.sim.clock, *self.retry_seconds)
 
     async def reconcile(self, key: str) -> None:
-        """Brings the object with this key ("namespace/name", or "name") closer to its spec."""
+        """Moves the actual state of one object towards its desired state. `key` is "namespace/name" or "name"."""
         raise NotImplementedError
 
     async def run(self) -> None:
-        """Works until cancelled, once the caches are filled."""
+        """Waits for the informer caches to sync, then runs the workers until cancelled."""
         await self.informers.wait_synced()
         async with Tasks(f"controller/{self.name}") as tasks:
             self.background(tasks)
             for number in range(self.workers - 1):
-                tasks.spawn(self._work(), f"worker-{number + 1}")
-            await self._work()
+                tasks.spawn(self._worker(), f"worker-{number + 1}")
+            await self._worker()
 
     def background(self, tasks: Tasks) -> None:
-        """Starts loops beside the workers; none by default."""
+        """Starts the tasks that run beside the workers. There are none by default."""
 
     def enqueue(self, stored: Stored) -> None:
-        """Adds an object's key to the queue; an informer handler."""
+        """Adds an object's key to the work queue. Can be used directly as an informer event handler."""
         self.queue.add(stored.key)
 
-    async def take_time(self, objects: int, *, hurries: bool = False) -> None:
-        """Sleeps for as long as a sync of so many objects takes; in real time longer, unless it `hurries`."""
-        if objects > BIG_SYNC_OBJECTS:
-            is_patient = self.sim.loop.is_real_time and not hurries
-            await asyncio.sleep(pause_seconds(objects, self.seconds_per_object, is_patient=is_patient))
+    async def simulate_sync_duration(self, objects: int, *, is_urgent: bool = False) -> None:
+        """Sleeps for the time that a real controller needs to sync this many objects.
 
-    async def _work(self) -> None:
+        While a real controller syncs thousands of objects, the work queue merges all new events into one more sync. A
+        simulated sync takes no time, so every event would cause a sync of its own and the cost would be quadratic. In
+        real time the pause is longer, to leave CPU for other components, unless the sync `is_urgent`.
+        """
+        if objects > BIG_SYNC_OBJECTS:
+            saves_cpu = self.sim.loop.is_real_time and not is_urgent
+            await asyncio.sleep(pause_seconds(objects, self.seconds_per_object, saves_cpu=saves_cpu))
+
+    async def _worker(self) -> None:
+        """Takes keys from the queue and reconciles them. The queue never gives one key to two workers at once."""
         while True:
             key = await self.queue.get()
-            await asyncio.sleep(0)  # Other tasks get their turn, even if no reconcile ever waits.
+            await asyncio.sleep(0)  # Yield to other tasks, even if `reconcile` never waits.
             try:
                 await self.reconcile(key)
             except (ApiError, TransportError, RetryLaterError) as error:
-                self._failed(key, error)
+                self._handle_error(key, error)
             else:
-                self.queue.forget(key)
+                self.queue.forget(key)  # Resets the backoff.
             finally:
                 self.queue.done(key)
 
-    def _failed(self, key: str, error: Exception) -> None:
+    def _handle_error(self, key: str, error: Exception) -> None:
         self.sim.trace.emit("reconcile_failed", controller=self.name, key=key, error=str(error))
         if self.retries_max is not None and self.queue.requeues(key) >= self.retries_max:
             self.queue.forget(key)
@@ -130,7 +132,7 @@ class Controller:
             self.queue.add_rate_limited(key)
 
 
-def pause_seconds(objects: int, seconds_per_object: float, *, is_patient: bool) -> float:
-    """The pause after a big sync."""
-    least = min(objects * REAL_SECONDS_PER_OBJECT, REAL_SECONDS_MAX) if is_patient else 0.0
-    return max(objects * seconds_per_object, least)
+def pause_seconds(objects: int, seconds_per_object: float, *, saves_cpu: bool) -> float:
+    """Returns how long to pause after a large sync."""
+    minimum_seconds = min(objects * REAL_SECONDS_PER_OBJECT, REAL_SECONDS_MAX) if saves_cpu else 0.0
+    return max(objects * seconds_per_object, minimum_seconds)

@@ -1,10 +1,12 @@
-"""The templates of StatefulSets and DaemonSets, present and past, each kept in a ControllerRevision.
+"""The revision history of StatefulSets and DaemonSets: one ControllerRevision for each Pod template.
 
-A revision's data is the patch that restores the template: `{"spec":{"template":{…,"$patch":"replace"}}}`. Revisions
-with equal data are equal. The newest has the highest number; a rollback gives an old one a new number.
-The name of a StatefulSet's revision is a hash of that patch as Go writes it (keys sorted, <, > and & escaped), and so
-the same as on a real cluster. (A DaemonSet hashes a dump of Go structs: see `deployment/revision.py`.)
-Upstream: pkg/controller/history, getPatch in pkg/controller/{statefulset,daemon}.
+The data of a revision is the patch that restores its template: `{"spec":{"template":{…,"$patch":"replace"}}}`. Two
+revisions are equal if their data is. The current template has the highest revision number, so a rollback renumbers an
+old revision.
+
+The name of a StatefulSet's revision is a hash of that patch as Go encodes it, so it is the same as on a real cluster. A
+DaemonSet uses the hash of `deployment/revision.py` instead.
+Upstream: pkg/controller/history, and getPatch in pkg/controller/{statefulset,daemon}.
 """
 
 from __future__ import annotations
@@ -23,28 +25,28 @@ from kubesim.api.views import ControllerRevision, StatefulSet
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer
 from kubesim.controllers.deployment.revision import FNV_OFFSET, FNV_PRIME
-from kubesim.controllers.ownership import ORPHANS, Claimer, index_orphans, is_controlled_by, plan_claims
+from kubesim.controllers.ownership import ORPHANS, ControllerRefManager, index_orphans, is_controlled_by, plan_claims
 from kubesim.sim.chance import NAME_ALPHABET
 
 HASH_LABEL = "controller.kubernetes.io/hash"
-ESCAPED = ((b"&", b"\\u0026"), (b"<", b"\\u003c"), (b">", b"\\u003e"))  # As Go's json.Marshal does for HTML's sake.
+ESCAPED = ((b"&", b"\\u0026"), (b"<", b"\\u003c"), (b">", b"\\u003e"))  # Go's json.Marshal escapes these for HTML.
 
 
-def template_patch(owner: Object) -> Object:
-    """The data of the revision that keeps the present template."""
+def get_patch(owner: Object) -> Object:
+    """Returns the revision data for the owner's current Pod template."""
     return {"spec": {"template": {**owner["spec"]["template"], "$patch": "replace"}}}
 
 
 def patch_bytes(patch: Object) -> bytes:
-    """The patch as Go writes it."""
+    """Encodes a patch as Go does: with sorted keys, and with <, > and & escaped."""
     data = orjson.dumps(patch, option=orjson.OPT_SORT_KEYS)
-    for sign, escape in ESCAPED:
-        data = data.replace(sign, escape)
+    for character, escape in ESCAPED:
+        data = data.replace(character, escape)
     return data
 
 
 def revision_hash(patch: Object, collision_count: int) -> str:
-    """The name suffix of a StatefulSet's revision, such as 5fbb9b4c78. A collision count gives another one."""
+    """Returns the name suffix of a StatefulSet's revision, such as 5fbb9b4c78. The collision count changes it."""
     value = FNV_OFFSET
     for byte in patch_bytes(patch) + str(collision_count).encode():
         value = (value * FNV_PRIME & 0xFFFFFFFF) ^ byte  # FNV-1, while a ReplicaSet's hash is FNV-1a.
@@ -52,85 +54,88 @@ def revision_hash(patch: Object, collision_count: int) -> str:
 
 
 def template_of(revision: Stored) -> Object:
-    """The template that a revision keeps."""
+    """Returns the Pod template stored in a revision."""
     template = data_of(revision).get("spec", {}).get("template") or {}
     return {name: value for name, value in template.items() if name != "$patch"}
 
 
 def data_of(revision: Stored) -> Object:
-    """The patch that a revision keeps."""
+    """Returns the patch stored in a revision."""
     return revision.view(ControllerRevision).data or {}
 
 
 def number_of(revision: Stored) -> int:
-    """The number of a revision."""
+    """Returns the revision number."""
     return revision.view(ControllerRevision).revision
 
 
 def sorted_revisions(revisions: Sequence[Stored]) -> list[Stored]:
-    """Sorts by number, then by age and name."""
+    """Sorts by revision number, then by creation time and name."""
     return sorted(revisions, key=lambda each: (number_of(each), each.metadata.creation_timestamp, each.name))
 
 
-def next_number(revisions: Sequence[Stored]) -> int:
-    """One more than the highest number."""
+def next_revision(revisions: Sequence[Stored]) -> int:
+    """Returns the highest revision number plus one."""
     return 1 + max(map(number_of, revisions), default=0)
 
 
 def new_revision(owner: Object, name: str, labels: dict[str, str], patch: Object, number: int) -> Object:
-    """The ControllerRevision to create."""
+    """Builds a ControllerRevision."""
     metadata: dict[str, Any] = {"name": name, "namespace": owner["metadata"]["namespace"], "labels": labels}
     if annotations := owner["metadata"].get("annotations"):
         metadata["annotations"] = annotations
     metadata["ownerReferences"] = [owner_reference(owner)]
-    in_order = orjson.loads(orjson.dumps(patch, option=orjson.OPT_SORT_KEYS))  # Clients compare it byte by byte.
+    sorted_patch = orjson.loads(orjson.dumps(patch, option=orjson.OPT_SORT_KEYS))  # Clients compare it byte by byte.
     return {
-        "apiVersion": "apps/v1", "kind": "ControllerRevision", "metadata": metadata, "data": in_order,
+        "apiVersion": "apps/v1",
+        "kind": "ControllerRevision",
+        "metadata": metadata,
+        "data": sorted_patch,
         "revision": number,
-    }  # fmt: skip
+    }
 
 
 class ControllerHistory:
-    """Reads and writes the revisions of owners of one kind."""
+    """Reads and writes the ControllerRevisions for one kind of owner."""
 
     def __init__(self, client: Client, owners: Resource, revisions: Informer) -> None:
         self._client = client
         self._revisions = revisions
-        self._claimer = Claimer(client, owners, CONTROLLER_REVISIONS)
+        self._ref_manager = ControllerRefManager(client, owners, CONTROLLER_REVISIONS)
         index_orphans(revisions)
 
     async def claim(self, owner: Stored, selector: Selector) -> list[Stored]:
-        """The owner's revisions, sorted, after it has adopted orphans."""
+        """Adopts orphaned revisions, and returns all revisions of the owner in order."""
         owned = self._revisions.by_index("controller", owner.uid)
         orphans = self._revisions.by_index(ORPHANS, owner.namespace)
-        orphans = [one for one in orphans if selector.matches(one.metadata.labels)] if orphans else []
+        orphans = [orphan for orphan in orphans if selector.matches(orphan.metadata.labels)] if orphans else []
         if orphans and (deleted := owner.metadata.deletion_timestamp):
             raise ConflictError(
                 f"can't adopt ControllerRevisions: {owner.namespace}/{owner.name} has just been deleted at {deleted}"
             )
         if orphans:
             claims = plan_claims(owner, selector, (), orphans)
-            owned = (*owned, *await self._claimer.claim(owner, claims))
+            owned = (*owned, *await self._ref_manager.claim(owner, claims))
         return sorted_revisions(owned)
 
     async def create(self, owner: Stored, number: int, collisions: int) -> tuple[Stored, int]:
-        """Creates the revision of a StatefulSet's present template; returns it and the new collision count."""
+        """Creates the revision for a StatefulSet's current template. Returns it and the new collision count."""
         labels = owner.view(StatefulSet).spec.template.metadata.labels
-        patch = template_patch(owner.object)
+        patch = get_patch(owner.object)
         while True:
             hash_ = revision_hash(patch, collisions)
             name = f"{owner.name}-{hash_}"
-            wanted = new_revision(owner.object, name, {**labels, HASH_LABEL: hash_}, patch, number)
+            revision = new_revision(owner.object, name, {**labels, HASH_LABEL: hash_}, patch, number)
             try:
-                return await self._client.create(CONTROLLER_REVISIONS, wanted, owner.namespace), collisions
+                return await self._client.create(CONTROLLER_REVISIONS, revision, owner.namespace), collisions
             except AlreadyExistsError:
-                taken = await self._client.get(CONTROLLER_REVISIONS, name, owner.namespace)
-                if data_of(taken) == patch and is_controlled_by(taken, owner):
-                    return taken, collisions
+                existing = await self._client.get(CONTROLLER_REVISIONS, name, owner.namespace)
+                if data_of(existing) == patch and is_controlled_by(existing, owner):
+                    return existing, collisions
                 collisions += 1
 
     async def renumber(self, revision: Stored, number: int) -> Stored:
-        """Gives a revision another number."""
+        """Changes the number of a revision."""
         if number_of(revision) == number:
             return revision
         return await self._client.update(CONTROLLER_REVISIONS, with_fields(revision.object, {"revision": number}))

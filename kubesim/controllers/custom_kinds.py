@@ -1,7 +1,7 @@
-"""The custom resources of a cluster, for controllers that work with every kind.
+"""Discovers custom resources for the controllers that handle every resource, such as the garbage collector.
 
-Upstream reads the discovery API every 30 s; here an informer of CustomResourceDefinitions is enough.
-Upstream: GetDeletableResources in pkg/controller/garbagecollector, and the namespace controller's discovery.
+Upstream polls the discovery API every 30 s. Here an informer on CustomResourceDefinitions does the same job.
+Upstream: GetDeletableResources in pkg/controller/garbagecollector, and discovery in the namespace controller.
 """
 
 from __future__ import annotations
@@ -13,49 +13,53 @@ from kubesim.api.resources import BY_KIND, CUSTOM_RESOURCE_DEFINITIONS, Resource
 from kubesim.api.stored import Stored
 from kubesim.client.informer import Informers
 
-OnRow = Callable[[Resource], None]
+ResourceHandler = Callable[[Resource], None]
 
 
 class CustomKinds:
-    """Finds the resource of a kind: built-in ones, and those of established definitions."""
+    """Maps kinds to resources, for built-in kinds and established CustomResourceDefinitions."""
 
     def __init__(self, informers: Informers) -> None:
         self._definitions = informers.of(CUSTOM_RESOURCE_DEFINITIONS)
 
-    def rows(self) -> list[Resource]:
-        """One row for each custom resource: its preferred version."""
+    def resources(self) -> list[Resource]:
+        """Returns the preferred version of each custom resource."""
         found = (rows_of(stored.object) for stored in self._definitions.list())
-        return [rows[0] for rows in found if rows]
+        return [versions[0] for versions in found if versions]
 
     def find(self, api_version: str, kind: str) -> Resource | None:
-        """The resource of a kind, None if it is not served."""
-        row = BY_KIND.get((api_version, kind))
-        if row is not None:
-            return row
+        """Returns the resource of a kind, or None if it is not served."""
+        resource = BY_KIND.get((api_version, kind))
+        if resource is not None:
+            return resource
         for stored in self._definitions.list():
             for custom in rows_of(stored.object):
                 if (custom.api_version, custom.kind) == (api_version, kind):
                     return custom
         return None
 
-    def follow(self, on_row: OnRow, on_gone: OnRow) -> None:
-        """Calls `on_row` for every custom resource once it is served, and `on_gone` when it no longer is."""
+    def watch(self, on_added: ResourceHandler, on_removed: ResourceHandler) -> None:
+        """Calls `on_added` when a custom resource starts being served, and `on_removed` when it stops."""
         known: dict[str, Resource] = {}
 
-        def changed(stored: Stored) -> None:
-            rows = rows_of(stored.object)
-            row = rows[0] if rows else None
+        def update_definition(stored: Stored) -> None:
+            versions = rows_of(stored.object)
+            resource = versions[0] if versions else None
             old = known.get(stored.name)
-            if row == old:
+            if resource == old:
                 return
             if old is not None:
-                on_gone(known.pop(stored.name))
-            if row is not None:
-                known[stored.name] = row
-                on_row(row)
+                on_removed(known.pop(stored.name))
+            if resource is not None:
+                known[stored.name] = resource
+                on_added(resource)
 
-        def deleted(stored: Stored) -> None:
-            if (row := known.pop(stored.name, None)) is not None:
-                on_gone(row)
+        def delete_definition(stored: Stored) -> None:
+            if (resource := known.pop(stored.name, None)) is not None:
+                on_removed(resource)
 
-        self._definitions.add_handler(on_add=changed, on_update=lambda _old, stored: changed(stored), on_delete=deleted)
+        self._definitions.add_handler(
+            on_add=update_definition,
+            on_update=lambda _old, stored: update_definition(stored),
+            on_delete=delete_definition,
+        )

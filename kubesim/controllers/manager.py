@@ -1,9 +1,10 @@
-"""Runs all the controllers of a cluster in one process, behind one leader lock.
+"""The controller manager: runs all controllers in one process, under leader election.
 
-A cluster may have several kube-controller-managers: the one that holds the Lease kube-system/kube-controller-manager
-works, the others wait until it expires. The controllers share one set of caches, but each uses a service account of its
-own, with its own permissions.
-Left out: the flags that choose and tune controllers.
+A cluster can have several replicas of kube-controller-manager. The one that holds the Lease
+kube-system/kube-controller-manager runs the controllers, and the others stand by until the Lease expires. The
+controllers share one set of informers, but each has its own ServiceAccount and RBAC permissions.
+
+Left out: the flags that select and tune controllers.
 Upstream: cmd/kube-controller-manager/app.
 """
 
@@ -33,7 +34,8 @@ from kubesim.controllers.node_ipam import NodeIpamController
 from kubesim.controllers.node_lifecycle import NodeLifecycleController
 from kubesim.controllers.node_ttl import TTLController
 from kubesim.controllers.pod_gc import PodGarbageCollector
-from kubesim.controllers.replica_set import ReplicaSetController, ReplicationControllerController
+from kubesim.controllers.replica_set import ReplicaSetController
+from kubesim.controllers.replication_controller import ReplicationControllerController
 from kubesim.controllers.resource_quota import ResourceQuotaController
 from kubesim.controllers.service_account import ServiceAccountController, TokensController
 from kubesim.controllers.stateful_set import StatefulSetController
@@ -92,10 +94,10 @@ OWN_IDENTITY = ""  # For `client_for`: the manager itself, not one of its contro
 
 
 class ControllerManager:
-    """One kube-controller-manager.
+    """One replica of kube-controller-manager.
 
-    `client_for(name)` makes a client that acts as the service account `name` of kube-system; for
-    `OWN_IDENTITY` one that acts as the manager itself (caches and the leader lock).
+    `client_for(name)` returns a client that authenticates as the ServiceAccount `name` in kube-system. For
+    `OWN_IDENTITY`, it returns the manager's own client, which is used for the informers and for leader election.
     """
 
     def __init__(
@@ -111,11 +113,11 @@ class ControllerManager:
         check_policy: CheckPolicy | None = None,
     ) -> None:
         self.sim = sim
-        self.controllers: tuple[Controller, ...] = ()  # Filled once this manager leads.
+        self.controllers: tuple[Controller, ...] = ()  # Empty until this replica becomes the leader.
         self._client = client_for(OWN_IDENTITY)
-        self.informers = Informers(sim, self._client)  # Of its present term as leader.
+        self.informers = Informers(sim, self._client)  # Replaced each time this replica becomes the leader.
         self._client_for = client_for
-        self._kinds = tuple(controllers)
+        self._controller_classes = tuple(controllers)
         self._leader_elect = leader_elect
         self._releases_lease = releases_lease
         self._check_policy = check_policy
@@ -123,23 +125,30 @@ class ControllerManager:
         self._identity = f"{host}_{sim.chance.uid()}"
 
     async def run(self) -> None:
-        """Takes part in the leader election, and runs the controllers while it leads, until cancelled."""
+        """Takes part in leader election until cancelled, and runs the controllers while this replica is the leader."""
         if not self._leader_elect:
-            await self._lead()
+            await self._run_controllers()
             return
         recorder = EventRecorder(self.sim, self._client, NAME)
         elector = LeaderElector(
-            self.sim, self._client, name=NAME, identity=self._identity, recorder=recorder,
+            self.sim,
+            self._client,
+            name=NAME,
+            identity=self._identity,
+            recorder=recorder,
             releases=self._releases_lease,
-        )  # fmt: skip
+        )
         async with Tasks(NAME) as tasks:
             tasks.spawn(recorder.run(), "events")
-            await elector.run(self._lead)
+            await elector.run(self._run_controllers)
 
-    async def _lead(self) -> None:
+    async def _run_controllers(self) -> None:
         informers = self.informers = Informers(self.sim, self._client)
-        contexts = [self._context(kind, informers) for kind in self._kinds]
-        self.controllers = tuple(kind(context) for kind, context in zip(self._kinds, contexts, strict=True))
+        contexts = [self._create_context(controller_class, informers) for controller_class in self._controller_classes]
+        self.controllers = tuple(
+            controller_class(context)
+            for controller_class, context in zip(self._controller_classes, contexts, strict=True)
+        )
         async with Tasks(f"{NAME}/leading") as tasks:
             tasks.spawn(informers.run(), "informers")
             for controller, context in zip(self.controllers, contexts, strict=True):
@@ -147,7 +156,7 @@ class ControllerManager:
                 tasks.spawn(controller.run(), controller.name)
             await self.sim.loop.create_future()  # Until cancelled.
 
-    def _context(self, kind: type[Controller], informers: Informers) -> ControllerContext:
-        client = self._client_for(kind.service_account or kind.name)
-        recorder = EventRecorder(self.sim, client, kind.event_source or kind.name)
+    def _create_context(self, controller_class: type[Controller], informers: Informers) -> ControllerContext:
+        client = self._client_for(controller_class.service_account or controller_class.name)
+        recorder = EventRecorder(self.sim, client, controller_class.event_source or controller_class.name)
         return ControllerContext(self.sim, client, informers, recorder, self._trust, self._check_policy)

@@ -1,8 +1,8 @@
-"""Ownership: controllers adopt objects that match their selector and release those that no longer do.
+"""Controller references: an owner adopts the orphans that match its selector and releases objects that no longer do.
 
-An owner reference with `controller: true` names the one owner that manages an object. Matching labels alone do not
-make an owner: two ReplicaSets may select the same Pod, but only one may own it. Before adopting, the owner is read from
-the apiserver, because the cache may still show one that has just been deleted.
+The owner reference with `controller: true` names the one owner that manages an object. Matching labels are not enough:
+two ReplicaSets may select the same Pod, but only one can own it. Before an adoption, the owner is read from the API
+server, because the cache may still contain an owner that has just been deleted.
 Upstream: pkg/controller/controller_ref_manager.go.
 """
 
@@ -22,11 +22,11 @@ from kubesim.client.client import Client
 from kubesim.client.informer import Informer
 from kubesim.controllers.controller import RetryLaterError
 
-ORPHANS = "orphans"  # An index by namespace of objects without a controller.
+ORPHANS = "orphans"  # Indexes the objects without a controller by namespace.
 
 
 class Claims(NamedTuple):
-    """Of the objects that an owner may have: those it keeps, adopts and releases."""
+    """The objects that an owner keeps, adopts and releases."""
 
     keep: Sequence[Stored]
     adopt: Sequence[Stored]
@@ -34,12 +34,12 @@ class Claims(NamedTuple):
 
 
 def index_orphans(informer: Informer) -> None:
-    """Adds the index ORPHANS, unless another controller that shares the informer has added it."""
+    """Adds the ORPHANS index, unless another controller has already added it to the shared informer."""
     if not informer.has_index(ORPHANS):
-        informer.add_index(ORPHANS, _orphaned_in)
+        informer.add_index(ORPHANS, _index_orphan)
 
 
-def _orphaned_in(stored: Stored) -> tuple[str, ...]:
+def _index_orphan(stored: Stored) -> tuple[str, ...]:
     return () if stored.metadata.controller else (stored.namespace,)
 
 
@@ -50,20 +50,20 @@ def is_controlled_by(stored: Stored, owner: Stored) -> bool:
 
 
 def is_same_controller(first: OwnerReference | None, second: OwnerReference | None) -> bool:
-    """Whether two objects have the same controller, or both none."""
+    """Whether two controller references have the same UID, or are both None."""
     return (first and first.uid) == (second and second.uid)
 
 
-def owner_in(informer: Informer, namespace: str, reference: OwnerReference | None) -> Stored | None:
-    """The object that a reference points to, if `informer` caches its kind and has it with that uid."""
+def resolve_controller_ref(informer: Informer, namespace: str, reference: OwnerReference | None) -> Stored | None:
+    """Returns the object that a reference points to, if `informer` has one with that kind, name and UID."""
     if reference is None or reference.kind != informer.resource.kind:
         return None
     owner = informer.get(f"{namespace}/{reference.name}")
     return owner if owner is not None and owner.uid == reference.uid else None
 
 
-async def live_object(client: Client, resource: Resource, namespace: str, name: str, uid: str) -> Stored | None:
-    """The object of that name and uid from the apiserver: a cache that lacks it may only be behind."""
+async def get_live_object(client: Client, resource: Resource, namespace: str, name: str, uid: str) -> Stored | None:
+    """Reads an object from the API server, bypassing the cache. Returns None if it is missing or has another UID."""
     try:
         found = await client.get(resource, name, namespace)
     except NotFoundError:
@@ -72,14 +72,17 @@ async def live_object(client: Client, resource: Resource, namespace: str, name: 
 
 
 def plan_claims(owner: Stored, selector: Selector, owned: Iterable[Stored], orphans: Iterable[Stored]) -> Claims:
-    """Keeps what matches, adopts orphans that match, releases what stopped matching.
+    """Decides which objects to keep, adopt and release, according to the owner's selector.
 
-    An owner that is being deleted neither adopts nor releases.
+    An owner that is being deleted neither adopts nor releases anything.
     """
     keep: list[Stored] = []
     release: list[Stored] = []
     for stored in owned:
-        (keep if selector.matches(stored.metadata.labels) else release).append(stored)
+        if selector.matches(stored.metadata.labels):
+            keep.append(stored)
+        else:
+            release.append(stored)
     if owner.metadata.deletion_timestamp:
         return Claims(keep, (), ())
     adopt = [
@@ -90,41 +93,41 @@ def plan_claims(owner: Stored, selector: Selector, owned: Iterable[Stored], orph
     return Claims(keep, adopt, release)
 
 
-class Claimer:
-    """Adopts and releases objects of one kind (`dependants`) for owners of another.
+class ControllerRefManager:
+    """Adopts and releases `dependents` by patching their owner references.
 
-    An object gets `finalizers` when it is adopted and loses them when it is released.
+    `finalizers` are added to an object on adoption and removed on release.
     """
 
     def __init__(
-        self, client: Client, owners: Resource, dependants: Resource, *, finalizers: Sequence[str] = ()
+        self, client: Client, owners: Resource, dependents: Resource, *, finalizers: Sequence[str] = ()
     ) -> None:
         self._finalizers = finalizers
         self._client = client
         self._owners = owners
-        self._dependants = dependants
+        self._dependents = dependents
 
     async def claim(self, owner: Stored, claims: Claims) -> list[Stored]:
-        """Adopts and releases; returns what the owner has now, first what it keeps, then what it adopted."""
-        mine = list(claims.keep)
+        """Applies the claims, and returns the kept objects followed by the adopted ones."""
+        claimed = list(claims.keep)
         if claims.adopt:
-            await self._ensure_alive(owner)
+            await self._check_can_adopt(owner)
         for orphan in claims.adopt:
             adopted = await self._adopt(owner, orphan)
             if adopted is not None:
-                mine.append(adopted)
+                claimed.append(adopted)
         for stored in claims.release:
             await self._release(owner, stored)
-        return mine
+        return claimed
 
-    async def _ensure_alive(self, owner: Stored) -> None:
+    async def _check_can_adopt(self, owner: Stored) -> None:
         fresh = await self._client.get(self._owners, owner.name, owner.namespace)
-        where = f"{owner.namespace}/{owner.name}"
+        key = f"{owner.namespace}/{owner.name}"
         if fresh.uid != owner.uid:
             kind = self._owners.kind
-            raise RetryLaterError(f"original {kind} {where} is gone: got uid {fresh.uid}, wanted {owner.uid}")
+            raise RetryLaterError(f"original {kind} {key} is gone: got uid {fresh.uid}, wanted {owner.uid}")
         if deleted := fresh.metadata.deletion_timestamp:
-            raise RetryLaterError(f"{where} has just been deleted at {deleted}")
+            raise RetryLaterError(f"{key} has just been deleted at {deleted}")
 
     async def _adopt(self, owner: Stored, orphan: Stored) -> Stored | None:
         metadata: Object = {"ownerReferences": [owner_reference(owner.object)], "uid": orphan.uid}
@@ -132,22 +135,22 @@ class Claimer:
             metadata["finalizers"] = list(self._finalizers)
         patch = {"metadata": metadata}
         try:
-            return await self._client.patch(self._dependants, orphan.name, patch, orphan.namespace)
+            return await self._client.patch(self._dependents, orphan.name, patch, orphan.namespace)
         except NotFoundError:
-            return None  # Gone meanwhile.
+            return None  # The orphan was deleted in the meantime.
 
     async def _release(self, owner: Stored, stored: Stored) -> None:
-        gone = {"$patch": "delete", "uid": owner.uid}
-        metadata: Object = {"uid": stored.uid, "ownerReferences": [gone]}
+        delete_directive = {"$patch": "delete", "uid": owner.uid}
+        metadata: Object = {"uid": stored.uid, "ownerReferences": [delete_directive]}
         if self._finalizers:
             metadata["$deleteFromPrimitiveList/finalizers"] = list(self._finalizers)
         patch = {"metadata": metadata}
-        with suppress(NotFoundError, InvalidError):  # Gone meanwhile, or another object of the same name by now.
-            await self._client.patch(self._dependants, stored.name, patch, stored.namespace)
+        with suppress(NotFoundError, InvalidError):  # The object was deleted or replaced in the meantime.
+            await self._client.patch(self._dependents, stored.name, patch, stored.namespace)
 
 
 def is_namespace_terminating(error: Exception) -> bool:
-    """Whether a creation was refused because its namespace is being deleted, so that trying again is no use."""
+    """Whether a create request failed because the namespace is being deleted, so that a retry is pointless."""
     if not isinstance(error, ApiError):
         return False
     causes = (error.details or {}).get("causes") or ()

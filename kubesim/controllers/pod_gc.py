@@ -1,7 +1,13 @@
-"""Deletes Pods that no kubelet will end: those of deleted nodes, terminated ones beyond a limit, and stuck ones.
+"""The Pod garbage collector: force-deletes Pods that no kubelet will clean up.
 
-It checks all Pods every 20 s. A node that is missing in the cache for 40 s is read from the apiserver before its Pods
-are deleted. Pods are marked Failed first, and deleted without a grace period.
+Every 20 s it deletes:
+
+- terminated Pods, if there are more than the threshold,
+- terminating Pods on nodes with the out-of-service taint,
+- orphaned Pods, whose node has been missing for 40 s and is confirmed missing by the API server,
+- terminating Pods that were never scheduled.
+
+Each Pod is marked Failed first, and then deleted with a grace period of 0.
 Upstream: pkg/controller/podgc.
 """
 
@@ -16,26 +22,20 @@ from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Node, Pod
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.pods import (
-    NODE_INDEX,
-    disruption_target,
-    is_terminal,
-    pods_by_node,
-    status_patch,
-    with_pod_condition,
-)
+from kubesim.controllers.pod_conditions import disruption_target, status_patch, with_pod_condition
+from kubesim.controllers.pods import NODE_INDEX, is_pod_terminal, pods_by_node
 from kubesim.controllers.taints import OUT_OF_SERVICE, is_node_ready
 from kubesim.sim import Tasks, because
 
 PERIOD_SECONDS = 20.0
 QUARANTINE_NS = 40_000_000_000
 TERMINATED_PODS_MAX = 12_500  # --terminated-pod-gc-threshold
-ALIVE_PHASES = ("Pending", "Running", "Unknown")
-NODE_IS_GONE = "PodGC: node no longer exists"
+NON_TERMINAL_PHASES = ("Pending", "Running", "Unknown")
+NODE_DELETED_MESSAGE = "PodGC: node no longer exists"
 
 
 class PodGarbageCollector(Controller):
-    """Works periodically; its queue stays empty."""
+    """A periodic controller. Its work queue stays empty."""
 
     name = "pod-garbage-collector-controller"
     service_account = "pod-garbage-collector"
@@ -44,52 +44,52 @@ class PodGarbageCollector(Controller):
         super().__init__(context)
         self._nodes = self.informers.of(NODES)
         self._pods = pods_by_node(self.informers)
-        self._quarantine: dict[str, int] = {}  # Node name → when it has been missing for long enough.
+        self._quarantine: dict[str, int] = {}  # Missing node → the end of its quarantine.
 
     def background(self, tasks: Tasks) -> None:
         """Starts the periodic check."""
-        tasks.spawn(self._sweep_forever(), "sweep")
+        tasks.spawn(self._run_gc_loop(), "sweep")
 
     async def reconcile(self, key: str) -> None:
         """Does nothing: no key is ever enqueued."""
 
-    async def _sweep_forever(self) -> None:
+    async def _run_gc_loop(self) -> None:
         while True:
             with because("timer pod-garbage-collector/sweep"):
-                await self._sweep()
+                await self._gc()
             await asyncio.sleep(PERIOD_SECONDS)
 
-    async def _sweep(self) -> None:
-        """Deletes all such Pods that exist now."""
-        for pod in [*self._terminated(), *self._out_of_service()]:
-            await self._delete(pod)
-        for name in await self._find_gone():
+    async def _gc(self) -> None:
+        """Runs one garbage collection pass."""
+        for pod in [*self._excess_terminated_pods(), *self._pods_on_out_of_service_nodes()]:
+            await self._mark_failed_and_delete_pod(pod)
+        for name in await self._discover_deleted_nodes():
             for pod in self._pods.by_index(NODE_INDEX, name):
-                await self._delete(pod, NODE_IS_GONE)
+                await self._mark_failed_and_delete_pod(pod, NODE_DELETED_MESSAGE)
         for pod in plan_terminating(self._pods.by_index(NODE_INDEX, "")):
-            await self._delete(pod)
+            await self._mark_failed_and_delete_pod(pod)
 
-    def _terminated(self) -> list[Stored]:
+    def _excess_terminated_pods(self) -> list[Stored]:
         return plan_terminated(self._pods.list(), TERMINATED_PODS_MAX) if len(self._pods) > TERMINATED_PODS_MAX else []
 
-    def _out_of_service(self) -> list[Stored]:
-        dead = [node.name for node in self._nodes.list() if is_out_of_service(node)]
-        return plan_terminating([pod for name in dead for pod in self._pods.by_index(NODE_INDEX, name)])
+    def _pods_on_out_of_service_nodes(self) -> list[Stored]:
+        node_names = [node.name for node in self._nodes.list() if is_out_of_service(node)]
+        return plan_terminating([pod for name in node_names for pod in self._pods.by_index(NODE_INDEX, name)])
 
-    async def _find_gone(self) -> list[str]:
-        """The nodes of Pods that have been missing for the quarantine time and do not exist in the apiserver."""
+    async def _discover_deleted_nodes(self) -> list[str]:
+        """Returns the nodes that still have Pods, have completed their quarantine, and no longer exist."""
         now_ns = self.sim.loop.now_ns
         for name in self._pods.index_values(NODE_INDEX):
             if name and self._nodes.get(name) is None:
                 self._quarantine.setdefault(name, now_ns + QUARANTINE_NS)
-        gone = []
+        deleted = []
         for name in [name for name, until_ns in self._quarantine.items() if until_ns <= now_ns]:
             del self._quarantine[name]
-            if self._nodes.get(name) is None and await self._is_gone(name):
-                gone.append(name)
-        return gone
+            if self._nodes.get(name) is None and await self._is_node_deleted(name):
+                deleted.append(name)
+        return deleted
 
-    async def _is_gone(self, name: str) -> bool:
+    async def _is_node_deleted(self, name: str) -> bool:
         try:
             await self.client.get(NODES, name)
         except NotFoundError:
@@ -98,8 +98,8 @@ class PodGarbageCollector(Controller):
             self.sim.trace.emit("reconcile_failed", controller=self.name, key=name, error=str(error))
         return False
 
-    async def _delete(self, pod: Stored, message: str = "") -> None:
-        """Marks a Pod Failed, with a condition DisruptionTarget if there is a message, and deletes it."""
+    async def _mark_failed_and_delete_pod(self, pod: Stored, message: str = "") -> None:
+        """Marks a Pod as Failed and force-deletes it. With a message, also adds a DisruptionTarget condition."""
         try:
             failed = with_failure(pod, message, self.sim.clock.timestamp())
             if failed is not pod.object:
@@ -111,8 +111,8 @@ class PodGarbageCollector(Controller):
 
 
 def with_failure(pod: Stored, message: str, timestamp: str) -> Object:
-    """The Pod in phase Failed; the same one if it has ended already."""
-    if is_terminal(pod.view(Pod)):
+    """Returns the Pod in phase Failed, or the same Pod if it has already terminated."""
+    if is_pod_terminal(pod.view(Pod)):
         return pod.object
     failed = pod.object
     if message:
@@ -121,23 +121,23 @@ def with_failure(pod: Stored, message: str, timestamp: str) -> Object:
 
 
 def plan_terminated(pods: Iterable[Stored], limit: int) -> list[Stored]:
-    """The terminated Pods beyond `limit`: evicted ones first, then the oldest."""
-    terminated = [pod for pod in pods if pod.view(Pod).status.phase not in ALIVE_PHASES]
+    """Returns the terminated Pods beyond `limit`: evicted ones first, then the oldest."""
+    terminated = [pod for pod in pods if pod.view(Pod).status.phase not in NON_TERMINAL_PHASES]
     terminated.sort(key=lambda pod: (pod.view(Pod).status.reason != "Evicted", *age_order(pod)))
     return terminated[: max(0, len(terminated) - limit)]
 
 
 def plan_terminating(pods: Iterable[Stored]) -> list[Stored]:
-    """The Pods that are being deleted, oldest first."""
+    """Returns the Pods that are being deleted, oldest first."""
     return sorted([pod for pod in pods if pod.metadata.deletion_timestamp], key=age_order)
 
 
 def is_out_of_service(node: Stored) -> bool:
-    """Whether a node is not ready and bears the out-of-service taint."""
+    """Whether a node is not ready and has the out-of-service taint."""
     view = node.view(Node)
     return any(taint.key == OUT_OF_SERVICE for taint in view.spec.taints) and not is_node_ready(view)
 
 
 def age_order(pod: Stored) -> tuple[str, str]:
-    """Sorts by age, then by name."""
+    """A sort key: creation time, then name."""
     return pod.metadata.creation_timestamp, pod.name

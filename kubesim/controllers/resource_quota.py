@@ -1,8 +1,9 @@
-"""Writes the limits and the usage of every ResourceQuota into its status.
+"""The ResourceQuota controller: reports the limits and the usage of every ResourceQuota in its status.
 
-Admission increases `status.used`; this controller decreases it when objects are deleted or Pods end. It recounts a
-quota when its spec and status differ, when counted objects are created or deleted, and every five minutes. Admission
-relies on the status, so the usage is only decreased after a count in the apiserver, not in the caches.
+The ResourceQuota admission plugin enforces the limits and increases `status.used`. This controller decreases it when
+objects are deleted or Pods terminate. It recalculates a quota when its spec changes, when matching objects are created
+or deleted, and every five minutes. Admission relies on the status, so a lower usage is confirmed by listing the objects
+from the API server, not from the caches.
 Upstream: pkg/controller/resourcequota.
 """
 
@@ -19,9 +20,9 @@ from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PODS, RESOURCE_QUOTA
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import ResourceQuota
 from kubesim.api.views.core_config import ResourceQuotaStatus
+from kubesim.controllers.consistency import ConsistencyStore
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
 from kubesim.controllers.custom_kinds import CustomKinds
-from kubesim.controllers.expectations import OwnWrites
 from kubesim.sim import Tasks, because
 
 RESYNC_SECONDS = 300.0
@@ -36,7 +37,7 @@ class ResourceQuotaController(Controller):
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
-        self._writes = OwnWrites()
+        self._consistency = ConsistencyStore()
         self._quotas = self.informers.of(RESOURCE_QUOTAS)
         self._quotas.add_handler(on_add=self.enqueue, on_update=self._quota_updated)
         self._evaluators: list[Evaluator] = []
@@ -44,36 +45,36 @@ class ResourceQuotaController(Controller):
             evaluator = evaluator_for(resource)
             if evaluator is not None and "delete" in resource.verbs:
                 self._watch(evaluator)
-        CustomKinds(self.informers).follow(self._custom_kind, self._custom_kind_gone)
+        CustomKinds(self.informers).watch(self._custom_resource_added, self._custom_resource_removed)
 
     def background(self, tasks: Tasks) -> None:
-        """Starts the loop that recounts all quotas every five minutes."""
+        """Starts the loop that recalculates all quotas every five minutes."""
         tasks.spawn(self._resync(), "resync")
 
     async def reconcile(self, key: str) -> None:
-        """Recounts one quota, and writes its status if it has changed."""
+        """Recalculates the usage of one quota, and updates its status if it has changed."""
         quota = self._quotas.get(key)
         if quota is None:
-            self._writes.forget(key)
+            self._consistency.clear(key)
             return
-        self._writes.check(key)
+        self._consistency.ensure_ready(key)
         view = quota.view(ResourceQuota)
         hard = view.spec.hard
         if any(not self.informers.of(each.resource).synced for each in self._evaluators if each.matching(hard)):
             raise RetryLaterError("a kind that it counts is not listed yet")
-        find = partial(self._objects, quota.namespace)
+        find = partial(self._list_cached, quota.namespace)
         now = self.sim.clock.unix_seconds()
         status = new_status(quota, self._evaluators, find, now)
-        if status is not None and is_lower(status, view.status):
+        if status is not None and has_lower_usage(status, view.status):
             counted = [each.resource for each in self._evaluators if each.matching(hard)]
             live = {resource: (await self.client.list(resource, quota.namespace)).items for resource in counted}
             status = new_status(quota, self._evaluators, partial(objects_of, live), now)
         if status is not None:
             written = await self.client.update_status(RESOURCE_QUOTAS, with_fields(quota.object, {"status": status}))
-            self._writes.wrote(key, self._quotas, written.revision)
+            self._consistency.wrote_at(key, self._quotas, written.revision)
 
-    def _custom_kind(self, resource: Resource) -> None:
-        """Counts a new custom resource, and enqueues the quotas that limit it."""
+    def _custom_resource_added(self, resource: Resource) -> None:
+        """Starts tracking a new custom resource, and enqueues the quotas that limit it."""
         evaluator = evaluator_for(resource)
         if evaluator is None:
             return
@@ -82,7 +83,7 @@ class ResourceQuotaController(Controller):
             if evaluator.matching(quota.view(ResourceQuota).spec.hard):
                 self.enqueue(quota)
 
-    def _custom_kind_gone(self, resource: Resource) -> None:
+    def _custom_resource_removed(self, resource: Resource) -> None:
         self._evaluators = [each for each in self._evaluators if each.resource != resource]
 
     def _watch(self, evaluator: Evaluator) -> None:
@@ -90,28 +91,28 @@ class ResourceQuotaController(Controller):
         informer = self.informers.of(evaluator.resource)
 
         def added(stored: Stored) -> None:
-            """Recounts soon: a count during the creation may have missed the object."""
+            """Recalculates shortly after a creation, because a concurrent calculation may have missed the object."""
             if self._quotas.list(stored.namespace):
-                self._replenish(evaluator, stored.namespace, SETTLED_SECONDS)
+                self._replenish_quota(evaluator, stored.namespace, SETTLED_SECONDS)
 
         def deleted(stored: Stored) -> None:
-            self._replenish(evaluator, stored.namespace)
+            self._replenish_quota(evaluator, stored.namespace)
 
         def updated(old: Stored, new: Stored) -> None:
-            if self._quotas.list(new.namespace) and self._gives_back(evaluator.resource, old.object, new.object):
-                self._replenish(evaluator, new.namespace)
+            if self._quotas.list(new.namespace) and self._may_release_quota(evaluator.resource, old.object, new.object):
+                self._replenish_quota(evaluator, new.namespace)
 
         can_change = evaluator.resource in (PODS, SERVICES, PERSISTENT_VOLUME_CLAIMS)
         informer.add_handler(on_add=added, on_update=updated if can_change else None, on_delete=deleted)
 
-    def _gives_back(self, resource: Resource, old: Object, new: Object) -> bool:
-        """Whether a change may decrease the usage: a Pod ended, or the spec of a Service or a claim changed."""
+    def _may_release_quota(self, resource: Resource, old: Object, new: Object) -> bool:
+        """Whether an update can decrease the usage: a Pod has terminated, or a Service's or PVC's spec has changed."""
         if resource == PODS:
             now = self.sim.clock.unix_seconds()
             return is_charged(old, now) and not is_charged(new, now)
         return bool(old.get("spec") != new.get("spec"))
 
-    def _replenish(self, evaluator: Evaluator, namespace: str, delay_seconds: float = 0.0) -> None:
+    def _replenish_quota(self, evaluator: Evaluator, namespace: str, delay_seconds: float = 0.0) -> None:
         for quota in self._quotas.list(namespace):
             if not evaluator.matching(quota.view(ResourceQuota).status.hard or ()):
                 continue
@@ -126,9 +127,9 @@ class ResourceQuotaController(Controller):
         if not equal(amounts(after.spec.hard), amounts(after.status.hard)):
             self.enqueue(new)
         elif before.status != after.status:
-            self.queue.add_after(new.key, SETTLED_SECONDS)  # The last count may have compared with the old status.
+            self.queue.add_after(new.key, SETTLED_SECONDS)  # The last sync may have compared with the old status.
 
-    def _objects(self, namespace: str, resource: Resource) -> list[Object]:
+    def _list_cached(self, namespace: str, resource: Resource) -> list[Object]:
         return [stored.object for stored in self.informers.of(resource).list(namespace)]
 
     async def _resync(self) -> None:
@@ -139,20 +140,20 @@ class ResourceQuotaController(Controller):
                     self.enqueue(quota)
 
 
-def is_lower(status: Object, before: ResourceQuotaStatus) -> bool:
-    """Whether any usage is lower than before, or new."""
+def has_lower_usage(status: Object, before: ResourceQuotaStatus) -> bool:
+    """Whether the usage of any resource has decreased, or was not reported before."""
     used = amounts(status["used"])
-    said = amounts(before.used)
-    return any(name not in said or amount < said[name] for name, amount in used.items())
+    reported = amounts(before.used)
+    return any(name not in reported or amount < reported[name] for name, amount in used.items())
 
 
 def objects_of(live: dict[Resource, Sequence[Stored]], resource: Resource) -> list[Object]:
-    """The objects of one resource."""
+    """Returns the listed objects of one resource."""
     return [stored.object for stored in live[resource]]
 
 
 def new_status(quota: Stored, evaluators: list[Evaluator], find: partial[list[Object]], now: float) -> Object | None:
-    """The status to write; None if it has not changed."""
+    """Returns the new status, or None if it has not changed."""
     spec = quota.view(ResourceQuota).spec
     status = quota.view(ResourceQuota).status
     hard = amounts(spec.hard)

@@ -1,8 +1,11 @@
-"""Evicts Pods from nodes with a NoExecute taint, once their tolerations have expired.
+"""The taint eviction controller: deletes the Pods on a node with a NoExecute taint when their tolerations expire.
 
-A Pod without a matching toleration is deleted at once. By default the apiserver's DefaultTolerationSeconds adds one of
-300 s, so that the Pod is deleted 300 s after the taint was seen, unless the taint is removed before. On a dead node the
-Pod then stays Terminating, because no kubelet ends it.
+A Pod without a matching toleration is evicted immediately. The DefaultTolerationSeconds admission plugin gives Pods a
+toleration of 300 s for the not-ready and unreachable taints. So a Pod on a failed node is deleted 300 s after the node
+is tainted, unless the node recovers first. The Pod then stays Terminating, because no kubelet confirms that its
+containers have stopped. Its ReplicaSet replaces it anyway.
+
+This controller deletes Pods directly and does not use the Eviction API, so PodDisruptionBudgets do not apply.
 Upstream: pkg/controller/tainteviction.
 """
 
@@ -17,15 +20,9 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Node, Pod, Taint
 from kubesim.client.workqueue import WorkQueue
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.pods import (
-    NODE_INDEX,
-    disruption_target,
-    node_name,
-    pods_by_node,
-    status_patch,
-    with_pod_condition,
-)
-from kubesim.controllers.taints import no_execute, stay_seconds
+from kubesim.controllers.pod_conditions import disruption_target, status_patch, with_pod_condition
+from kubesim.controllers.pods import NODE_INDEX, node_name, pods_by_node
+from kubesim.controllers.taints import get_min_toleration_seconds, get_no_execute_taints
 from kubesim.sim import NANOSECONDS_PER_SECOND, Tasks
 
 DELETE_TRIES_MAX = 5
@@ -34,21 +31,21 @@ DELETE_WORKERS = 8
 
 
 class Eviction(NamedTuple):
-    """The eviction of a Pod: when its toleration began, and its timer, which is None once the deletion has started."""
+    """A scheduled eviction: when the toleration period began, and its timer (None once the deletion has started)."""
 
     since_ns: int
     timer: asyncio.TimerHandle | None
 
 
 class TaintEvictionController(Controller):
-    """Keeps a timer for each Pod with a limited toleration. The queue holds names of nodes and keys of Pods."""
+    """Keeps an eviction timer for each Pod on a tainted node. The queue holds node names and Pod keys."""
 
     name = "taint-eviction-controller"
     workers = 8
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
-        self._tainted: dict[str, tuple[Taint, ...]] = {}
+        self._tainted_nodes: dict[str, tuple[Taint, ...]] = {}
         self._evictions: dict[str, Eviction] = {}
         self._deletions: WorkQueue[str] = WorkQueue(self.sim, f"{self.name}/deletions")
         self._nodes = self.informers.of(NODES)
@@ -57,86 +54,88 @@ class TaintEvictionController(Controller):
         self._pods.add_handler(on_add=self._pod_added, on_update=self._pod_updated, on_delete=self._pod_deleted)
 
     def background(self, tasks: Tasks) -> None:
-        """Starts the workers that delete Pods whose toleration has expired."""
+        """Starts the workers that delete the Pods whose tolerations have expired."""
         for number in range(DELETE_WORKERS):
-            tasks.spawn(self._delete_forever(), f"delete-{number}")
+            tasks.spawn(self._deletion_worker(), f"delete-{number}")
 
     async def reconcile(self, key: str) -> None:
-        """A node: compares its taints with all its Pods. A Pod: with the taints of its node."""
+        """Checks all Pods of a node, or a single Pod, against the node's NoExecute taints."""
         if "/" in key:
-            self._reconcile_pod(key)
+            self._handle_pod_update(key)
         else:
-            self._reconcile_node(key)
+            self._handle_node_update(key)
 
-    def _reconcile_node(self, name: str) -> None:
+    def _handle_node_update(self, name: str) -> None:
         node = self._nodes.get(name)
         if node is None:
-            self._tainted.pop(name, None)
+            self._tainted_nodes.pop(name, None)
             return
-        taints = no_execute(node.view(Node).spec.taints)
+        taints = get_no_execute_taints(node.view(Node).spec.taints)
         if taints:
-            self._tainted[name] = taints
+            self._tainted_nodes[name] = taints
         else:
-            self._tainted.pop(name, None)
+            self._tainted_nodes.pop(name, None)
         for pod in self._pods.by_index(NODE_INDEX, name):
-            self._decide(pod, taints)
+            self._process_pod_on_node(pod, taints)
 
-    def _reconcile_pod(self, key: str) -> None:
+    def _handle_pod_update(self, key: str) -> None:
         pod = self._pods.get(key)
         if pod is None:
-            self._cancel(key)
+            self._cancel_eviction(key)
             return
-        taints = self._tainted.get(node_name(pod))
+        taints = self._tainted_nodes.get(node_name(pod))
         if taints:
-            self._decide(pod, taints)
+            self._process_pod_on_node(pod, taints)
 
-    def _decide(self, pod: Stored, taints: tuple[Taint, ...]) -> None:
-        """Sets, moves or stops a Pod's timer."""
-        seconds = stay_seconds(taints, pod.view(Pod).spec.tolerations)
+    def _process_pod_on_node(self, pod: Stored, taints: tuple[Taint, ...]) -> None:
+        """Schedules, reschedules or cancels the eviction of a Pod."""
+        seconds = get_min_toleration_seconds(taints, pod.view(Pod).spec.tolerations)
         if seconds is None:
-            self._cancel(pod.key)
+            self._cancel_eviction(pod.key)
             return
         now_ns = self.sim.loop.now_ns
         since_ns = now_ns
-        known = self._evictions.get(pod.key)
-        if known is not None and seconds > 0:
-            if known.since_ns < now_ns or known.timer is None:
-                return  # The time that already runs is shorter.
-            since_ns = known.since_ns
-        if known is not None:
-            self._cancel(pod.key)
+        scheduled = self._evictions.get(pod.key)
+        if scheduled is not None and seconds > 0:
+            if scheduled.since_ns < now_ns or scheduled.timer is None:
+                return  # An eviction is already scheduled. Do not restart its countdown.
+            since_ns = scheduled.since_ns
+        if scheduled is not None:
+            self._cancel_eviction(pod.key)
         if seconds == 0:
             self._evictions[pod.key] = Eviction(since_ns, None)
             self._deletions.add(pod.key)
         else:
-            timer = self.sim.loop.call_at_ns(since_ns + seconds * NANOSECONDS_PER_SECOND, self._time_is_up, pod.key)
+            timer = self.sim.loop.call_at_ns(
+                since_ns + seconds * NANOSECONDS_PER_SECOND, self._on_toleration_expired, pod.key
+            )
             self._evictions[pod.key] = Eviction(since_ns, timer)
 
-    def _cancel(self, key: str) -> None:
-        known = self._evictions.pop(key, None)
-        if known is not None and known.timer is not None:
-            known.timer.cancel()
-            self._record(key, "Cancelling deletion of Pod")
+    def _cancel_eviction(self, key: str) -> None:
+        scheduled = self._evictions.pop(key, None)
+        if scheduled is not None and scheduled.timer is not None:
+            scheduled.timer.cancel()
+            self._record_event(key, "Cancelling deletion of Pod")
 
-    def _time_is_up(self, key: str) -> None:
-        """The timer runs in the context that set it, so the deletion's cause is the taint."""
+    def _on_toleration_expired(self, key: str) -> None:
+        """Queues the deletion. The timer keeps the context that started it, so the trace shows the taint as cause."""
         self._evictions[key] = self._evictions[key]._replace(timer=None)
         self._deletions.add(key)
 
-    async def _delete_forever(self) -> None:
+    async def _deletion_worker(self) -> None:
         while True:
             key = await self._deletions.get()
             try:
-                await self._delete(key)
+                await self._evict_pod(key)
             finally:
                 self._deletions.done(key)
 
-    async def _delete(self, key: str) -> None:
-        """Marks and deletes a Pod; after five failures it is forgotten, until its node or it changes."""
-        self._record(key, "Marking for deletion Pod")
+    async def _evict_pod(self, key: str) -> None:
+        """Evicts a Pod. After five failed attempts, the eviction is dropped until the Pod or its node changes."""
+        self._record_event(key, "Marking for deletion Pod")
         for _ in range(DELETE_TRIES_MAX):
             try:
-                await self._mark_and_delete(key)
+                await self._add_condition_and_delete_pod(key)
             except (ApiError, TransportError) as error:
                 self.sim.trace.emit("reconcile_failed", controller=self.name, key=key, error=str(error))
                 await asyncio.sleep(DELETE_RETRY_SECONDS)
@@ -144,39 +143,39 @@ class TaintEvictionController(Controller):
                 return
         self._evictions.pop(key, None)
 
-    async def _mark_and_delete(self, key: str) -> None:
+    async def _add_condition_and_delete_pod(self, key: str) -> None:
         namespace, _, name = key.partition("/")
         live = await self.client.get(PODS, name, namespace)
-        known = self._pods.get(key)
-        if known is not None and known.uid != live.uid:
-            return  # Another Pod has taken the name, and the cache does not show it yet.
+        cached = self._pods.get(key)
+        if cached is not None and cached.uid != live.uid:
+            return  # The Pod was replaced by one with the same name, which is not in the cache yet.
         pod = live.object
-        reason = disruption_target(live, "DeletionByTaintManager", "Taint manager: deleting due to NoExecute taint")
-        marked = with_pod_condition(pod, reason, self.sim.clock.timestamp())
+        condition = disruption_target(live, "DeletionByTaintManager", "Taint manager: deleting due to NoExecute taint")
+        marked = with_pod_condition(pod, condition, self.sim.clock.timestamp())
         if marked is not pod:
             await self.client.patch(PODS, name, status_patch(pod, marked), namespace, subresource="status")
         await self.client.delete(PODS, name, namespace, uid=live.uid)
 
-    def _record(self, key: str, what: str) -> None:
-        """Records an event about a Pod by its name only, as upstream does."""
+    def _record_event(self, key: str, action: str) -> None:
+        """Records an Event that refers to the Pod by name only, as upstream does."""
         namespace, _, name = key.partition("/")
-        about: Object = {"kind": "Pod", "namespace": namespace, "name": name, "apiVersion": "v1"}
-        self.recorder.event(about, "Normal", "TaintManagerEviction", f"{what} {key}")
+        reference: Object = {"kind": "Pod", "namespace": namespace, "name": name, "apiVersion": "v1"}
+        self.recorder.event(reference, "Normal", "TaintManagerEviction", f"{action} {key}")
 
     def _node_added(self, node: Stored) -> None:
         if node.view(Node).spec.taints:
             self.enqueue(node)
 
     def _node_updated(self, old: Stored, node: Stored) -> None:
-        if no_execute(old.view(Node).spec.taints) != no_execute(node.view(Node).spec.taints):
+        if get_no_execute_taints(old.view(Node).spec.taints) != get_no_execute_taints(node.view(Node).spec.taints):
             self.enqueue(node)
 
     def _pod_added(self, pod: Stored) -> None:
-        if self._tainted and node_name(pod) in self._tainted:
+        if self._tainted_nodes and node_name(pod) in self._tainted_nodes:
             self.enqueue(pod)
 
     def _pod_updated(self, old: Stored, pod: Stored) -> None:
-        if not self._tainted or node_name(pod) not in self._tainted:
+        if not self._tainted_nodes or node_name(pod) not in self._tainted_nodes:
             return
         before = old.view(Pod).spec
         after = pod.view(Pod).spec

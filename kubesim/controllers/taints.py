@@ -1,8 +1,8 @@
-"""The taints that controllers give nodes, and how long Pods tolerate them. Pure.
+"""Pure functions for node taints: which taints a node should have, and how long a Pod tolerates them.
 
-A node's conditions become NoSchedule taints, so that the scheduler need not read conditions. A node that is not ready
-gets a NoExecute taint as well, for which its Pods are evicted.
-Upstream: pkg/util/taints, k8s.io/component-helpers/scheduling/corev1 and the tables at the head of
+Node conditions are mirrored as NoSchedule taints, so that the scheduler only has to check taints. A node that is not
+ready also gets a NoExecute taint, which evicts its Pods.
+Upstream: pkg/util/taints, k8s.io/component-helpers/scheduling/corev1, and the tables at the top of
 pkg/controller/nodelifecycle/node_lifecycle_controller.go.
 """
 
@@ -36,7 +36,7 @@ MANAGED_KEYS = frozenset({*CONDITION_TAINTS.values(), UNSCHEDULABLE})
 
 
 class TaintKey(NamedTuple):
-    """Identifies a taint on a node, whatever its value and time."""
+    """Identifies a taint on a node, regardless of its value and the time it was added."""
 
     key: str
     effect: str
@@ -54,55 +54,56 @@ NOT_READY_NO_EXECUTE = TaintKey(NOT_READY, NO_EXECUTE)
 
 
 def plan_no_schedule_taints(node: Node) -> TaintPlan:
-    """Compares a node's NoSchedule taints with its conditions and `spec.unschedulable`.
+    """Reconciles a node's NoSchedule taints with its conditions and `spec.unschedulable`.
 
-    Taints with other keys are not changed.
+    Taints with other keys, such as those added by users, are left alone.
     """
-    wanted: dict[str, None] = {}
+    desired: dict[str, None] = {}
     for condition in node.status.conditions:
         key = CONDITION_TAINTS.get((condition.type, condition.status))
         if key is not None:
-            wanted[key] = None
+            desired[key] = None
     if node.spec.unschedulable:
-        wanted[UNSCHEDULABLE] = None
-    present = {t.key: None for t in node.spec.taints if t.effect == NO_SCHEDULE and t.key in MANAGED_KEYS}
+        desired[UNSCHEDULABLE] = None
+    actual = {t.key: None for t in node.spec.taints if t.effect == NO_SCHEDULE and t.key in MANAGED_KEYS}
     return TaintPlan(
-        tuple(TaintKey(key, NO_SCHEDULE) for key in wanted if key not in present),
-        tuple(TaintKey(key, NO_SCHEDULE) for key in present if key not in wanted),
+        tuple(TaintKey(key, NO_SCHEDULE) for key in desired if key not in actual),
+        tuple(TaintKey(key, NO_SCHEDULE) for key in actual if key not in desired),
     )
 
 
 def with_taint(taints: Sequence[Object], taint: TaintKey, time_added: str) -> list[Object]:
-    """The taints with `taint` added, or in place of the one with its key and effect."""
+    """Returns the taints with `taint` added. It replaces a taint with the same key and effect."""
     new: Object = {"key": taint.key, "effect": taint.effect, "timeAdded": time_added}
     result = [new if matches(old, taint) else old for old in taints]
     return result if new in result else [*result, new]
 
 
 def without_taint(taints: Sequence[Object], taint: TaintKey) -> list[Object]:
-    """The taints without `taint`."""
+    """Returns the taints without `taint`."""
     return [old for old in taints if not matches(old, taint)]
 
 
 def is_node_ready(node: Node) -> bool:
-    """Whether a node's condition Ready is True."""
+    """Whether the node's Ready condition is True."""
     return any(condition.type == "Ready" and condition.status == "True" for condition in node.status.conditions)
 
 
 def matches(taint: Object, key: TaintKey) -> bool:
-    """Whether a taint, as it is written, has this key and effect."""
+    """Whether a taint has this key and effect."""
     return taint.get("key") == key.key and taint.get("effect") == key.effect
 
 
-def no_execute(taints: Iterable[Taint]) -> tuple[Taint, ...]:
-    """Those that drive Pods away."""
+def get_no_execute_taints(taints: Iterable[Taint]) -> tuple[Taint, ...]:
+    """Returns the taints with the NoExecute effect, which evict Pods."""
     return tuple(taint for taint in taints if taint.effect == NO_EXECUTE)
 
 
-def stay_seconds(taints: Sequence[Taint], tolerations: Sequence[Toleration]) -> int | None:
-    """How many seconds a Pod with `tolerations` may stay under `taints`; 0: none, None: forever.
+def get_min_toleration_seconds(taints: Sequence[Taint], tolerations: Sequence[Toleration]) -> int | None:
+    """Returns how many seconds a Pod may stay on a node with these taints. None means forever.
 
-    For each taint the first toleration that covers it counts, and the shortest of these decides.
+    For each taint, the first matching toleration applies, and the shortest of those wins. A taint that is not tolerated
+    gives 0.
     """
     shortest: int | None = None
     for taint in taints:

@@ -1,7 +1,8 @@
-"""Deletes finished Jobs `spec.ttlSecondsAfterFinished` seconds after their end.
+"""The TTL-after-finished controller: deletes a Job `spec.ttlSecondsAfterFinished` seconds after it has finished.
 
-Before the deletion the Job is read from the apiserver, since the field may have been changed. The garbage collector
-deletes its Pods. Upstream: pkg/controller/ttlafterfinished.
+Before deleting a Job, it rereads it from the API server, because a user may have extended the TTL. The garbage
+collector deletes the Job's Pods.
+Upstream: pkg/controller/ttlafterfinished.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from kubesim.controllers.job.conditions import finished_condition
 
 
 class TTLAfterFinishedController(Controller):
-    """The queue holds keys of finished Jobs."""
+    """Deletes expired Jobs. The queue holds the keys of finished Jobs."""
 
     name = "ttl-after-finished-controller"
     workers = 5
@@ -23,39 +24,43 @@ class TTLAfterFinishedController(Controller):
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
         self._jobs = self.informers.of(JOBS)
-        self._jobs.add_handler(on_add=self._changed, on_update=lambda _, new: self._changed(new))
+        self._jobs.add_handler(on_add=self._job_changed, on_update=lambda _, new: self._job_changed(new))
 
     async def reconcile(self, key: str) -> None:
-        """Deletes the Job if it is expired both in the cache and in the apiserver."""
+        """Deletes the Job if its TTL has expired according to both the cache and the API server."""
         job = self._jobs.get(key)
-        if job is None or not self._is_expired(job):
+        if job is None or not self._process_ttl(job):
             return
         try:
             fresh = await self.client.get(JOBS, job.name, job.namespace)
-            if fresh.uid != job.uid or not self._is_expired(fresh):
+            if fresh.uid != job.uid or not self._process_ttl(fresh):
                 return
             await self.client.delete(
-                JOBS, job.name, job.namespace, propagation_policy="Foreground", uid=job.uid,
+                JOBS,
+                job.name,
+                job.namespace,
+                propagation_policy="Foreground",
+                uid=job.uid,
                 resource_version=fresh.metadata.resource_version,
-            )  # fmt: skip
+            )
         except NotFoundError:
             return
 
-    def _is_expired(self, job: Stored) -> bool:
+    def _process_ttl(self, job: Stored) -> bool:
         left = self._seconds_left(job)
         if left is not None and left > 0:
             self.queue.add_after(job.key, left)
         return left is not None and left <= 0
 
-    def _changed(self, job: Stored) -> None:
+    def _job_changed(self, job: Stored) -> None:
         left = self._seconds_left(job)
         if left is not None:
             self.queue.add_after(job.key, left)
 
     def _seconds_left(self, job: Stored) -> float | None:
-        """Seconds until the Job expires; None if it never does or is being deleted."""
+        """Returns the time until the Job expires, or None if it has no TTL, is still running or is being deleted."""
         seconds = job.view(Job).spec.ttl_seconds_after_finished
-        ended = finished_condition(job)
-        if seconds is None or ended is None or job.metadata.deletion_timestamp:
+        finished = finished_condition(job)
+        if seconds is None or finished is None or job.metadata.deletion_timestamp:
             return None
-        return seconds - self.sim.clock.since(ended.last_transition_time)
+        return seconds - self.sim.clock.since(finished.last_transition_time)

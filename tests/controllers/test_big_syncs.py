@@ -84,8 +84,8 @@ async def test_large_endpoints_are_written_once_in_the_time_of_a_sync() -> None:
 
 
 @pytest.mark.parametrize(
-    ("objects", "is_patient", "seconds"), [(1000, False, 0.002), (1000, True, 0.1), (50_000, True, 0.25)]
+    ("objects", "saves_cpu", "seconds"), [(1000, False, 0.002), (1000, True, 0.1), (50_000, True, 0.25)]
 )
-def test_in_real_time_the_pause_is_longer(objects: int, is_patient: bool, seconds: float) -> None:
+def test_in_real_time_the_pause_is_longer(objects: int, saves_cpu: bool, seconds: float) -> None:
     """Teaches: a new size is still seen within a quarter of a second."""
-    assert pause_seconds(objects, 2e-6, is_patient=is_patient) == pytest.approx(seconds)
+    assert pause_seconds(objects, 2e-6, saves_cpu=saves_cpu) == pytest.approx(seconds)

@@ -16,7 +16,7 @@ class Watch:
 
 def test_nobody_waits_for_what_was_never_expected() -> None:
     """Teaches: a controller that has just started may act at once."""
-    assert Expectations(Watch()).satisfied("a/b")
+    assert Expectations(Watch()).satisfied_expectations("a/b")
 
 
 def test_creations_are_waited_for_until_the_cache_shows_them_all() -> None:
@@ -24,10 +24,10 @@ def test_creations_are_waited_for_until_the_cache_shows_them_all() -> None:
     expectations = Expectations(Watch())
     expectations.expect_creations("a/b", 3)
     expectations.creation_observed("a/b")
-    assert not expectations.satisfied("a/b")
+    assert not expectations.satisfied_expectations("a/b")
     expectations.creation_observed("a/b", 2)
-    assert expectations.satisfied("a/b")
-    assert expectations.satisfied("a/other")
+    assert expectations.satisfied_expectations("a/b")
+    assert expectations.satisfied_expectations("a/other")
 
 
 def test_a_deletion_counts_once_though_it_is_seen_twice() -> None:
@@ -37,9 +37,9 @@ def test_a_deletion_counts_once_though_it_is_seen_twice() -> None:
     expectations.deletion_observed("a/b", "a/p1")
     expectations.deletion_observed("a/b", "a/p1")
     expectations.deletion_observed("a/b", "a/stranger")
-    assert not expectations.satisfied("a/b")
+    assert not expectations.satisfied_expectations("a/b")
     expectations.deletion_observed("a/b", "a/p2")
-    assert expectations.satisfied("a/b")
+    assert expectations.satisfied_expectations("a/b")
 
 
 def test_an_expectation_lapses_after_five_minutes() -> None:
@@ -48,16 +48,16 @@ def test_an_expectation_lapses_after_five_minutes() -> None:
     expectations = Expectations(clock)
     expectations.expect_creations("a/b", 1)
     clock.now = EXPECTATIONS_TIMEOUT_SECONDS
-    assert not expectations.satisfied("a/b")
+    assert not expectations.satisfied_expectations("a/b")
     clock.now += 0.001
-    assert expectations.satisfied("a/b")
+    assert expectations.satisfied_expectations("a/b")
 
 
 def test_an_owner_that_is_gone_leaves_nothing_behind() -> None:
     """Teaches: a new owner of the same name starts clean."""
     expectations = Expectations(Watch())
     expectations.expect_creations("a/b", 1)
-    expectations.forget("a/b")
-    assert expectations.satisfied("a/b")
+    expectations.delete_expectations("a/b")
+    assert expectations.satisfied_expectations("a/b")
     expectations.creation_observed("a/b")
     expectations.deletion_observed("a/b", "a/p1")

@@ -12,7 +12,7 @@ from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Stored
 from kubesim.api.views import OwnerReference
 from kubesim.client.informer import Informer
-from kubesim.controllers.ownership import is_namespace_terminating, owner_in, plan_claims
+from kubesim.controllers.ownership import is_namespace_terminating, plan_claims, resolve_controller_ref
 
 WEB = equality_selector({"app": "web"})
 
@@ -48,10 +48,10 @@ async def test_a_reference_is_followed_only_to_the_very_same_object() -> None:
     informer = Informer(REPLICA_SETS)
     informer.replace([thing("web")], 1)
     reference = OwnerReference(kind="ReplicaSet", name="web", uid="web")
-    assert owner_in(informer, "default", reference) is informer.get("default/web")
-    assert owner_in(informer, "default", replace(reference, uid="older")) is None
-    assert owner_in(informer, "default", replace(reference, kind="Job")) is None
-    assert owner_in(informer, "default", None) is None
+    assert resolve_controller_ref(informer, "default", reference) is informer.get("default/web")
+    assert resolve_controller_ref(informer, "default", replace(reference, uid="older")) is None
+    assert resolve_controller_ref(informer, "default", replace(reference, kind="Job")) is None
+    assert resolve_controller_ref(informer, "default", None) is None
 
 
 def test_a_terminating_namespace_is_told_from_other_refusals() -> None:

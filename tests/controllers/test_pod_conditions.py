@@ -3,7 +3,7 @@
 from typing import Any
 
 from kubesim.api.stored import Stored
-from kubesim.controllers.pods import disruption_target, status_patch, with_pod_condition
+from kubesim.controllers.pod_conditions import disruption_target, status_patch, with_pod_condition
 
 BEFORE = "2024-01-13T09:00:00Z"
 NOW = "2024-01-13T09:01:00Z"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubesim.controllers.pod_owner import slow_start_batches
+from kubesim.controllers.pod_control import slow_start_batches
 
 
 @given(st.integers(0, 2000))

@@ -10,13 +10,13 @@ from hypothesis import strategies as st
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import Pod
-from kubesim.controllers.pods import (
+from kubesim.controllers.pod_ranking import (
     DELETION_COST_ANNOTATION,
     Candidate,
     age_bucket,
     compare,
     deletion_cost,
-    pods_to_delete,
+    get_pods_to_delete,
 )
 from kubesim.sim import parse_timestamp
 
@@ -42,7 +42,7 @@ def pod(
 def order(*pods: Stored) -> list[str]:
     """The uids of the Pods in the order in which they would go."""
     related = list(pods)
-    return [pods_to_delete(pods, count, related, NOW)[-1].uid for count in range(1, len(pods))]
+    return [get_pods_to_delete(pods, count, related, NOW)[-1].uid for count in range(1, len(pods))]
 
 
 @pytest.mark.parametrize(
@@ -83,13 +83,13 @@ def test_siblings_of_other_replica_sets_count_and_ended_ones_do_not() -> None:
     sibling = pod("c", node="n2")
     leaving = pod("d", node="n1", deleted="2024-01-13T09:59:00Z")
     ended = pod("e", node="n1", phase="Failed")
-    assert pods_to_delete([one, two], 1, [one, two, sibling, leaving, ended], NOW) == [two]
+    assert get_pods_to_delete([one, two], 1, [one, two, sibling, leaving, ended], NOW) == [two]
 
 
 def test_when_all_must_go_nobody_is_ranked() -> None:
     """Teaches: ranking costs time, and here it would change nothing."""
     pods = [pod("b"), pod("a")]
-    assert pods_to_delete(pods, 5, pods, NOW) == pods
+    assert get_pods_to_delete(pods, 5, pods, NOW) == pods
 
 
 @pytest.mark.parametrize(
@@ -138,6 +138,6 @@ def test_the_ranking_is_an_order_when_ready_times_are_equal(three: list[Candidat
 @given(st.permutations(range(6)), st.lists(candidates, min_size=6, max_size=6, unique_by=lambda one: one.uid))
 def test_the_order_of_the_cache_does_not_decide(shuffled: list[int], six: list[Candidate]) -> None:
     """Teaches: two controllers with the same Pods choose the same ones."""
-    pods = [pod(one.uid, cost=str(one.standing[3]), restarts=one.restarts) for one in six]
+    pods = [pod(one.uid, cost=str(one.rank[3]), restarts=one.restarts) for one in six]
     again = [pods[index] for index in shuffled]
-    assert pods_to_delete(pods, 3, pods, NOW) == pods_to_delete(again, 3, again, NOW)
+    assert get_pods_to_delete(pods, 3, pods, NOW) == get_pods_to_delete(again, 3, again, NOW)

@@ -10,7 +10,8 @@ from hypothesis import strategies as st
 from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Stored
 from kubesim.api.views import Pod
-from kubesim.controllers.pods import Replica, is_active, is_terminating, seconds_until_available
+from kubesim.controllers.pods import is_pod_active, is_pod_terminating, seconds_until_available
+from kubesim.controllers.replica_cache import Replica
 
 NOW = 1_705_136_400.0  # 2024-01-13T09:00:00Z
 LABELS = st.dictionaries(st.sampled_from(["app", "tier"]), st.sampled_from("ab"))
@@ -42,7 +43,7 @@ def test_it_says_what_looking_at_the_pod_would(
     stored = Stored(1, {"metadata": metadata, "spec": {"containers": []}, "status": status})
     pod, replica = stored.view(Pod), stored.derived(Replica)
     assert stored.derived(Replica) is replica
-    assert (replica.is_active, replica.is_terminating) == (is_active(pod), is_terminating(pod))
+    assert (replica.is_active, replica.is_terminating) == (is_pod_active(pod), is_pod_terminating(pod))
     assert replica.seconds_until_available(minimum, NOW) == seconds_until_available(pod, minimum, NOW)
     for wanted in asked:  # The last answers are remembered, and the next question may be another.
         selector = equality_selector(wanted)

@@ -16,7 +16,7 @@ from kubesim.api.resources import (
 )
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.controllers.controller_history import revision_hash, template_patch
+from kubesim.controllers.controller_history import get_patch, revision_hash
 
 
 def workload(kind: str, image: str = "postgres:16", **spec: Any) -> Object:
@@ -58,7 +58,7 @@ async def test_a_revision_bears_the_name_that_a_real_cluster_gives_it(cluster: S
 
 def test_a_collision_gives_another_hash() -> None:
     """Teaches: the collision count is hashed too."""
-    patch = template_patch(workload("StatefulSet", image="<&>"))
+    patch = get_patch(workload("StatefulSet", image="<&>"))
     assert revision_hash(patch, 0) != revision_hash(patch, 1)
 
 

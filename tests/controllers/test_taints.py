@@ -16,8 +16,8 @@ from kubesim.controllers.taints import (
     UNSCHEDULABLE,
     TaintKey,
     TaintPlan,
+    get_min_toleration_seconds,
     plan_no_schedule_taints,
-    stay_seconds,
     with_taint,
     without_taint,
 )
@@ -94,16 +94,16 @@ def test_the_shortest_toleration_decides_how_long_a_pod_stays() -> None:
     other = Taint(key="gpu", effect=NO_EXECUTE)
     for_300 = Toleration(key=UNREACHABLE, operator="Exists", toleration_seconds=300)
     for_20 = Toleration(key="gpu", operator="Exists", toleration_seconds=20)
-    assert stay_seconds([TAINT, other], [for_300, for_20]) == 20
-    assert stay_seconds([TAINT], [for_300, for_20]) == 300
-    assert stay_seconds([TAINT, other], [for_300]) == 0
-    assert stay_seconds([TAINT], [Toleration(operator="Exists")]) is None
-    assert stay_seconds([TAINT], [Toleration(operator="Exists", toleration_seconds=-5)]) == 0
-    assert stay_seconds([], []) is None
+    assert get_min_toleration_seconds([TAINT, other], [for_300, for_20]) == 20
+    assert get_min_toleration_seconds([TAINT], [for_300, for_20]) == 300
+    assert get_min_toleration_seconds([TAINT, other], [for_300]) == 0
+    assert get_min_toleration_seconds([TAINT], [Toleration(operator="Exists")]) is None
+    assert get_min_toleration_seconds([TAINT], [Toleration(operator="Exists", toleration_seconds=-5)]) == 0
+    assert get_min_toleration_seconds([], []) is None
 
 
 def test_the_first_matching_toleration_counts_not_the_longest() -> None:
     """Teaches: the order of tolerations matters."""
     short = Toleration(key=UNREACHABLE, operator="Exists", toleration_seconds=1)
-    assert stay_seconds([TAINT], [Toleration(operator="Exists"), short]) is None
-    assert stay_seconds([TAINT], [short, Toleration(operator="Exists")]) == 1
+    assert get_min_toleration_seconds([TAINT], [Toleration(operator="Exists"), short]) is None
+    assert get_min_toleration_seconds([TAINT], [short, Toleration(operator="Exists")]) == 1

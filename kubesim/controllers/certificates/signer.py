@@ -83,7 +83,7 @@ class CertificateSigningController(Controller):
                     try:
                         await self.client.delete(REQUESTS, stored.name)
                     except (ApiError, TransportError) as error:
-                        self._failed(stored.key, error)
+                        self._handle_error(stored.key, error)
 
     def _is_over(self, request: CertificateSigningRequest) -> bool:
         age = self.sim.clock.since(request.metadata.creation_timestamp)

@@ -1,5 +1,7 @@
-"""DaemonSets: one Pod on every node that fits.
+"""The DaemonSet controller: runs one Pod on every eligible node.
 
+Read `controller.py`, then `nodes.py` (which nodes are eligible) and `plan.py` (which Pods to create and delete).
+`history.py` manages the ControllerRevisions.
 Upstream: pkg/controller/daemon.
 """
 

@@ -1,7 +1,7 @@
-"""Decides which Pods of a DaemonSet to create and delete, the steps of its update, and its status. Pure.
+"""Pure functions that decide which DaemonSet Pods to create and delete, and calculate the status.
 
-Upstream: podsShouldBeOnNode, updateDaemonSetStatus in pkg/controller/daemon/daemon_controller.go, rollingUpdate in
-update.go.
+Upstream: podsShouldBeOnNode and updateDaemonSetStatus in daemon_controller.go, and rollingUpdate in update.go, in
+pkg/controller/daemon.
 """
 
 from __future__ import annotations
@@ -11,22 +11,12 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubesim.api.meta import with_fields
-from kubesim.api.scheduling import compile_terms, tolerates
 from kubesim.api.services import CONTROLLER_REVISION_HASH, TEMPLATE_GENERATION
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import DaemonSet, Node, NodeSelectorTerm, Pod, PodSpec, RollingUpdateDaemonSet, Toleration, read
-from kubesim.controllers.deployment.plan import scaled
-from kubesim.controllers.pod_owner import pod_from_template
-from kubesim.controllers.pods import is_ready, is_terminal, node_name, seconds_until_available
-from kubesim.controllers.taints import (
-    CONDITION_TAINTS,
-    NO_EXECUTE,
-    NO_SCHEDULE,
-    NOT_READY,
-    UNREACHABLE,
-    UNSCHEDULABLE,
-)
+from kubesim.api.views import DaemonSet, Pod, RollingUpdateDaemonSet
+from kubesim.controllers.daemon_set.nodes import GENERATION_LABEL, NodeEligibility, get_target_node_name
+from kubesim.controllers.deployment.plan import get_scaled_value
+from kubesim.controllers.pods import is_pod_ready, is_pod_terminal, node_name, seconds_until_available
 
 PodsOfNodes = Mapping[str, Sequence[Stored]]
 FAILED = "FailedDaemonPod"
@@ -34,20 +24,20 @@ SUCCEEDED = "SucceededDaemonPod"
 
 
 class Daemon(NamedTuple):
-    """A DaemonSet in one sync; `hash` is that of its present template."""
+    """A DaemonSet during one sync. `hash` is the hash of its current Pod template."""
 
     owner: Stored
     hash: str
     now: float  # Seconds since 1970.
 
     @property
-    def minimum(self) -> int:
-        """minReadySeconds."""
+    def min_ready_seconds(self) -> int:
+        """`spec.minReadySeconds`."""
         return self.owner.view(DaemonSet).spec.min_ready_seconds
 
     @property
     def rolling_update(self) -> RollingUpdateDaemonSet:
-        """`updateStrategy.rollingUpdate`; without a surge if the strategy is OnDelete."""
+        """`updateStrategy.rollingUpdate`, or empty settings if the strategy is OnDelete."""
         strategy = self.owner.view(DaemonSet).spec.update_strategy
         if strategy.type != "RollingUpdate" or strategy.rolling_update is None:
             return RollingUpdateDaemonSet()
@@ -59,71 +49,78 @@ class Daemon(NamedTuple):
         return self.rolling_update.max_surge or 0
 
     def is_new(self, pod: Stored) -> bool:
-        """Whether the Pod is of the present template."""
+        """Whether the Pod was created from the current template."""
         labels = pod.metadata.labels
         generation = self.owner.metadata.annotations.get(TEMPLATE_GENERATION)
         is_generation = generation is not None and labels.get(GENERATION_LABEL) == generation
         return is_generation or (self.hash != "" and labels.get(CONTROLLER_REVISION_HASH) == self.hash)
 
     def is_available(self, pod: Stored) -> bool:
-        """Whether the Pod has been ready long enough."""
-        wait = seconds_until_available(pod.view(Pod), self.minimum, self.now)
+        """Whether the Pod has been ready for at least `minReadySeconds`."""
+        wait = seconds_until_available(pod.view(Pod), self.min_ready_seconds, self.now)
         return wait is not None and wait <= 0
 
 
 class NodePlan(msgspec.Struct, frozen=True):
-    """Nodes to create Pods for, Pods to delete, and ended Pods to record an event about, with its reason."""
+    """The nodes that need a Pod, the Pods to delete, and the terminated Pods to report, each with an Event reason."""
 
     create: list[str]
     delete: list[Stored]
-    ended: list[tuple[str, Stored]]
+    terminated: list[tuple[str, Stored]]
 
 
-def by_node(pods: Sequence[Stored]) -> dict[str, list[Stored]]:
-    """The Pods by the node that they are meant for, without ended ones that are being deleted."""
+def group_by_node(pods: Sequence[Stored]) -> dict[str, list[Stored]]:
+    """Groups Pods by their target node. Skips terminated Pods that are already being deleted."""
     nodes: dict[str, list[Stored]] = {}
     for pod in pods:
         view = pod.view(Pod)
-        node = target_node(view)
-        if node and not (is_terminal(view) and view.metadata.deletion_timestamp):
+        node = get_target_node_name(view)
+        if node and not (is_pod_terminal(view) and view.metadata.deletion_timestamp):
             nodes.setdefault(node, []).append(pod)
     return nodes
 
 
 def plan_nodes(
-    daemon: Daemon, nodes: Mapping[str, Wanted], pods: PodsOfNodes, may_kill: Callable[[str], bool]
+    daemon: Daemon, nodes: Mapping[str, NodeEligibility], pods: PodsOfNodes, may_kill: Callable[[str], bool]
 ) -> NodePlan:
-    """One Pod on every node that needs one, none elsewhere; `may_kill(node)`: whether to replace a failed one now."""
+    """Plans one Pod on every eligible node and none elsewhere.
+
+    `may_kill(node)` returns whether the backoff allows replacing a failed Pod on that node now.
+    """
     plan = NodePlan([], [], [])
-    for node, wanted in nodes.items():
-        present = pods.get(node)
-        if wanted.run and not present:
+    for node, eligibility in nodes.items():
+        node_pods = pods.get(node)
+        if eligibility.should_run and not node_pods:
             plan.create.append(node)
-        elif wanted.stay and present:
-            _plan_node(daemon, node, wanted, present, may_kill, plan)
-        elif present:
-            plan.delete.extend(pod for pod in present if not _is_leaving(pod))
-    for node, present in pods.items():  # Meant for deleted nodes: they can never be bound.
+        elif eligibility.should_continue_running and node_pods:
+            _pods_should_be_on_node(daemon, node, eligibility, node_pods, may_kill, plan)
+        elif node_pods:
+            plan.delete.extend(pod for pod in node_pods if not _is_terminating(pod))
+    for node, node_pods in pods.items():  # A Pod that targets a deleted node can never be scheduled.
         if node not in nodes:
-            plan.delete.extend(pod for pod in present if not node_name(pod) and not _is_leaving(pod))
+            plan.delete.extend(pod for pod in node_pods if not node_name(pod) and not _is_terminating(pod))
     return plan
 
 
-def _plan_node(
-    daemon: Daemon, node: str, wanted: Wanted, present: Sequence[Stored], may_kill: Callable[[str], bool],
+def _pods_should_be_on_node(
+    daemon: Daemon,
+    node: str,
+    eligibility: NodeEligibility,
+    node_pods: Sequence[Stored],
+    may_kill: Callable[[str], bool],
     plan: NodePlan,
-) -> None:  # fmt: skip
+) -> None:
     running = []
-    for pod in present:
+    for pod in node_pods:
         phase = pod.view(Pod).status.phase
-        if _is_leaving(pod):
+        if _is_terminating(pod):
             continue
         if phase == "Failed":
             if may_kill(node):
-                plan.ended.append((FAILED, pod))
+                plan.terminated.append((FAILED, pod))
                 plan.delete.append(pod)
         elif phase == "Succeeded":
-            plan.ended.append((SUCCEEDED, pod))
+            plan.terminated.append((SUCCEEDED, pod))
             plan.delete.append(pod)
         else:
             running.append(pod)
@@ -131,40 +128,41 @@ def _plan_node(
     if daemon.surge in (0, "0%"):
         plan.delete.extend(running[1:])
         return
-    if not running and wanted.run:
+    if not running and eligibility.should_run:
         plan.create.append(node)
     if len(running) <= 1:
         return
     new = [pod for pod in running if pod.metadata.labels.get(CONTROLLER_REVISION_HASH) == daemon.hash]
     old = [pod for pod in running if pod not in new]
     plan.delete.extend([*new[1:], *old[1:]])
-    if new and old and (not is_ready(old[0].view(Pod)) or daemon.is_available(new[0])):
+    if new and old and (not is_pod_ready(old[0].view(Pod)) or daemon.is_available(new[0])):
         plan.delete.append(old[0])
 
 
-def plan_update(daemon: Daemon, nodes: Mapping[str, Wanted], pods: PodsOfNodes) -> NodePlan:
-    """The next step of a rolling update: old Pods to delete, or with a surge nodes to get a second one."""
-    desired = [node for node, wanted in nodes.items() if wanted.run]
-    surge = scaled(daemon.surge, len(desired), round_up=True)
-    unavailable = scaled(daemon.rolling_update.max_unavailable or 1, len(desired), round_up=True)
+def plan_rolling_update(daemon: Daemon, nodes: Mapping[str, NodeEligibility], pods: PodsOfNodes) -> NodePlan:
+    """Plans the next step of a rolling update: old Pods to delete and, with maxSurge, nodes that get a second Pod."""
+    desired = [node for node, eligibility in nodes.items() if eligibility.should_run]
+    surge = get_scaled_value(daemon.surge, len(desired), round_up=True)
+    unavailable = get_scaled_value(daemon.rolling_update.max_unavailable or 1, len(desired), round_up=True)
     all_pods = {**pods, **{node: pods.get(node, ()) for node in desired}}
     if surge:
         return _plan_surge(daemon, nodes, all_pods, surge)
-    return _plan_replacing(daemon, all_pods, unavailable or 1)
+    return _plan_without_surge(daemon, all_pods, unavailable or 1)
 
 
-def _plan_replacing(daemon: Daemon, pods: PodsOfNodes, unavailable_max: int) -> NodePlan:
+def _plan_without_surge(daemon: Daemon, pods: PodsOfNodes, unavailable_max: int) -> NodePlan:
     unavailable = 0
     replaced = []
     candidates = []
-    for present in pods.values():
-        pair = _new_and_old(daemon, present)
+    for node_pods in pods.values():
+        pair = _find_updated_pods_on_node(daemon, node_pods)
         if pair is None or (pair[0] is None) == (pair[1] is None):
             unavailable += 1  # `plan_nodes` creates or deletes a Pod here.
             continue
         new, old = pair
         if new is not None:
-            unavailable += not daemon.is_available(new)
+            if not daemon.is_available(new):
+                unavailable += 1
         elif old is not None and not daemon.is_available(old):
             replaced.append(old)
         elif old is not None and unavailable < unavailable_max:
@@ -172,21 +170,26 @@ def _plan_replacing(daemon: Daemon, pods: PodsOfNodes, unavailable_max: int) -> 
     return NodePlan([], [*replaced, *candidates[: max(0, unavailable_max - unavailable)]], [])
 
 
-def _plan_surge(daemon: Daemon, nodes: Mapping[str, Wanted], pods: PodsOfNodes, surge_max: int) -> NodePlan:
+def _plan_surge(daemon: Daemon, nodes: Mapping[str, NodeEligibility], pods: PodsOfNodes, surge_max: int) -> NodePlan:
     surging = 0
     delete: list[Stored] = []
     allowed: list[str] = []
     candidates: list[str] = []
-    for node, present in pods.items():
-        pair = _new_and_old(daemon, present)
+    for node, node_pods in pods.items():
+        pair = _find_updated_pods_on_node(daemon, node_pods)
         if pair is None:
             surging += 1
             continue
         new, old = pair
-        if old is None or (new is None and not nodes.get(node, Wanted(run=False, stay=False)).run):
+        if old is None or (
+            new is None
+            and not nodes.get(node, NodeEligibility(should_run=False, should_continue_running=False)).should_run
+        ):
             continue
-        if new is None:
-            (candidates if daemon.is_available(old) else allowed).append(node)
+        if new is None and daemon.is_available(old):
+            candidates.append(node)
+        elif new is None:
+            allowed.append(node)  # Replacing an unavailable Pod does not count against maxSurge.
         elif not daemon.is_available(old) or daemon.is_available(new):
             delete.append(old)
         else:
@@ -194,152 +197,48 @@ def _plan_surge(daemon: Daemon, nodes: Mapping[str, Wanted], pods: PodsOfNodes, 
     return NodePlan([*allowed, *candidates[: max(0, surge_max - surging)]], delete, [])
 
 
-def _new_and_old(daemon: Daemon, present: Sequence[Stored]) -> tuple[Stored | None, Stored | None] | None:
-    """The new and the old Pod of a node, without terminating ones; None if there are several of one kind."""
-    staying = [pod for pod in present if not _is_leaving(pod)]
-    new = [pod for pod in staying if daemon.is_new(pod)]
-    old = [pod for pod in staying if pod not in new]
+def _find_updated_pods_on_node(
+    daemon: Daemon, node_pods: Sequence[Stored]
+) -> tuple[Stored | None, Stored | None] | None:
+    """Returns the new and the old Pod of a node, ignoring terminating ones, or None if there are duplicates."""
+    active = [pod for pod in node_pods if not _is_terminating(pod)]
+    new = [pod for pod in active if daemon.is_new(pod)]
+    old = [pod for pod in active if pod not in new]
     if len(new) > 1 or len(old) > 1:
         return None
     return new[0] if new else None, old[0] if old else None
 
 
-def daemon_status(daemon: Daemon, nodes: Mapping[str, Wanted], pods: PodsOfNodes) -> Object:
-    """The counts of the status, zeros included."""
+def daemon_status(daemon: Daemon, nodes: Mapping[str, NodeEligibility], pods: PodsOfNodes) -> Object:
+    """Returns the counts of the status, including those that are 0."""
     names = ("currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady",
              "updatedNumberScheduled", "numberAvailable", "numberUnavailable")  # fmt: skip
     status: Object = dict.fromkeys(names, 0)
-    for node, wanted in nodes.items():
-        present = pods.get(node)
-        if not wanted.run:
-            status["numberMisscheduled"] += bool(present)
+    for node, eligibility in nodes.items():
+        node_pods = pods.get(node)
+        if not eligibility.should_run:
+            if node_pods:
+                status["numberMisscheduled"] += 1
             continue
         status["desiredNumberScheduled"] += 1
-        if not present:
+        if not node_pods:
             continue
         status["currentNumberScheduled"] += 1
-        pod = min(present, key=_oldest_first)
-        status["numberReady"] += is_ready(pod.view(Pod))
-        status["numberAvailable"] += daemon.is_available(pod)
-        status["updatedNumberScheduled"] += daemon.is_new(pod)
+        pod = min(node_pods, key=_oldest_first)
+        if is_pod_ready(pod.view(Pod)):
+            status["numberReady"] += 1
+        if daemon.is_available(pod):
+            status["numberAvailable"] += 1
+        if daemon.is_new(pod):
+            status["updatedNumberScheduled"] += 1
     status["numberUnavailable"] = status["desiredNumberScheduled"] - status["numberAvailable"]
     return status
 
 
 def _oldest_first(pod: Stored) -> tuple[bool, str, str]:
-    """Sorts bound Pods first, then by age and name."""
+    """A sort key: scheduled Pods first, then by creation time and name."""
     return not node_name(pod), pod.metadata.creation_timestamp, pod.name
 
 
-def _is_leaving(pod: Stored) -> bool:
+def _is_terminating(pod: Stored) -> bool:
     return bool(pod.metadata.deletion_timestamp)
-
-
-# -- nodes ---------------------------------------------------------------------------------------------
-# Decides which nodes need a Pod of a DaemonSet, and makes that Pod. Pure.
-#
-# A daemon's Pod is made for one node: its required node affinity names the node, so the default scheduler can bind it
-# only there. It tolerates the taints of nodes that are not ready, under pressure or cordoned. A node with a taint that
-# the Pod does not tolerate gets none; a Pod that is there already stays unless the taint is NoExecute. So on a crashed
-# node (NoSchedule unreachable) the Pod stays and counts as misscheduled.
-# Upstream: NodeShouldRunDaemonPod in pkg/controller/daemon and pkg/controller/daemon/util.
-
-GENERATION_LABEL = "pod-template-generation"
-PRESSURES = (("DiskPressure", "True"), ("MemoryPressure", "True"), ("PIDPressure", "True"))
-NODE_NAME_FIELD = "metadata.name"
-
-
-class Wanted(msgspec.Struct, frozen=True):
-    """Whether a node needs a Pod of the daemon, and whether a present one may stay."""
-
-    run: bool
-    stay: bool
-
-
-def daemon_tolerations(spec: Object) -> list[Object]:
-    """The template's tolerations and those that every daemon's Pod has."""
-    added = [(NOT_READY, NO_EXECUTE), (UNREACHABLE, NO_EXECUTE)]
-    added += [(CONDITION_TAINTS[pressure], NO_SCHEDULE) for pressure in PRESSURES]
-    added.append((UNSCHEDULABLE, NO_SCHEDULE))
-    if spec.get("hostNetwork"):
-        added.append((CONDITION_TAINTS[("NetworkUnavailable", "True")], NO_SCHEDULE))
-    tolerations: list[Object] = list(spec.get("tolerations") or ())
-    for key, effect in added:
-        toleration = {"key": key, "operator": "Exists", "effect": effect}
-        same = [index for index, old in enumerate(tolerations) if _covers(old, key, effect)]
-        if same:
-            tolerations[same[0]] = toleration
-        else:
-            tolerations.append(toleration)
-    return tolerations
-
-
-def _covers(toleration: Object, key: str, effect: str) -> bool:
-    fields = ("key", "effect", "operator")
-    return [toleration.get(name) for name in fields] == [key, effect, "Exists"] and not toleration.get("value")
-
-
-def pod_for(owner: Stored, node: str, hash_: str) -> Object:
-    """The Pod of a node."""
-    pod = pod_from_template(owner.object)
-    generation = owner.metadata.annotations.get(TEMPLATE_GENERATION)
-    labels = {
-        **owner.view(DaemonSet).spec.template.metadata.labels,
-        **({GENERATION_LABEL: generation} if generation is not None else {}),
-        CONTROLLER_REVISION_HASH: hash_,
-    }
-    spec = pod["spec"]
-    fields = {"affinity": bound_affinity(spec.get("affinity") or {}, node), "tolerations": daemon_tolerations(spec)}
-    return with_fields(with_fields(pod, {"labels": labels}, "metadata"), fields, "spec")
-
-
-def bound_affinity(affinity: Object, node: str) -> Object:
-    """The affinity with the node's name as its only required term."""
-    field = {"key": NODE_NAME_FIELD, "operator": "In", "values": [node]}
-    required = {"nodeSelectorTerms": [{"matchFields": [field]}]}
-    node_affinity = affinity.get("nodeAffinity") or {}
-    return {**affinity, "nodeAffinity": {**node_affinity, "requiredDuringSchedulingIgnoredDuringExecution": required}}
-
-
-def target_node(pod: Pod) -> str:
-    """The node that a daemon's Pod runs on or is meant for; "" if its affinity does not name one."""
-    if pod.spec.node_name:
-        return pod.spec.node_name
-    for term in required_terms(pod.spec) or ():
-        for field in term.match_fields:
-            if field.key == NODE_NAME_FIELD and field.operator == "In" and len(field.values) == 1:
-                return field.values[0]
-    return ""
-
-
-def wanted_on(owner: Stored, node: Stored) -> Wanted:
-    """Whether the node needs a Pod of this daemon, and whether a present one may stay."""
-    spec = owner.view(DaemonSet).spec.template.spec
-    if spec.node_name not in ("", node.name) or not matches_node(spec, node.view(Node)):
-        return Wanted(run=False, stay=False)
-    tolerations = owner.derived(_tolerations)
-    bad = [
-        taint.effect
-        for taint in node.view(Node).spec.taints
-        if taint.effect in (NO_SCHEDULE, NO_EXECUTE) and not any(tolerates(one, taint) for one in tolerations)
-    ]
-    return Wanted(run=not bad, stay=NO_EXECUTE not in bad)
-
-
-def _tolerations(owner: Stored) -> list[Toleration]:
-    return [read(toleration, Toleration) for toleration in daemon_tolerations(owner.object["spec"]["template"]["spec"])]
-
-
-def matches_node(spec: PodSpec, node: Node) -> bool:
-    """Whether nodeSelector and the required terms of the node affinity hold."""
-    if not spec.node_selector.items() <= node.metadata.labels.items():
-        return False
-    terms = required_terms(spec)
-    return terms is None or compile_terms(terms)(node)
-
-
-def required_terms(spec: PodSpec) -> Sequence[NodeSelectorTerm] | None:
-    """The terms of the required node affinity, of which one must hold; None without one."""
-    affinity = spec.affinity.node_affinity if spec.affinity else None
-    required = affinity.required_during_scheduling_ignored_during_execution if affinity else None
-    return required.node_selector_terms if required else None

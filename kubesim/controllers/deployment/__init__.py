@@ -1,5 +1,8 @@
-"""Deployments: scales ReplicaSets up and down until all Pods have the current template.
+"""The Deployment controller: rolls out a new Pod template by scaling ReplicaSets up and down.
 
+Read `controller.py` (one sync), `plan.py` (the maxSurge and maxUnavailable arithmetic) and `status.py` (the
+conditions). `rollout.py` and `new_replica_set.py` make the API requests, and `revision.py` numbers the revisions. Skip
+`go_structs.py`, which only reproduces upstream's template hash.
 Upstream: pkg/controller/deployment.
 """
 

@@ -1,9 +1,10 @@
-"""Decides how big each ReplicaSet of a Deployment should be. Pure: sizes in, sizes out.
+"""Pure functions that decide the size of each ReplicaSet of a Deployment.
 
-A rolling update keeps two limits at every step: at most `replicas + maxSurge` Pods in all, and at least `replicas -
-maxUnavailable` available ones. The new set is scaled up within the first limit, the old ones are scaled down within the
-second, beginning with Pods that are not available. Scaling during a rollout changes all sets in proportion, so that the
-rollout is as far as before.
+A rolling update respects two limits at every step: at most `replicas + maxSurge` Pods in total, and at least `replicas
+- maxUnavailable` available Pods. The new ReplicaSet is scaled up as far as the first limit allows. The old ones are
+scaled down as far as the second allows, starting with their unavailable Pods.
+
+If the Deployment is scaled during a rollout, all its ReplicaSets are scaled proportionally.
 Upstream: rolling.go, sync.go and util/deployment_util.go in pkg/controller/deployment.
 """
 
@@ -14,11 +15,11 @@ from collections.abc import Sequence
 
 import msgspec
 
-INT32_MAX = 2**31 - 1  # As revisionHistoryLimit or progressDeadlineSeconds it means: none.
+INT32_MAX = 2**31 - 1  # As revisionHistoryLimit or progressDeadlineSeconds, this means no limit.
 
 
 class Limits(msgspec.Struct, frozen=True):
-    """What a Deployment allows while it changes, in whole Pods."""
+    """The desired replicas of a Deployment, with maxSurge and maxUnavailable as absolute numbers."""
 
     replicas: int
     max_surge: int = 0
@@ -26,47 +27,47 @@ class Limits(msgspec.Struct, frozen=True):
 
     @property
     def total_max(self) -> int:
-        """More Pods than this may never exist."""
+        """The maximum number of Pods across all ReplicaSets."""
         return self.replicas + self.max_surge
 
     @property
     def available_min(self) -> int:
-        """Fewer available Pods than this may not be."""
+        """The minimum number of available Pods."""
         return self.replicas - self.max_unavailable
 
 
 class SetSize(msgspec.Struct, frozen=True):
-    """The size of a ReplicaSet: `replicas` of its spec, `available` of its status."""
+    """The size of a ReplicaSet: `replicas` from its spec, and `available` from its status."""
 
     name: str
     created: str
     replicas: int
     available: int = 0
-    desired_before: int | None = None  # Annotations: the Deployment's replicas when the set was last scaled,
-    max_before: int = 0  # and the maximum of Pods then.
+    desired_before: int | None = None  # The Deployment's replicas when this ReplicaSet was last scaled.
+    max_before: int = 0  # The Deployment's replicas plus maxSurge at that time.
 
 
 class Scale(msgspec.Struct, frozen=True):
-    """The new size of a set."""
+    """The new size of a ReplicaSet."""
 
     name: str
     replicas: int
 
 
 def resolve_limits(replicas: int, max_surge: int | str | None, max_unavailable: int | str | None) -> Limits:
-    """Percentages become Pods: surge is rounded up, unavailable down. The apiserver has set their defaults.
+    """Converts percentages to Pods. maxSurge is rounded up, and maxUnavailable is rounded down.
 
-    Both 0 would allow no step at all, so then one may be unavailable.
+    If both are 0, the rollout could never make progress, so one Pod may be unavailable.
     """
-    surge = scaled(max_surge or 0, replicas, round_up=True)
-    unavailable = scaled(max_unavailable or 0, replicas, round_up=False)
+    surge = get_scaled_value(max_surge or 0, replicas, round_up=True)
+    unavailable = get_scaled_value(max_unavailable or 0, replicas, round_up=False)
     if surge == 0 and unavailable == 0:
         unavailable = 1
     return Limits(replicas, surge, min(unavailable, replicas))
 
 
-def scaled(value: int | str, total: int, *, round_up: bool) -> int:
-    """3 is 3; "25%" is that part of `total`."""
+def get_scaled_value(value: int | str, total: int, *, round_up: bool) -> int:
+    """Returns an integer unchanged, and a percentage such as "25%" as that share of `total`."""
     if isinstance(value, int):
         return value
     hundredths = int(value.rstrip("%")) * total
@@ -74,7 +75,7 @@ def scaled(value: int | str, total: int, *, round_up: bool) -> int:
 
 
 def plan_new_set(limits: Limits, new: SetSize, total: int) -> int:
-    """How big the new set may be now, when all sets together (it included) want `total` Pods."""
+    """Returns the next size of the new ReplicaSet. `total` is the sum of `spec.replicas` of all ReplicaSets."""
     if new.replicas >= limits.replicas:
         return limits.replicas
     room = limits.total_max - total
@@ -84,12 +85,12 @@ def plan_new_set(limits: Limits, new: SetSize, total: int) -> int:
 
 
 def plan_old_sets(limits: Limits, new: SetSize, old: Sequence[SetSize]) -> list[Scale]:
-    """How the old sets shrink now, step by step: first what is not available, then as far as availability allows.
+    """Returns the steps that scale down the old ReplicaSets: unavailable Pods first, then available ones.
 
-    Pods of the new set that are not available yet count as missing already, or a new version that never becomes
-    ready would pull the old one down.
+    Unavailable Pods of the new ReplicaSet count against maxUnavailable. Otherwise a new revision that never becomes
+    ready would take down the old one.
     """
-    sizes = {size.name: size.replicas for size in by_age(old) if size.replicas > 0}
+    sizes = {size.name: size.replicas for size in sort_by_creation(old) if size.replicas > 0}
     available = {size.name: size.available for size in old}
     total = new.replicas + sum(sizes.values())
     budget = total - limits.available_min - (new.replicas - new.available)
@@ -104,10 +105,10 @@ def plan_old_sets(limits: Limits, new: SetSize, old: Sequence[SetSize]) -> list[
             steps.append(Scale(name, sizes[name]))
     spare = new.available + sum(available[name] for name in sizes) - limits.available_min
     for name in sizes:
-        taken = min(sizes[name], spare)
-        if taken > 0:
-            spare -= taken
-            sizes[name] -= taken
+        removed = min(sizes[name], spare)
+        if removed > 0:
+            spare -= removed
+            sizes[name] -= removed
             steps.append(Scale(name, sizes[name]))
     return steps
 
@@ -115,8 +116,8 @@ def plan_old_sets(limits: Limits, new: SetSize, old: Sequence[SetSize]) -> list[
 def plan_scaling(
     limits: Limits, is_rolling: bool, status_replicas: int, new: SetSize | None, old: Sequence[SetSize]
 ) -> list[Scale]:
-    """How a Deployment that is paused, or whose size was just changed, spreads its replicas over its sets."""
-    single = active_or_latest(new, old)
+    """Distributes the replicas over the ReplicaSets of a Deployment that is paused or has just been scaled."""
+    single = find_active_or_latest(new, old)
     if single is not None:
         return [] if single.replicas == limits.replicas else [Scale(single.name, limits.replicas)]
     active = [size for size in old if size.replicas > 0]
@@ -126,36 +127,38 @@ def plan_scaling(
         return []
     if new is not None and new.replicas > 0:
         active.append(new)
-    return spread(limits, status_replicas, active)
+    return scale_proportionally(limits, status_replicas, active)
 
 
-def active_or_latest(new: SetSize | None, old: Sequence[SetSize]) -> SetSize | None:
-    """The only set with Pods; without any the new one, or else the youngest. None if several have Pods."""
-    everything = [*by_age(old, reverse=True), *([new] if new else [])]
-    active = [size for size in everything if size.replicas > 0]
-    if len(active) > 1 or not everything:
+def find_active_or_latest(new: SetSize | None, old: Sequence[SetSize]) -> SetSize | None:
+    """Returns the only ReplicaSet with replicas, or the latest if none has any, or None if several have."""
+    all_sets = sort_by_creation(old, reverse=True)
+    if new is not None:
+        all_sets.append(new)
+    active = [size for size in all_sets if size.replicas > 0]
+    if len(active) > 1 or not all_sets:
         return None
     if active:
         return active[0]
-    return new if new is not None else everything[0]
+    return new if new is not None else all_sets[0]
 
 
 def is_saturated(limits: Limits, new: SetSize | None) -> bool:
-    """Whether the new set has all the Pods it should, all available."""
-    wanted = limits.replicas
-    return new is not None and new.replicas == new.desired_before == new.available == wanted
+    """Whether the new ReplicaSet has all desired replicas, and all of them are available."""
+    desired = limits.replicas
+    return new is not None and new.replicas == new.desired_before == new.available == desired
 
 
-def spread(limits: Limits, status_replicas: int, active: Sequence[SetSize]) -> list[Scale]:
-    """Every set grows or shrinks in proportion; what rounding leaves goes to the biggest."""
+def scale_proportionally(limits: Limits, status_replicas: int, active: Sequence[SetSize]) -> list[Scale]:
+    """Scales all ReplicaSets proportionally. The largest one gets the rounding remainder."""
     allowed = limits.total_max if limits.replicas > 0 else 0
     to_add = allowed - sum(size.replicas for size in active)
-    # When growing, the youngest of equals comes first; when shrinking, the oldest.
-    ordered = sorted(by_age(active, reverse=to_add > 0), key=lambda size: size.replicas, reverse=True)
+    # Among ReplicaSets of equal size, scale up the newest first and scale down the oldest first.
+    ordered = sorted(sort_by_creation(active, reverse=to_add > 0), key=lambda size: size.replicas, reverse=True)
     added = 0
     sizes: dict[str, int] = {}
     for size in ordered:
-        part = proportion(limits, status_replicas, size, to_add, added)
+        part = get_replica_set_proportion(limits, status_replicas, size, to_add, added)
         sizes[size.name] = size.replicas + part
         added += part
     if ordered and to_add != added:
@@ -164,17 +167,17 @@ def spread(limits: Limits, status_replicas: int, active: Sequence[SetSize]) -> l
     return [Scale(name, replicas) for name, replicas in sizes.items()]
 
 
-def proportion(limits: Limits, status_replicas: int, size: SetSize, to_add: int, added: int) -> int:
-    """How many of the `to_add` Pods fall to one set, when `added` of them are given away already."""
+def get_replica_set_proportion(limits: Limits, status_replicas: int, size: SetSize, to_add: int, added: int) -> int:
+    """Returns one ReplicaSet's share of the `to_add` replicas, of which `add_object` are already assigned."""
     if size.replicas == 0 or to_add in (0, added):
         return 0
     rest = to_add - added
-    part = fraction(limits, status_replicas, size)
+    part = get_replica_set_fraction(limits, status_replicas, size)
     return min(part, rest) if to_add > 0 else max(part, rest)
 
 
-def fraction(limits: Limits, status_replicas: int, size: SetSize) -> int:
-    """By how much a set would change if it kept its share of the Deployment."""
+def get_replica_set_fraction(limits: Limits, status_replicas: int, size: SetSize) -> int:
+    """Returns the change in replicas that keeps a ReplicaSet's share of the Deployment constant."""
     if limits.replicas == 0:
         return -size.replicas
     before = size.max_before or status_replicas
@@ -183,6 +186,6 @@ def fraction(limits: Limits, status_replicas: int, size: SetSize) -> int:
     return math.floor(size.replicas * limits.total_max / before + 0.5) - size.replicas
 
 
-def by_age(sizes: Sequence[SetSize], *, reverse: bool = False) -> list[SetSize]:
-    """Oldest first; of one second by name."""
+def sort_by_creation(sizes: Sequence[SetSize], *, reverse: bool = False) -> list[SetSize]:
+    """Sorts by creation time, then by name."""
     return sorted(sizes, key=lambda size: (size.created, size.name), reverse=reverse)

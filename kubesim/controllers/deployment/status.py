@@ -1,8 +1,8 @@
-"""The status of a Deployment: counts over its ReplicaSets, and the conditions Available, Progressing, ReplicaFailure.
+"""Pure functions that calculate a Deployment's replica counts and its conditions.
 
-The reason of Progressing shows how far a rollout is: NewReplicaSetCreated or FoundNewReplicaSet, ReplicaSetUpdated
-while something moves, NewReplicaSetAvailable at the end, or ProgressDeadlineExceeded when nothing moved for
-`progressDeadlineSeconds`. All functions are pure; conditions are plain objects as on the wire.
+The conditions are Available, Progressing and ReplicaFailure. The reason of Progressing shows the state of a rollout:
+NewReplicaSetCreated or FoundNewReplicaSet at the start, ReplicaSetUpdated while it makes progress, and
+NewReplicaSetAvailable at the end. It becomes ProgressDeadlineExceeded after `progressDeadlineSeconds` without progress.
 Upstream: sync.go, progress.go and util/deployment_util.go in pkg/controller/deployment.
 """
 
@@ -30,25 +30,29 @@ RESUMED = "DeploymentResumed"
 
 
 def progressing_condition(deployment: Stored) -> DeploymentCondition | None:
-    """The condition Progressing of the stored status."""
+    """Returns the Progressing condition from the Deployment's status."""
     conditions = deployment.view(Deployment).status.conditions
     return next((condition for condition in conditions if condition.type == PROGRESSING), None)
 
 
 def make_condition(type_: str, status: str, reason: str, message: str, now: str) -> Object:
-    """A condition that holds since now."""
+    """Returns a condition with both timestamps set to `now`."""
     return {
-        "type": type_, "status": status, "lastUpdateTime": now, "lastTransitionTime": now,
-        "reason": reason, "message": message,
-    }  # fmt: skip
+        "type": type_,
+        "status": status,
+        "lastUpdateTime": now,
+        "lastTransitionTime": now,
+        "reason": reason,
+        "message": message,
+    }
 
 
 def set_condition(conditions: Sequence[Object], condition: Object) -> list[Object]:
-    """Adds a condition, or replaces the one of its type, at the end of the list.
+    """Appends a condition, replacing the one of the same type.
 
-    Nothing changes if status and reason are as before; lastTransitionTime stays if the status does.
+    Nothing changes if its status and reason are the same. lastTransitionTime changes only if the status does.
     """
-    current = next((known for known in conditions if known["type"] == condition["type"]), None)
+    current = next((existing for existing in conditions if existing["type"] == condition["type"]), None)
     if current is not None and current["status"] == condition["status"]:
         if current.get("reason") == condition["reason"]:
             return list(conditions)
@@ -57,22 +61,24 @@ def set_condition(conditions: Sequence[Object], condition: Object) -> list[Objec
 
 
 def remove_condition(conditions: Sequence[Object], type_: str) -> list[Object]:
-    """All but those of that type."""
+    """Returns the conditions without the one of this type."""
     return [condition for condition in conditions if condition["type"] != type_]
 
 
-def compute_status(deployment: Stored, limits: Limits, sets: Sequence[Stored], new: Stored | None, now: str) -> Object:
-    """Counts and the condition Available; zeros are left out, except `terminatingReplicas`."""
+def calculate_status(
+    deployment: Stored, limits: Limits, sets: Sequence[Stored], new: Stored | None, now: str
+) -> Object:
+    """Calculates the counts and the Available condition. Counts of 0 are omitted, except `terminatingReplicas`."""
     views = [stored.view(ReplicaSet) for stored in sets]
     available = sum(view.status.available_replicas for view in views)
-    wanted = sum(view.spec.replicas or 0 for view in views)
+    desired = sum(view.spec.replicas or 0 for view in views)
     counts = {
         "observedGeneration": deployment.metadata.generation,
         "replicas": sum(view.status.replicas for view in views),
         "updatedReplicas": new.view(ReplicaSet).status.replicas if new is not None else 0,
         "readyReplicas": sum(view.status.ready_replicas for view in views),
         "availableReplicas": available,
-        "unavailableReplicas": max(0, wanted - available),
+        "unavailableReplicas": max(0, desired - available),
     }
     status: Object = {name: count for name, count in counts.items() if count}
     status["terminatingReplicas"] = sum(view.status.terminating_replicas or 0 for view in views)
@@ -80,34 +86,34 @@ def compute_status(deployment: Stored, limits: Limits, sets: Sequence[Stored], n
         texts = "True", "MinimumReplicasAvailable", "Deployment has minimum availability."
     else:
         texts = "False", "MinimumReplicasUnavailable", "Deployment does not have minimum availability."
-    known = (deployment.object.get("status") or {}).get("conditions") or ()
-    status["conditions"] = set_condition(known, make_condition(AVAILABLE, *texts, now))
+    existing = (deployment.object.get("status") or {}).get("conditions") or ()
+    status["conditions"] = set_condition(existing, make_condition(AVAILABLE, *texts, now))
     if (collisions := deployment.view(Deployment).status.collision_count) is not None:
         status["collisionCount"] = collisions
     return status
 
 
 def with_progress(deployment: Stored, status: Object, new: Stored | None, now: str, unix_seconds: float) -> Object:
-    """The status with the condition Progressing updated."""
+    """Returns the status with an updated Progressing condition."""
     conditions = status["conditions"]
-    if not has_deadline(deployment):
+    if not has_progress_deadline(deployment):
         return with_conditions(status, remove_condition(conditions, PROGRESSING))
     old = deployment.view(Deployment).status
     counts = read(status, DeploymentStatus)
     current = progressing_condition(deployment)
     if counts.replicas == counts.updated_replicas and current is not None and current.reason == REPLICA_SET_AVAILABLE:
-        return status  # No rollout is under way, so there is no progress to judge.
+        return status  # No rollout is in progress.
     subject = f'ReplicaSet "{new.name}"' if new is not None else f'Deployment "{deployment.name}"'
-    if is_complete(deployment, counts):
+    if deployment_complete(deployment, counts):
         message = f"{subject} has successfully progressed."
         condition = make_condition(PROGRESSING, "True", REPLICA_SET_AVAILABLE, message, now)
-    elif is_progressing(old, counts):
+    elif deployment_progressing(old, counts):
         condition = make_condition(PROGRESSING, "True", REPLICA_SET_UPDATED, f"{subject} is progressing.", now)
         if current is not None and current.status == "True":
             condition["lastTransitionTime"] = current.last_transition_time
-        # Removed first: lastUpdateTime must move even when the reason stays.
+        # Remove the old condition, so that lastUpdateTime advances even if the reason is the same.
         conditions = remove_condition(conditions, PROGRESSING)
-    elif has_timed_out(deployment, current, unix_seconds):
+    elif deployment_timed_out(deployment, current, unix_seconds):
         message = f"{subject} has timed out progressing."
         condition = make_condition(PROGRESSING, "False", DEADLINE_EXCEEDED, message, now)
     else:
@@ -116,8 +122,9 @@ def with_progress(deployment: Stored, status: Object, new: Stored | None, now: s
 
 
 def with_replica_failure(status: Object, sets: Sequence[Stored], new: Stored | None) -> Object:
-    """The status with the condition ReplicaFailure of a ReplicaSet, preferably the new one."""
-    for stored in ([new] if new is not None else []) + list(sets):
+    """Copies the ReplicaFailure condition of a ReplicaSet into the status, preferring the new ReplicaSet's."""
+    candidates = sets if new is None else [new, *sets]
+    for stored in candidates:
         for failure in stored.view(ReplicaSet).status.conditions:
             if failure.type == REPLICA_FAILURE:
                 since = failure.last_transition_time
@@ -126,15 +133,15 @@ def with_replica_failure(status: Object, sets: Sequence[Stored], new: Stored | N
     return with_conditions(status, remove_condition(status["conditions"], REPLICA_FAILURE))
 
 
-def is_complete(deployment: Stored, status: DeploymentStatus) -> bool:
-    """Whether all wanted Pods are of the new template and available, and no others exist."""
-    wanted = deref(deployment.view(Deployment).spec.replicas, 1)
+def deployment_complete(deployment: Stored, status: DeploymentStatus) -> bool:
+    """Whether all desired replicas are updated and available, and no old ones remain."""
+    desired = deref(deployment.view(Deployment).spec.replicas, 1)
     is_observed = status.observed_generation >= deployment.metadata.generation
-    return is_observed and status.updated_replicas == status.replicas == status.available_replicas == wanted
+    return is_observed and status.updated_replicas == status.replicas == status.available_replicas == desired
 
 
-def is_progressing(old: DeploymentStatus, new: DeploymentStatus) -> bool:
-    """Whether between two statuses updated Pods came, outdated ones went, or more became ready or available."""
+def deployment_progressing(old: DeploymentStatus, new: DeploymentStatus) -> bool:
+    """Whether the new status has more updated, ready or available replicas, or fewer old ones."""
     return (
         new.updated_replicas > old.updated_replicas
         or new.replicas - new.updated_replicas < old.replicas - old.updated_replicas
@@ -143,8 +150,8 @@ def is_progressing(old: DeploymentStatus, new: DeploymentStatus) -> bool:
     )
 
 
-def has_timed_out(deployment: Stored, progressing: DeploymentCondition | None, unix_seconds: float) -> bool:
-    """Whether an unfinished rollout has shown no progress for longer than its deadline."""
+def deployment_timed_out(deployment: Stored, progressing: DeploymentCondition | None, unix_seconds: float) -> bool:
+    """Whether an unfinished rollout has exceeded its progress deadline."""
     if progressing is None or progressing.reason == REPLICA_SET_AVAILABLE:
         return False
     if progressing.reason == DEADLINE_EXCEEDED:
@@ -153,29 +160,29 @@ def has_timed_out(deployment: Stored, progressing: DeploymentCondition | None, u
 
 
 def seconds_until_deadline(deployment: Stored, unix_seconds: float) -> float | None:
-    """Seconds until an unfinished rollout times out; None if it cannot, or already has."""
+    """Returns the time until the progress deadline, or None if there is none or it has been exceeded."""
     progressing = progressing_condition(deployment)
-    if progressing is None or not has_deadline(deployment):
+    if progressing is None or not has_progress_deadline(deployment):
         return None
-    if progressing.reason == DEADLINE_EXCEEDED or is_complete(deployment, deployment.view(Deployment).status):
+    if progressing.reason == DEADLINE_EXCEEDED or deployment_complete(deployment, deployment.view(Deployment).status):
         return None
     return deadline_of(deployment, progressing) - unix_seconds
 
 
-def has_deadline(deployment: Stored) -> bool:
-    """Whether its rollouts may time out."""
+def has_progress_deadline(deployment: Stored) -> bool:
+    """Whether the Deployment has a progress deadline."""
     seconds = deployment.view(Deployment).spec.progress_deadline_seconds
     return seconds is not None and seconds != INT32_MAX
 
 
 def deadline_of(deployment: Stored, progressing: DeploymentCondition) -> float:
-    """When the rollout times out unless something moves, in seconds since 1970."""
+    """Returns the Unix time at which the rollout times out unless it makes progress."""
     seconds = deployment.view(Deployment).spec.progress_deadline_seconds or 0
     return parse_timestamp(progressing.last_update_time) + seconds
 
 
 def with_conditions(status: Object, conditions: list[Object]) -> Object:
-    """The status with other conditions, without the field if there are none."""
-    return (
-        {**status, "conditions": conditions} if conditions else {k: v for k, v in status.items() if k != "conditions"}
-    )
+    """Returns the status with these conditions. An empty list is omitted."""
+    if conditions:
+        return {**status, "conditions": conditions}
+    return {name: value for name, value in status.items() if name != "conditions"}

@@ -39,7 +39,7 @@ from kubesim.controllers.endpoints.pod_endpoint import (
     zone_of,
 )
 from kubesim.controllers.ownership import is_namespace_terminating
-from kubesim.controllers.pods import ready_condition
+from kubesim.controllers.pods import get_pod_ready_condition
 
 SERVICE_INDEX = "endpointslice/service"
 
@@ -94,9 +94,9 @@ class EndpointSliceController(ServicePodsController):
         is_leaving = service.metadata.deletion_timestamp
         try:
             for obj in () if is_leaving else plan.create:
-                self._written.wrote(key, await self.client.create(ENDPOINT_SLICES, triggered(obj, trigger_time)))
+                self._written.wrote_at(key, await self.client.create(ENDPOINT_SLICES, triggered(obj, trigger_time)))
             for obj in plan.update:
-                self._written.wrote(key, await self.client.update(ENDPOINT_SLICES, triggered(obj, trigger_time)))
+                self._written.wrote_at(key, await self.client.update(ENDPOINT_SLICES, triggered(obj, trigger_time)))
             for known in plan.delete:
                 await self._delete(key, known)
         except (ApiError, TransportError) as error:
@@ -228,7 +228,7 @@ class ServiceEndpoints:
                 unplaced.append(key)
             else:
                 self._put(key, place(view, service, zone or ""), touched)
-        condition = ready_condition(view)
+        condition = get_pod_ready_condition(view)
         time = condition.last_transition_time if condition else ""
         is_news = time > self._pod_times.get(key, "")
         self._pod_times[key] = time
@@ -275,7 +275,7 @@ class WrittenSlices:
                 present.append(self._known(memory, key, stored))
         return present
 
-    def wrote(self, service: str, stored: Stored) -> None:
+    def wrote_at(self, service: str, stored: Stored) -> None:
         """Notes that the controller created or updated a slice."""
         memory = self._memory(service)
         if memory.foreign.get(stored.key) == stored.revision:

@@ -18,11 +18,11 @@ from kubesim.api.resources import ENDPOINT_SLICES, ENDPOINTS, SERVICES
 from kubesim.api.services import LAST_APPLIED, LAST_CHANGE_TRIGGER_TIME, SERVICE_NAME
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Endpoints, EndpointSlice, Service
+from kubesim.controllers.consistency import ConsistencyStore
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.endpoints.endpoint_slice_plan import MANAGED_BY, own_service_of_slice
 from kubesim.controllers.endpoints.endpoints_controller import without
 from kubesim.controllers.endpoints.pod_endpoint import Group, port_key, port_objects
-from kubesim.controllers.expectations import OwnWrites
 from kubesim.controllers.ownership import is_namespace_terminating
 
 MANAGER = "endpointslicemirroring-controller.k8s.io"
@@ -52,7 +52,7 @@ class EndpointSliceMirroringController(Controller):
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
-        self._writes = OwnWrites()
+        self._consistency = ConsistencyStore()
         self._services = self.informers.of(SERVICES)
         self._endpoints = self.informers.of(ENDPOINTS)
         self._slices = self.informers.of(ENDPOINT_SLICES)
@@ -63,7 +63,7 @@ class EndpointSliceMirroringController(Controller):
 
     async def reconcile(self, key: str) -> None:
         """Writes the slices that mirror the Endpoints, or deletes them."""
-        self._writes.check(key)
+        self._consistency.ensure_ready(key)
         known = self._slices.by_index(MIRROR_INDEX, key)
         endpoints = self._endpoints.get(key)
         service = self._services.get(key)
@@ -102,7 +102,7 @@ class EndpointSliceMirroringController(Controller):
                 written = await self.client.update(ENDPOINT_SLICES, {**metadata, "endpoints": entries})
             else:
                 continue
-            self._writes.wrote(key, self._slices, written.revision)
+            self._consistency.wrote_at(key, self._slices, written.revision)
         for stored in (*left.values(), *surplus):
             await self._delete(key, stored)
 
@@ -110,7 +110,7 @@ class EndpointSliceMirroringController(Controller):
         try:
             await self.client.delete(ENDPOINT_SLICES, stored.name, stored.namespace)
         except NotFoundError:
-            self._writes.forget(key)
+            self._consistency.clear(key)
 
     def _changed(self, stored: Stored) -> None:
         self.enqueue(stored)

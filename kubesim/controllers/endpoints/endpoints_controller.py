@@ -17,11 +17,11 @@ from kubesim.api.resources import ENDPOINTS, PODS, SERVICES
 from kubesim.api.services import HEADLESS_SERVICE, LAST_CHANGE_TRIGGER_TIME
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod, Service
+from kubesim.controllers.consistency import ConsistencyStore
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.endpoints.pod_endpoint import HEADLESS, address_types, find_port, is_change
-from kubesim.controllers.expectations import OwnWrites
 from kubesim.controllers.ownership import is_namespace_terminating
-from kubesim.controllers.pods import is_ready, is_terminal, ready_condition
+from kubesim.controllers.pods import get_pod_ready_condition, is_pod_ready, is_pod_terminal
 
 # The base of the controllers of EndpointSlices and Endpoints: it enqueues Services when their Pods change.
 #
@@ -74,7 +74,7 @@ class EndpointsController(ServicePodsController):
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
         self._times: dict[str, tuple[str, Mapping[str, str]]] = {}  # Per Service: its own time, and its Pods'.
-        self._writes = OwnWrites()
+        self._consistency = ConsistencyStore()
         self._endpoints = self.informers.of(ENDPOINTS)
         self._endpoints.add_handler(on_add=self._found, on_delete=self.enqueue)
 
@@ -87,14 +87,14 @@ class EndpointsController(ServicePodsController):
         view = service.view(Service)
         if view.spec.type == "ExternalName" or not view.spec.selector:
             return
-        self._writes.check(key)
+        self._consistency.ensure_ready(key)
         pods = self._pods.labelled(service.namespace, view.spec.selector)
         trigger_time = self._trigger_time(service, pods)
         known = self._endpoints.get(key)
         plan = plan_endpoints(service, wanted_subsets(view, pods), known, trigger_time)
         if plan is not None:
             await self._write(service, plan, is_new=known is None)
-        await self.take_time(len(pods))
+        await self.simulate_sync_duration(len(pods))
 
     async def _write(self, service: Stored, plan: Object, *, is_new: bool) -> None:
         try:
@@ -107,11 +107,11 @@ class EndpointsController(ServicePodsController):
             words = words or f"Failed to update endpoint {service.key}"
             self.recorder.event(plan, "Warning", reason, f"{words}: {error}")
             raise
-        self._writes.wrote(service.key, self._endpoints, written.revision)
+        self._consistency.wrote_at(service.key, self._endpoints, written.revision)
 
     async def _delete(self, key: str) -> None:
         self._times.pop(key, None)
-        self._writes.forget(key)
+        self._consistency.clear(key)
         namespace, _, name = key.partition("/")
         try:
             await self.client.delete(ENDPOINTS, name, namespace)
@@ -137,7 +137,7 @@ class EndpointsController(ServicePodsController):
 
 def ready_time(pod: Stored) -> str:
     """When a Pod last became ready or stopped being so."""
-    condition = ready_condition(pod.view(Pod))
+    condition = get_pod_ready_condition(pod.view(Pod))
     return condition.last_transition_time if condition is not None else ""
 
 
@@ -188,7 +188,7 @@ def wanted_subsets(service: Service, pods: Iterable[Stored]) -> list[Object]:
 
 def belongs(pod: Pod, *, is_lenient: bool) -> bool:
     """Whether a Pod has an address here; a terminating one only if `publishNotReadyAddresses` is set."""
-    if is_terminal(pod) or not (pod.status.pod_ip or pod.status.pod_ips):
+    if is_pod_terminal(pod) or not (pod.status.pod_ip or pod.status.pod_ips):
         return False
     return is_lenient or not pod.metadata.deletion_timestamp
 
@@ -208,7 +208,7 @@ def address_of(pod: Pod, service: Service, family: str) -> Address | None:
     entry["targetRef"] = {
         "kind": "Pod", "namespace": metadata.namespace, "name": metadata.name, "uid": metadata.uid,
     }  # fmt: skip
-    ready = service.spec.publish_not_ready_addresses or is_ready(pod)
+    ready = service.spec.publish_not_ready_addresses or is_pod_ready(pod)
     return Address(ip, metadata.uid, ready, entry)
 
 

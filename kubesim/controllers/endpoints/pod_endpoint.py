@@ -13,7 +13,7 @@ from kubesim.api.services import ZONE
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod, Service, ServicePort
 from kubesim.api.views.discovery import EndpointPort
-from kubesim.controllers.pods import is_ready, is_terminal
+from kubesim.controllers.pods import is_pod_ready, is_pod_terminal
 
 HEADLESS = "None"
 ADDRESS_TYPES = ("IPv4", "IPv6")
@@ -57,7 +57,7 @@ def address_types(service: Service) -> Sequence[str]:
 
 def belongs(pod: Pod) -> bool:
     """Whether a Pod has an endpoint: it needs an address and must not have ended; a terminating one still has it."""
-    return not is_terminal(pod) and bool(pod.status.pod_ip or pod.status.pod_ips)
+    return not is_pod_terminal(pod) and bool(pod.status.pod_ip or pod.status.pod_ips)
 
 
 def place(pod: Pod, service: Service, zone: str) -> list[Placed]:
@@ -74,7 +74,7 @@ def place(pod: Pod, service: Service, zone: str) -> list[Placed]:
 
 def endpoint(pod: Pod, service: Service, addresses: Sequence[str], zone: str) -> Object:
     """The Pod as an entry of a slice. A terminating Pod may still serve, but is never "ready"."""
-    serving = is_ready(pod)
+    serving = is_pod_ready(pod)
     terminating = bool(pod.metadata.deletion_timestamp)
     ready = service.spec.publish_not_ready_addresses or (serving and not terminating)
     metadata = pod.metadata
@@ -154,7 +154,7 @@ def facts_of(pod: Pod) -> tuple[object, ...]:
     """All that endpoints show of a Pod, and the labels by which Services select it."""
     return (
         pod.metadata.labels, bool(pod.metadata.deletion_timestamp), pod.status.pod_ips, pod.spec.node_name,
-        pod.spec.hostname, pod.spec.subdomain, is_ready(pod), is_terminal(pod),
+        pod.spec.hostname, pod.spec.subdomain, is_pod_ready(pod), is_pod_terminal(pod),
     )  # fmt: skip
 
 

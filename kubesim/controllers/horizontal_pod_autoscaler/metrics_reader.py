@@ -45,7 +45,7 @@ from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import (
     by_utilization,
     resource_metrics,
 )
-from kubesim.controllers.pods import is_ready
+from kubesim.controllers.pods import is_pod_ready
 from kubesim.sim import parse_timestamp
 
 REASONS = {
@@ -314,7 +314,7 @@ class CustomReader:
                 "unable to calculate ready pods: no pods returned by selector while calculating replica count"
             )
         views = [pod.view(Pod) for pod in self._pods]
-        ready = sum(view.status.phase == "Running" and is_ready(view) for view in views)
+        ready = sum(view.status.phase == "Running" and is_pod_ready(view) for view in views)
         return Proposal(math.ceil(ratio * ready), told)
 
     def _for_each_pod(self, usage: int, target: int) -> Proposal:

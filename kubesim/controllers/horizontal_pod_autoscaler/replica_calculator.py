@@ -22,7 +22,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.views import Pod, PodMetrics
 from kubesim.api.wire import Options
 from kubesim.client.client import Client
-from kubesim.controllers.pods import ready_condition
+from kubesim.controllers.pods import get_pod_ready_condition
 from kubesim.sim import parse_timestamp
 
 CPU = "cpu"
@@ -158,7 +158,7 @@ def group_pods(pods: Sequence[Stored], metrics: Mapping[str, PodMetric], resourc
 
 def is_starting(pod: Pod, metric: PodMetric, now: float) -> bool:
     """Whether a Pod's cpu metric may still include its start."""
-    condition = ready_condition(pod)
+    condition = get_pod_ready_condition(pod)
     if condition is None or not pod.status.start_time:
         return True
     started = parse_timestamp(pod.status.start_time)

@@ -1,7 +1,7 @@
-"""The conditions of a Job, and how one is put among the others. Pure.
+"""Pure functions that build and find the conditions of a Job.
 
-A Job first gets the condition SuccessCriteriaMet or FailureTarget, which announces the outcome while its Pods are still
-terminating, and then Complete or Failed.
+A Job finishes in two steps. It gets SuccessCriteriaMet or FailureTarget as soon as the outcome is known, and Complete
+or Failed once all its Pods have terminated.
 Upstream: ensureJobConditionStatus and newCondition in pkg/controller/job/job_controller.go.
 """
 
@@ -19,11 +19,11 @@ FAILED = "Failed"
 SUSPENDED = "Suspended"
 SUCCESS_CRITERIA_MET = "SuccessCriteriaMet"
 FAILURE_TARGET = "FailureTarget"
-FINISHED_BY = {SUCCESS_CRITERIA_MET: COMPLETE, FAILURE_TARGET: FAILED}
+TERMINAL_CONDITIONS = {SUCCESS_CRITERIA_MET: COMPLETE, FAILURE_TARGET: FAILED}
 
 
-class Ending(msgspec.Struct, frozen=True):
-    """Why a Job ends: the type of the condition that announces it, its reason and its message."""
+class JobOutcome(msgspec.Struct, frozen=True):
+    """The outcome of a Job: the type, reason and message of its SuccessCriteriaMet or FailureTarget condition."""
 
     type: str
     reason: str
@@ -31,45 +31,49 @@ class Ending(msgspec.Struct, frozen=True):
 
     @property
     def final(self) -> str:
-        """The type of the condition that it ends with."""
-        return FINISHED_BY[self.type]
+        """The type of the terminal condition: Complete or Failed."""
+        return TERMINAL_CONDITIONS[self.type]
 
 
-def condition(type_: str, status: str, reason: str, message: str, now: str) -> Object:
-    """A condition of a Job, in the order of its fields."""
+def new_condition(type_: str, status: str, reason: str, message: str, now: str) -> Object:
+    """Builds a Job condition."""
     return {
-        "type": type_, "status": status, "lastProbeTime": now, "lastTransitionTime": now, "reason": reason,
+        "type": type_,
+        "status": status,
+        "lastProbeTime": now,
+        "lastTransitionTime": now,
+        "reason": reason,
         "message": message,
-    }  # fmt: skip
+    }
 
 
-def with_condition(
+def ensure_job_condition_status(
     conditions: Sequence[Object], type_: str, status: str, reason: str, message: str, now: str
 ) -> tuple[list[Object], bool]:
-    """The conditions with this one set, and whether that changed them; a new one is not added if it is False."""
-    made = condition(type_, status, reason, message, now)
+    """Sets a condition, and returns the conditions and whether they changed. A new False condition is not added."""
+    condition = new_condition(type_, status, reason, message, now)
     changed = list(conditions)
-    for number, known in enumerate(changed):
-        if known["type"] != type_:
+    for number, existing in enumerate(changed):
+        if existing["type"] != type_:
             continue
-        if (known["status"], known.get("reason"), known.get("message")) == (status, reason, message):
+        if (existing["status"], existing.get("reason"), existing.get("message")) == (status, reason, message):
             return changed, False
-        changed[number] = made
+        changed[number] = condition
         return changed, True
     if status != "False":
-        changed.append(made)
+        changed.append(condition)
     return changed, status != "False"
 
 
-def true_condition(job: Job, type_: str) -> JobCondition | None:
-    """The condition of that type if its status is True."""
-    for condition in job.status.conditions:
-        if condition.type == type_ and condition.status == "True":
-            return condition
+def find_true_condition(job: Job, type_: str) -> JobCondition | None:
+    """Returns the condition of this type if its status is True."""
+    for existing in job.status.conditions:
+        if existing.type == type_ and existing.status == "True":
+            return existing
     return None
 
 
 def finished_condition(job: Stored) -> JobCondition | None:
-    """The condition Complete or Failed that ended a Job; None while it runs."""
+    """Returns the Job's Complete or Failed condition, or None if it has not finished."""
     view = job.view(Job)
-    return true_condition(view, COMPLETE) or true_condition(view, FAILED)
+    return find_true_condition(view, COMPLETE) or find_true_condition(view, FAILED)

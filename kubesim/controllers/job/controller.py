@@ -1,60 +1,52 @@
-"""Runs the Pods of Jobs until enough of them have succeeded, or too many have failed.
+"""The sync loop of the Job controller: the informer event handlers and the API requests.
 
-`state` decides whether a Job ends, `plan` which Pods to create or delete, and `status` counts those that ended; this
-file has the informer handlers and the writes. A Job is synced a second after a change of its Pods, so that changes of
-many Pods make one sync.
+A Job runs Pods until enough have succeeded or too many have failed. A Pod event enqueues the Job with a delay of one
+second, so that the events of many Pods are batched into one sync.
 Upstream: pkg/controller/job/job_controller.go.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
 
-import msgspec
-
-from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import JOBS, PODS
 from kubesim.api.selectors import label_selector
-from kubesim.api.stored import Object, Stored
+from kubesim.api.stored import Stored
 from kubesim.api.views import Job, Pod
-from kubesim.client.client import Client
-from kubesim.client.events import EventRecorder
-from kubesim.client.informer import Informer
 from kubesim.client.rate_limit import ItemExponentialFailureRateLimiter, RateLimiter
 from kubesim.client.workqueue import WorkQueue
+from kubesim.controllers.consistency import ConsistencyStore
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.expectations import Expectations, OwnWrites
-from kubesim.controllers.job.conditions import COMPLETE, SUCCESS_CRITERIA_MET, SUSPENDED, Ending, finished_condition
-from kubesim.controllers.job.conditions import with_condition as with_job_condition
-from kubesim.controllers.job.indexes import indexed_pod
-from kubesim.controllers.job.plan import counts_for_index, plan_pods
-from kubesim.controllers.job.policies import BackOff
+from kubesim.controllers.expectations import Expectations
+from kubesim.controllers.job.backoff import BackoffRecord
+from kubesim.controllers.job.conditions import COMPLETE, SUCCESS_CRITERIA_MET, SUSPENDED, JobOutcome, finished_condition
+from kubesim.controllers.job.conditions import ensure_job_condition_status as with_job_condition
+from kubesim.controllers.job.plan import plan_pods
+from kubesim.controllers.job.pod_control import JobPodControl
 from kubesim.controllers.job.state import FINALIZER, JobState
-from kubesim.controllers.job.status import Tracker
+from kubesim.controllers.job.status import StatusTracker
 from kubesim.controllers.ownership import (
     ORPHANS,
-    Claimer,
+    ControllerRefManager,
+    get_live_object,
     index_orphans,
-    is_namespace_terminating,
     is_same_controller,
-    live_object,
-    owner_in,
     plan_claims,
+    resolve_controller_ref,
 )
-from kubesim.controllers.pod_owner import PodControl, pod_from_template, slow_start_batches
-from kubesim.controllers.pods import is_ready, is_terminal
+from kubesim.controllers.pods import is_pod_terminal
 from kubesim.sim import Tasks
 
 BATCH_SECONDS = 1.0
 TOO_MANY_SUCCEEDED = "Too many succeeded pods running after completion count reached"
-OWN_NAME = "kubernetes.io/job-controller"
-NO_JOB = ""  # The key under which a Pod without a Job is written.
+CONTROLLER_NAME = "kubernetes.io/job-controller"
+NO_JOB = ""  # The owner key for writes to Pods that have no Job.
 
 
 class JobController(Controller):
-    """Reconciles Jobs, and removes the finalizer from Pods whose Job is gone."""
+    """Reconciles Jobs, and removes the tracking finalizer from orphaned Pods."""
 
     name = "job-controller"
     workers = 5
@@ -65,143 +57,152 @@ class JobController(Controller):
         self._jobs = self.informers.of(JOBS)
         self._pods = self.informers.of(PODS)
         self._expectations = Expectations(self.sim.clock.now)
-        self._writes = OwnWrites()
-        self._job_pods = JobPods(self.client, self.recorder, self._pods, self._expectations, self._writes)
-        self._claimer = Claimer(self.client, JOBS, PODS, finalizers=(FINALIZER,))
-        self._back_offs: dict[str, BackOff] = {}
-        self._removing: dict[str, dict[str, None]] = {}  # Per Job: uids of Pods whose lost finalizer the cache shows.
+        self._consistency = ConsistencyStore()
+        self._job_pods = JobPodControl(self.client, self.recorder, self._pods, self._expectations, self._consistency)
+        self._ref_manager = ControllerRefManager(self.client, JOBS, PODS, finalizers=(FINALIZER,))
+        self._backoff_records: dict[str, BackoffRecord] = {}
+        # Job key → UIDs of Pods whose finalizer was removed, but is still in the cache.
+        self._finalizer_expectations: dict[str, dict[str, None]] = {}
         self._orphans: WorkQueue[str] = WorkQueue(self.sim, f"{self.name}/orphans")  # Pods without a Job.
         index_orphans(self._pods)
         self._jobs.add_handler(on_add=self.enqueue, on_update=self._job_updated, on_delete=self._job_deleted)
         self._pods.add_handler(on_add=self._pod_added, on_update=self._pod_updated, on_delete=self._pod_deleted)
 
     def make_rate_limiter(self) -> RateLimiter:
-        """Back-off per key only, without the token bucket of the other controllers."""
+        """Uses only per-key backoff, without the token bucket of the other controllers."""
         return ItemExponentialFailureRateLimiter(*self.retry_seconds)
 
     def background(self, tasks: Tasks) -> None:
-        """Starts the worker that removes the finalizer from Pods without a Job."""
-        tasks.spawn(self._free_orphans(), "orphans")
+        """Starts the worker that removes the tracking finalizer from orphaned Pods."""
+        tasks.spawn(self._orphan_worker(), "orphans")
 
     # -- one sync -------------------------------------------------------------------------------------
 
     async def reconcile(self, key: str) -> None:
-        """Claims Pods, decides whether the Job ends, creates or deletes Pods, and counts those that ended."""
+        """Syncs one Job: claims its Pods, checks whether it has finished, manages Pods, and updates the status."""
         job = self._jobs.get(key)
         if job is None:
-            self._forget(key)
+            self._clear_job_state(key)
             return
-        self._writes.check(key)
-        if is_managed_elsewhere(job):
+        self._consistency.ensure_ready(key)
+        if managed_by_external_controller(job):
             return
         if finished_condition(job) is not None:
-            self._back_offs.pop(key, None)
+            self._backoff_records.pop(key, None)
             return
-        satisfied = self._expectations.satisfied(key)
-        pods = await self._claim(job)
-        removing = tuple(self._removing.get(key, ()))
-        state = JobState(job, pods, removing, self._back_offs.get(key, BackOff()))
+        satisfied = self._expectations.satisfied_expectations(key)
+        pods = await self._get_pods_for_job(job)
+        removing = tuple(self._finalizer_expectations.get(key, ()))
+        state = JobState(job, pods, removing, self._backoff_records.get(key, BackoffRecord()))
         if not state.start_time and not state.is_suspended:
             state.start(self.sim.clock.timestamp())
         now = self.sim.clock.unix_seconds()
-        state.decide(now)
-        if state.ending is None and (left := state.seconds_to_deadline(now)) is not None:
-            self.queue.add_after(key, left)
-        tracker = Tracker(state)
-        active, error = await self._manage(state, tracker, satisfied=satisfied)
+        state.evaluate_outcome(now)
+        if state.outcome is None and (seconds_left := state.seconds_to_deadline(now)) is not None:
+            self.queue.add_after(key, seconds_left)
+        tracker = StatusTracker(state)
+        active, error = await self._reconcile_pods(state, tracker, satisfied=satisfied)
         state.status.update(active=active, ready=state.ready, terminating=state.terminating)
         before = state.view.status
         if (active, state.ready, state.terminating) != (before.active, before.ready, before.terminating):
             tracker.is_changed = True
-        await self._track(tracker)
+        await self._track_job_status_and_remove_finalizers(tracker)
         if error is not None:
             raise error
 
-    async def _claim(self, job: Stored) -> list[Stored]:
+    async def _get_pods_for_job(self, job: Stored) -> list[Stored]:
         selector = label_selector(job.view(Job).spec.selector)
-        orphans = [pod for pod in self._pods.by_index(ORPHANS, job.namespace) if not is_terminal(pod.view(Pod))]
-        return await self._claimer.claim(
+        orphans = [pod for pod in self._pods.by_index(ORPHANS, job.namespace) if not is_pod_terminal(pod.view(Pod))]
+        return await self._ref_manager.claim(
             job, plan_claims(job, selector, self._pods.by_index("controller", job.uid), orphans)
         )
 
-    async def _manage(self, state: JobState, tracker: Tracker, *, satisfied: bool) -> tuple[int, Exception | None]:
-        """Deletes the active Pods of a Job that ends, else creates or deletes some; how many are active then."""
+    async def _reconcile_pods(
+        self, state: JobState, tracker: StatusTracker, *, satisfied: bool
+    ) -> tuple[int, Exception | None]:
+        """Deletes the active Pods of a finished Job, or else manages its Pods.
+
+        Returns the active count and any error.
+        """
         job = state.job
         active = len(state.active)
-        if state.ending is not None:
-            done = await self._job_pods.delete(job, state.active, release=False) if state.active else None
-            if done is not None:
-                active -= done.pods
-                state.ready -= done.ready
-                state.terminating += done.pods
+        if state.outcome is not None:
+            result = await self._job_pods.delete(job, state.active, release=False) if state.active else None
+            if result is not None:
+                active -= result.pods
+                state.ready -= result.ready
+                state.terminating += result.pods
             if active or not satisfied:
-                state.ending = None  # There may be Pods that the cache does not show yet: the next sync decides.
-            return active, done.error if done is not None else None
-        may_act = satisfied and not job.metadata.deletion_timestamp
+                state.outcome = None  # Some Pods may not be in the cache yet, so leave the outcome to the next sync.
+            return active, result.error if result is not None else None
+        needs_sync = satisfied and not job.metadata.deletion_timestamp
         error = None
-        if may_act:
-            active, error = await self._close_gap(state)
+        if needs_sync:
+            active, error = await self._manage_job(state)
         if state.is_complete(active):
             message = "Reached expected number of succeeded pods"
-            state.ending = Ending(SUCCESS_CRITERIA_MET, "CompletionsReached", message)
-        elif may_act:
-            self._note_suspension(state, tracker)
+            state.outcome = JobOutcome(SUCCESS_CRITERIA_MET, "CompletionsReached", message)
+        elif needs_sync:
+            self._update_suspended_condition(state, tracker)
         return active, error
 
-    async def _close_gap(self, state: JobState) -> tuple[int, Exception | None]:
+    async def _manage_job(self, state: JobState) -> tuple[int, Exception | None]:
         active = len(state.active)
         plan = plan_pods(state, self.sim.clock.unix_seconds())
         if plan.wait_seconds > 0:
             self.queue.add_after(state.job.key, plan.wait_seconds)
             return 0, None
         if plan.delete:
-            done = await self._job_pods.delete(state.job, plan.delete, release=True)
-            state.ready -= done.ready
-            state.terminating += done.pods
-            return active - done.pods, done.error
+            result = await self._job_pods.delete(state.job, plan.delete, release=True)
+            state.ready -= result.ready
+            state.terminating += result.pods
+            return active - result.pods, result.error
         if plan.create:
-            done = await self._job_pods.create(state, plan.create)
-            return active + done.pods, done.error
+            result = await self._job_pods.create(state, plan.create)
+            return active + result.pods, result.error
         return active, None
 
-    def _note_suspension(self, state: JobState, tracker: Tracker) -> None:
+    def _update_suspended_condition(self, state: JobState, tracker: StatusTracker) -> None:
         now = self.sim.clock.timestamp()
         suspended = state.is_suspended
-        status, reason = ("True", "JobSuspended") if suspended else ("False", "JobResumed")
+        status = "True" if suspended else "False"
+        reason = "JobSuspended" if suspended else "JobResumed"
         message = "Job suspended" if suspended else "Job resumed"
-        known = state.status.get("conditions") or ()
-        conditions, is_news = with_job_condition(known, SUSPENDED, status, reason, message, now)
-        if is_news:
+        existing = state.status.get("conditions") or ()
+        conditions, is_updated = with_job_condition(existing, SUSPENDED, status, reason, message, now)
+        if is_updated:
             state.status["conditions"] = conditions
             tracker.is_changed = True
             self.recorder.event(state.job, "Normal", "Suspended" if suspended else "Resumed", message)
-            state.status["startTime"] = None if suspended else now  # Time suspended does not count as active.
+            state.status["startTime"] = None if suspended else now  # Resuming a Job restarts its deadline.
 
-    async def _track(self, tracker: Tracker) -> None:
-        """Lists the ended Pods as uncounted, removes their finalizers, then counts them: a write for each step."""
+    async def _track_job_status_and_remove_finalizers(self, tracker: StatusTracker) -> None:
+        """Counts the terminated Pods in the three steps that `status.py` describes."""
         state = tracker.state
         key = tracker.state.job.key
         now = self.sim.clock.timestamp()
-        tracker.count(now)
+        tracker.record_terminated_pods(now)
         if tracker.is_changed:
-            await self._write(tracker)
-            self._back_offs[key] = state.back_off
-        waiting = {pod.uid for pod in state.pods if state.is_tracked(pod)}
-        error = await self._release(tracker, waiting)
-        tracker.settle(waiting)
+            await self._update_job_status(tracker)
+            self._backoff_records[key] = state.backoff
+        uids_with_finalizer = {pod.uid for pod in state.pods if state.is_tracked(pod)}
+        error = await self._remove_tracking_finalizers(tracker, uids_with_finalizer)
+        tracker.clean_uncounted_pods_without_finalizers(uids_with_finalizer)
         if error is not None:
             if tracker.is_changed:
-                await self._write(tracker)
+                await self._update_job_status(tracker)
             raise error
-        finished = tracker.finish(self.sim.clock.timestamp())
+        finished = tracker.enact_job_finished(self.sim.clock.timestamp())
         if tracker.is_changed:
-            await self._write(tracker)
-        if finished and state.ending is not None:
-            self._record_end(state, state.ending)
+            await self._update_job_status(tracker)
+        if finished and state.outcome is not None:
+            self._record_job_finished(state, state.outcome)
 
-    async def _release(self, tracker: Tracker, waiting: set[str]) -> Exception | None:
+    async def _remove_tracking_finalizers(
+        self, tracker: StatusTracker, uids_with_finalizer: set[str]
+    ) -> Exception | None:
         key = tracker.state.job.key
-        removing = self._removing.setdefault(key, {})
+        removing = self._finalizer_expectations.setdefault(key, {})
         first_error: Exception | None = None
         for pod in tracker.to_release:
             removing[pod.uid] = None
@@ -211,19 +212,19 @@ class JobController(Controller):
                 removing.pop(pod.uid, None)
                 first_error = first_error or error
             else:
-                waiting.discard(pod.uid)
+                uids_with_finalizer.discard(pod.uid)
         return first_error
 
-    async def _write(self, tracker: Tracker) -> None:
+    async def _update_job_status(self, tracker: StatusTracker) -> None:
         state = tracker.state
-        obj = with_fields(state.job.object, {"status": tracker.written()})
+        obj = with_fields(state.job.object, {"status": tracker.build_status()})
         state.job = await self.client.update_status(JOBS, obj)
-        self._writes.wrote(state.job.key, self._jobs, state.job.revision)
+        self._consistency.wrote_at(state.job.key, self._jobs, state.job.revision)
         tracker.is_changed = False
 
-    def _record_end(self, state: JobState, ending: Ending) -> None:
-        if ending.final != COMPLETE:
-            self.recorder.event(state.job, "Warning", ending.reason, ending.message)
+    def _record_job_finished(self, state: JobState, outcome: JobOutcome) -> None:
+        if outcome.final != COMPLETE:
+            self.recorder.event(state.job, "Warning", outcome.reason, outcome.message)
             return
         if state.completions is not None and state.job.view(Job).status.succeeded > state.completions:
             self.recorder.event(state.job, "Warning", "TooManySucceededPods", TOO_MANY_SUCCEEDED)
@@ -231,13 +232,13 @@ class JobController(Controller):
 
     # -- Pods without a Job ---------------------------------------------------------------------------
 
-    async def _free_orphans(self) -> None:
+    async def _orphan_worker(self) -> None:
         while True:
             key = await self._orphans.get()
             await asyncio.sleep(0)
             try:
                 pod = self._pods.get(key)
-                if pod is not None and await self._is_abandoned(pod):
+                if pod is not None and await self._is_orphan(pod):
                     await self._job_pods.release(NO_JOB, pod)
             except (ApiError, TransportError):
                 self._orphans.add_rate_limited(key)
@@ -246,17 +247,17 @@ class JobController(Controller):
             finally:
                 self._orphans.done(key)
 
-    async def _is_abandoned(self, pod: Stored) -> bool:
+    async def _is_orphan(self, pod: Stored) -> bool:
         reference = pod.metadata.controller
         if reference is None:
             return True
         if reference.kind != JOBS.kind:
             return False
-        job = owner_in(self._jobs, pod.namespace, reference)
-        job = job or await live_object(self.client, JOBS, pod.namespace, reference.name, reference.uid)
-        return job is None or (finished_condition(job) is not None and not is_managed_elsewhere(job))
+        job = resolve_controller_ref(self._jobs, pod.namespace, reference)
+        job = job or await get_live_object(self.client, JOBS, pod.namespace, reference.name, reference.uid)
+        return job is None or (finished_condition(job) is not None and not managed_by_external_controller(job))
 
-    def _abandon(self, pod: Stored) -> None:
+    def _enqueue_orphan_pod(self, pod: Stored) -> None:
         if FINALIZER in pod.metadata.finalizers:
             self._orphans.add(pod.key)
 
@@ -269,7 +270,7 @@ class JobController(Controller):
             self.enqueue(job)
         if finished_condition(job) is not None:
             for pod in self._pods.by_index("controller", job.uid):
-                self._abandon(pod)
+                self._enqueue_orphan_pod(pod)
         started = job.view(Job).status.start_time
         limit = job.view(Job).spec.active_deadline_seconds
         if started and limit is not None and limit != old.view(Job).spec.active_deadline_seconds:
@@ -278,159 +279,76 @@ class JobController(Controller):
     def _job_deleted(self, job: Stored) -> None:
         self.enqueue(job)
         for pod in self._pods.by_index("controller", job.uid):
-            self._abandon(pod)
+            self._enqueue_orphan_pod(pod)
 
     def _pod_added(self, pod: Stored) -> None:
         if pod.metadata.deletion_timestamp:
-            self._pod_leaving(pod, is_gone=False)
+            self._handle_pod_deletion(pod, is_final=False)
             return
         reference = pod.metadata.controller
-        job = owner_in(self._jobs, pod.namespace, reference)
+        job = resolve_controller_ref(self._jobs, pod.namespace, reference)
         if job is not None:
             self._expectations.creation_observed(job.key)
-            self._enqueue_later(job)
+            self._enqueue_sync_job_batched(job)
         elif reference is None or reference.kind == JOBS.kind:
-            self._orphaned(pod)
+            self._handle_orphan(pod)
 
     def _pod_updated(self, old: Stored, pod: Stored) -> None:
         if pod.metadata.deletion_timestamp:
-            self._pod_leaving(pod, is_gone=False)
+            self._handle_pod_deletion(pod, is_final=False)
             return
         before = old.metadata.controller
         reference = pod.metadata.controller
         if (
             not is_same_controller(before, reference)
-            and (left := owner_in(self._jobs, old.namespace, before)) is not None
+            and (old_job := resolve_controller_ref(self._jobs, old.namespace, before)) is not None
         ):
-            self._finalizer_gone(left.key, pod)
-            self._enqueue_later(left)
-        job = owner_in(self._jobs, pod.namespace, reference)
+            self._finalizer_removal_observed(old_job.key, pod)
+            self._enqueue_sync_job_batched(old_job)
+        job = resolve_controller_ref(self._jobs, pod.namespace, reference)
         if job is not None:
             if FINALIZER not in pod.metadata.finalizers:
-                self._finalizer_gone(job.key, pod)
-            self._enqueue_later(job)
+                self._finalizer_removal_observed(job.key, pod)
+            self._enqueue_sync_job_batched(job)
         elif reference is None or reference.kind == JOBS.kind:
-            self._orphaned(pod)
+            self._handle_orphan(pod)
 
     def _pod_deleted(self, pod: Stored) -> None:
-        self._pod_leaving(pod, is_gone=True)
+        self._handle_pod_deletion(pod, is_final=True)
 
-    def _pod_leaving(self, pod: Stored, *, is_gone: bool) -> None:
+    def _handle_pod_deletion(self, pod: Stored, *, is_final: bool) -> None:
         reference = pod.metadata.controller
-        job = owner_in(self._jobs, pod.namespace, reference)
+        job = resolve_controller_ref(self._jobs, pod.namespace, reference)
         if job is None:
-            if not is_gone and (reference is None or reference.kind == JOBS.kind):
-                self._abandon(pod)
+            if not is_final and (reference is None or reference.kind == JOBS.kind):
+                self._enqueue_orphan_pod(pod)
             return
         self._expectations.deletion_observed(job.key, pod.key)
-        if is_gone or FINALIZER not in pod.metadata.finalizers:
-            self._finalizer_gone(job.key, pod)
-        self._enqueue_later(job)
+        if is_final or FINALIZER not in pod.metadata.finalizers:
+            self._finalizer_removal_observed(job.key, pod)
+        self._enqueue_sync_job_batched(job)
 
-    def _orphaned(self, pod: Stored) -> None:
-        """Removes the finalizer from a Pod without a Job, and syncs the Jobs that may adopt it."""
-        self._abandon(pod)
+    def _handle_orphan(self, pod: Stored) -> None:
+        """Queues a Pod without a Job for finalizer removal, and enqueues the Jobs that could adopt it."""
+        self._enqueue_orphan_pod(pod)
         if pod.metadata.controller is None:
             for job in self._jobs.list(pod.namespace):
                 if label_selector(job.view(Job).spec.selector).matches(pod.metadata.labels):
-                    self._enqueue_later(job)
+                    self._enqueue_sync_job_batched(job)
 
-    def _finalizer_gone(self, key: str, pod: Stored) -> None:
-        self._removing.get(key, {}).pop(pod.uid, None)
+    def _finalizer_removal_observed(self, key: str, pod: Stored) -> None:
+        self._finalizer_expectations.get(key, {}).pop(pod.uid, None)
 
-    def _enqueue_later(self, job: Stored) -> None:
+    def _enqueue_sync_job_batched(self, job: Stored) -> None:
         self.queue.add_after(job.key, BATCH_SECONDS)
 
-    def _forget(self, key: str) -> None:
-        self._expectations.forget(key)
-        self._writes.forget(key)
-        self._removing.pop(key, None)
-        self._back_offs.pop(key, None)
+    def _clear_job_state(self, key: str) -> None:
+        self._expectations.delete_expectations(key)
+        self._consistency.clear(key)
+        self._finalizer_expectations.pop(key, None)
+        self._backoff_records.pop(key, None)
 
 
-def is_managed_elsewhere(job: Stored) -> bool:
-    """Whether `spec.managedBy` names another controller."""
-    return job.view(Job).spec.managed_by not in ("", OWN_NAME)
-
-
-# Creates, deletes and releases the Pods of Jobs.
-#
-# Upstream: deleteActivePods, deleteJobPods and removeTrackingFinalizerFromPods in pkg/controller/job/job_controller.go.
-
-REMOVE_FINALIZER = {"$deleteFromPrimitiveList/finalizers": [FINALIZER]}
-
-
-class Done(msgspec.Struct, frozen=True):
-    """How many Pods were created or deleted, how many of them were ready, and the first error."""
-
-    pods: int = 0
-    ready: int = 0
-    error: Exception | None = None
-
-
-class JobPods:
-    """Writes the Pods of Jobs; `expectations` and `writes` learn of every write."""
-
-    def __init__(
-        self, client: Client, recorder: EventRecorder, pods: Informer, expectations: Expectations, writes: OwnWrites
-    ) -> None:
-        self._control = PodControl(client, recorder, pods, writes, expectations)
-        self._expectations = expectations
-
-    async def create(self, state: JobState, indexes: Sequence[int | None]) -> Done:
-        """Creates Pods in growing batches, so that few are tried in vain if all of them fail."""
-        job = state.job
-        self._expectations.expect_creations(job.key, len(indexes))
-        base = tracked(pod_from_template(job.object))
-        left = list(indexes)
-        made = tried = 0
-        first_error: Exception | None = None
-        for batch in slow_start_batches(len(indexes)):
-            for _ in range(batch):
-                index = left.pop(0)
-                tried += 1
-                pod = base if index is None else indexed_pod(base, job.name, index, counts_for_index(state, index))
-                try:
-                    await self._control.create(job, pod)
-                    made += 1
-                except (ApiError, TransportError) as error:
-                    if not is_namespace_terminating(error):
-                        first_error = first_error or error
-                    self._expectations.creation_observed(job.key)
-            if first_error is not None:
-                break
-        self._expectations.creation_observed(job.key, len(indexes) - tried)
-        return Done(made, 0, first_error)
-
-    async def delete(self, job: Stored, pods: Sequence[Stored], *, release: bool) -> Done:
-        """Deletes Pods; with `release` removes the finalizer first, so that they are not counted."""
-        self._expectations.expect_deletions(job.key, [pod.key for pod in pods])
-        deleted = ready = 0
-        first_error: Exception | None = None
-        for pod in pods:
-            try:
-                if release:
-                    await self.release(job.key, pod)
-                await self._control.delete(job, pod)
-            except NotFoundError:
-                self._expectations.deletion_observed(job.key, pod.key)
-            except (ApiError, TransportError) as error:
-                self._expectations.deletion_observed(job.key, pod.key)
-                first_error = first_error or error
-                continue
-            deleted += 1
-            ready += is_ready(pod.view(Pod))
-        return Done(deleted, ready, first_error)
-
-    async def release(self, job_key: str, pod: Stored) -> None:
-        """Removes the finalizer; does nothing if the Pod has none or is gone."""
-        if FINALIZER in pod.metadata.finalizers:
-            await self._control.patch(job_key, pod, {"metadata": {**REMOVE_FINALIZER, "uid": pod.uid}})
-
-
-def tracked(pod: Object) -> Object:
-    """The Pod with the finalizer added to those of its template."""
-    finalizers = pod["metadata"].get("finalizers") or []
-    if FINALIZER in finalizers:
-        return pod
-    return with_fields(pod, {"finalizers": [*finalizers, FINALIZER]}, "metadata")
+def managed_by_external_controller(job: Stored) -> bool:
+    """Whether `spec.managedBy` names an external controller."""
+    return job.view(Job).spec.managed_by not in ("", CONTROLLER_NAME)

@@ -1,7 +1,7 @@
-"""The completion indexes of an Indexed Job: which succeeded, which failed, which Pod has which. Pure.
+"""Pure functions for the completion indexes of an Indexed Job.
 
-A Job's status keeps indexes as text such as "0-4,7": a run of three or more has a hyphen, two neighbours a comma. An
-index that the status has recorded stays recorded after its Pod is deleted.
+The status stores sets of indexes as text, such as "0-4,7". Three or more consecutive indexes are written as a range. An
+index stays recorded in the status after its Pod is deleted.
 Upstream: pkg/controller/job/indexed_job_utils.go.
 """
 
@@ -20,17 +20,23 @@ INDEX_VARIABLE = "JOB_COMPLETION_INDEX"
 NAME_MAX = 63
 RANDOM_SUFFIX = 5
 
-Intervals = list[tuple[int, int]]  # First and last of each run, in order.
+Intervals = list[tuple[int, int]]  # Sorted (first, last) pairs, both inclusive.
 
 
-def completion_index(pod: Stored) -> int | None:
-    """The index that a Pod works on; None if it has none."""
+def get_completion_index(pod: Stored) -> int | None:
+    """Returns the Pod's completion index, or None if it has none."""
     text = pod.metadata.annotations.get(COMPLETION_INDEX, "")
     return int(text) if text.isascii() and text.isdecimal() else None
 
 
+def by_completion_index(pod: Stored) -> int:
+    """A sort key that puts Pods without an index first."""
+    index = get_completion_index(pod)
+    return -1 if index is None else index
+
+
 def parse_indexes(text: str, completions: int) -> Intervals:
-    """Parses "0-4,7"; indexes from `completions` on are dropped."""
+    """Parses text such as "0-4,7". Indexes greater than or equal to `completions` are dropped."""
     found: Intervals = []
     for part in filter(None, text.split(",")):
         first, _, last = part.partition("-")
@@ -42,17 +48,17 @@ def parse_indexes(text: str, completions: int) -> Intervals:
     return found
 
 
-def indexes_text(intervals: Intervals) -> str:
+def format_indexes(intervals: Intervals) -> str:
     """`[(0, 4), (7, 7)]` → "0-4,7"."""
     parts = []
     for first, last in intervals:
-        joint = "," if last == first + 1 else "-"
-        parts.append(str(first) if first == last else f"{first}{joint}{last}")
+        separator = "," if last == first + 1 else "-"
+        parts.append(str(first) if first == last else f"{first}{separator}{last}")
     return ",".join(parts)
 
 
 def add_interval(intervals: Intervals, first: int, last: int) -> None:
-    """Appends a run, and joins it to the last one if they touch or overlap."""
+    """Appends an interval, and merges it with the last one if they are adjacent or overlap."""
     if intervals and intervals[-1][1] >= first - 1:
         intervals[-1] = (intervals[-1][0], max(last, intervals[-1][1]))
     else:
@@ -60,15 +66,15 @@ def add_interval(intervals: Intervals, first: int, last: int) -> None:
 
 
 def with_indexes(intervals: Intervals, indexes: Iterable[int]) -> Intervals:
-    """The intervals with these indexes added."""
+    """Returns the intervals with these indexes added."""
     merged: Intervals = []
     for first, last in sorted([*intervals, *((index, index) for index in indexes)]):
         add_interval(merged, first, last)
     return merged
 
 
-def total(intervals: Intervals) -> int:
-    """How many indexes there are in all."""
+def count_indexes(intervals: Intervals) -> int:
+    """Returns the number of indexes in the intervals."""
     return sum(last - first + 1 for first, last in intervals)
 
 
@@ -77,8 +83,8 @@ def has_index(intervals: Intervals, index: int) -> bool:
     return any(first <= index <= last for first, last in intervals)
 
 
-def first_pending(taken: Intervals, active: Iterable[int], count: int, completions: int) -> list[int]:
-    """The first `count` indexes that are neither in `taken` (succeeded or failed) nor `active`."""
+def first_pending_indexes(taken: Intervals, active: Iterable[int], count: int, completions: int) -> list[int]:
+    """Returns the first `count` indexes that are neither `taken` (succeeded or failed) nor `active`."""
     busy = with_indexes(taken, active)
     pending: list[int] = []
     candidate = 0
@@ -90,13 +96,13 @@ def first_pending(taken: Intervals, active: Iterable[int], count: int, completio
     return pending
 
 
-def duplicates(pods: Sequence[Stored], completions: int) -> tuple[list[Stored], list[Stored]]:
-    """Active Pods to delete (without an index, with one too high, or with one that another has), and the rest."""
+def split_duplicate_index_pods(pods: Sequence[Stored], completions: int) -> tuple[list[Stored], list[Stored]]:
+    """Splits active Pods into those with a missing, out-of-range or duplicate index, and the rest."""
     surplus: list[Stored] = []
     rest: list[Stored] = []
     seen: dict[int, None] = {}
-    for pod in sorted(pods, key=lambda pod: -1 if (index := completion_index(pod)) is None else index):
-        index = completion_index(pod)
+    for pod in sorted(pods, key=by_completion_index):
+        index = get_completion_index(pod)
         if index is None or index >= completions or index in seen:
             surplus.append(pod)
         else:
@@ -106,7 +112,7 @@ def duplicates(pods: Sequence[Stored], completions: int) -> tuple[list[Stored], 
 
 
 def failure_counts(pod: Stored) -> tuple[int, int]:
-    """How often its index failed before this Pod: failures that count, and those that the failure policy ignores."""
+    """Returns how often the Pod's index failed before: counted failures, and failures that the policy ignores."""
     annotations = pod.metadata.annotations
     texts = (annotations.get(FAILURE_COUNT, "0"), annotations.get(IGNORED_FAILURE_COUNT, "0"))
     counted, ignored = (int(text) if text.isdecimal() else 0 for text in texts)
@@ -114,7 +120,7 @@ def failure_counts(pod: Stored) -> tuple[int, int]:
 
 
 def indexed_pod(pod: Object, job_name: str, index: int, counts: tuple[int, int] | None) -> Object:
-    """A Job's Pod with the name, host name, annotation, label and environment variable of its index."""
+    """Adds the index to a Pod's name, hostname, annotations, labels and environment."""
     annotations = {**(pod["metadata"].get("annotations") or {}), COMPLETION_INDEX: str(index)}
     if counts is not None:
         annotations[FAILURE_COUNT] = str(counts[0])
@@ -136,7 +142,7 @@ def indexed_pod(pod: Object, job_name: str, index: int, counts: tuple[int, int] 
 
 
 def with_index_variable(container: Object) -> Object:
-    """The container with JOB_COMPLETION_INDEX, unless the user has set that variable."""
+    """Adds JOB_COMPLETION_INDEX to a container's environment, unless the user has set it."""
     environment: list[dict[str, Any]] = container.get("env") or []
     if any(variable["name"] == INDEX_VARIABLE for variable in environment):
         return container

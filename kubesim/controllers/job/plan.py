@@ -1,7 +1,7 @@
-"""Decides which Pods of a Job to delete, or for which indexes to create some. Pure.
+"""Pure functions that decide which Pods of a Job to create or delete.
 
-Never more Pods run than `parallelism` or than completions are missing, and none is created during the back-off after a
-failure.
+The number of active Pods is limited by `parallelism` and by the remaining completions. No Pod is created during the
+backoff after a failure.
 Upstream: manageJob in pkg/controller/job/job_controller.go.
 """
 
@@ -13,24 +13,24 @@ import msgspec
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import Pod, deref
-from kubesim.controllers.job import policies
+from kubesim.controllers.job.backoff import get_finished_time, get_remaining_time
 from kubesim.controllers.job.indexes import (
-    completion_index,
-    duplicates,
     failure_counts,
-    first_pending,
+    first_pending_indexes,
+    get_completion_index,
+    split_duplicate_index_pods,
     with_indexes,
 )
-from kubesim.controllers.job.policies import judge_failure
+from kubesim.controllers.job.policies import match_pod_failure_policy
 from kubesim.controllers.job.state import JobState
 from kubesim.controllers.oversized import creations_allowed
-from kubesim.controllers.pods import pods_to_delete
+from kubesim.controllers.pod_ranking import get_pods_to_delete
 
 BURST_PODS = 500  # A sync creates or deletes at most this many Pods.
 
 
 class JobPlan(msgspec.Struct, frozen=True):
-    """One of three: Pods to delete, indexes to create Pods for (None for a Pod without one), or seconds to wait."""
+    """Either Pods to delete, or indexes to create Pods for (None if the Job is not Indexed), or a time to wait."""
 
     delete: Sequence[Stored] = ()
     create: Sequence[int | None] = ()
@@ -38,78 +38,82 @@ class JobPlan(msgspec.Struct, frozen=True):
 
 
 def plan_pods(state: JobState, now: float) -> JobPlan:
-    """Compares the active Pods with those that should be; `now` is in seconds since 1970."""
+    """Compares the actual with the desired number of active Pods. `now` is a Unix time."""
     active = len(state.active)
-    wanted = 0 if state.is_suspended else wanted_active(state)
-    surplus = pods_for_removal(state, active if state.is_suspended else max(0, active - wanted), now)
-    if surplus or state.is_suspended:
-        return JobPlan(delete=surplus if state.is_suspended else surplus[:BURST_PODS])
-    missing = wanted - active - (state.terminating if state.replaces_only_failed else 0)
+    if state.is_suspended:
+        return JobPlan(delete=active_pods_for_removal(state, active, now))
+    desired = desired_active_pods(state)
+    surplus = active_pods_for_removal(state, max(0, active - desired), now)
+    if surplus:
+        return JobPlan(delete=surplus[:BURST_PODS])
+    missing = desired - active
+    if state.only_replace_failed_pods:
+        missing -= state.terminating
     if missing <= 0:
         return JobPlan()
-    if state.per_index_limit is None and (wait := state.back_off.remaining(now)) > 0:
+    if state.per_index_limit is None and (wait := state.backoff.get_remaining_time(now)) > 0:
         return JobPlan(wait_seconds=wait)
-    missing = min(missing, BURST_PODS, creations_allowed(wanted, active))
+    missing = min(missing, BURST_PODS, creations_allowed(desired, active))
     return indexes_to_create(state, missing, now) if state.indexed else JobPlan(create=[None] * missing)
 
 
-def wanted_active(state: JobState) -> int:
-    """How many Pods should be active."""
+def desired_active_pods(state: JobState) -> int:
+    """Returns the desired number of active Pods."""
     parallelism = deref(state.spec.parallelism, 1)
     if state.completions is None:
         return len(state.active) if state.succeeded > 0 else parallelism
     return max(0, min(state.completions - state.succeeded, parallelism))
 
 
-def pods_for_removal(state: JobState, count: int, now: float) -> list[Stored]:
-    """At least `count` active Pods: first duplicates of an index, then those that `pod_ranking` deletes first."""
+def active_pods_for_removal(state: JobState, count: int, now: float) -> list[Stored]:
+    """Returns at least `count` active Pods to delete: those with a duplicate index first, then by rank."""
     surplus: list[Stored] = []
     rest: Sequence[Stored] = state.active
     if state.indexed:
-        surplus, rest = duplicates(state.active, state.completions or 0)
+        surplus, rest = split_duplicate_index_pods(state.active, state.completions or 0)
     if len(surplus) < count:
-        surplus += pods_to_delete(rest, count - len(surplus), (), now)
+        surplus += get_pods_to_delete(rest, count - len(surplus), (), now)
     return surplus
 
 
 def indexes_to_create(state: JobState, count: int, now: float) -> JobPlan:
-    """The next indexes; with backoffLimitPerIndex only those whose own back-off is over."""
-    working = [index for pod in state.active if (index := completion_index(pod)) is not None]
-    if state.replaces_only_failed:
-        working += [
+    """Plans Pods for the next pending indexes. With `backoffLimitPerIndex`, skips indexes that are in backoff."""
+    active_indexes = [index for pod in state.active if (index := get_completion_index(pod)) is not None]
+    if state.only_replace_failed_pods:
+        active_indexes += [
             index
             for pod in state.pods
             if pod.metadata.deletion_timestamp and not state.is_failed(pod)
-            if (index := completion_index(pod)) is not None
+            if (index := get_completion_index(pod)) is not None
         ]
     taken = with_indexes([*state.succeeded_indexes, *(state.failed_indexes or ())], ())
-    indexes = first_pending(taken, working, count, state.completions or 0)
+    indexes = first_pending_indexes(taken, active_indexes, count, state.completions or 0)
     if state.per_index_limit is None:
         return JobPlan(create=indexes)
-    waits = {index: wait_for_index(state, index, now) for index in indexes}
+    waits = {index: get_remaining_time_per_index(state, index, now) for index in indexes}
     ready = [index for index in indexes if waits[index] <= 0]
     if ready or not indexes:
         return JobPlan(create=ready)
     return JobPlan(wait_seconds=min(waits.values()))
 
 
-def wait_for_index(state: JobState, index: int, now: float) -> float:
-    """Seconds left of the back-off of one index."""
-    failed = state.delayed.get(index)
+def get_remaining_time_per_index(state: JobState, index: int, now: float) -> float:
+    """Returns the remaining backoff of one index, in seconds."""
+    failed = state.delayed_deletion_pods.get(index)
     if failed is None:
         return 0.0
     failures = sum(failure_counts(failed)) + 1
-    return policies.remaining(failures, policies.finished_at(failed.view(Pod)), now)
+    return get_remaining_time(failures, get_finished_time(failed.view(Pod)), now)
 
 
-def counts_for_index(state: JobState, index: int) -> tuple[int, int] | None:
-    """The failure counts for the annotations of an index' next Pod; None without backoffLimitPerIndex."""
+def get_new_index_failure_counts(state: JobState, index: int) -> tuple[int, int] | None:
+    """Returns the failure counts for the next Pod of an index, or None without `backoffLimitPerIndex`."""
     if state.per_index_limit is None:
         return None
-    failed = state.delayed.get(index)
+    failed = state.delayed_deletion_pods.get(index)
     if failed is None:
         return 0, 0
     counted, ignored = failure_counts(failed)
-    if judge_failure(state.policy, failed.view(Pod)).counts:
+    if match_pod_failure_policy(state.policy, failed.view(Pod)).counts:
         return counted + 1, ignored
     return counted, ignored + 1

@@ -1,7 +1,7 @@
-"""The state of a Job in one sync: how many of its Pods ended how, and whether and why the Job ends. Pure.
+"""The state of a Job during one sync: how many Pods succeeded and failed, and whether the Job has finished. No I/O.
 
-A Pod is counted once, and only while it carries the finalizer `batch.kubernetes.io/job-tracking`: it is first named in
-`status.uncountedTerminatedPods`, then loses the finalizer, and then its number goes into the counts.
+A terminated Pod can be deleted at any time, so the controller cannot recount the Pods on every sync. Instead, each Pod
+has the finalizer `batch.kubernetes.io/job-tracking` until it has been counted. `status.py` describes the steps.
 Upstream: syncJob in pkg/controller/job/job_controller.go.
 """
 
@@ -11,32 +11,32 @@ from collections.abc import Collection, Sequence
 
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Job, Pod, deref
-from kubesim.controllers.job import policies
-from kubesim.controllers.job.conditions import FAILURE_TARGET, SUCCESS_CRITERIA_MET, Ending, true_condition
+from kubesim.controllers.job.backoff import BackoffRecord, new_backoff_record
+from kubesim.controllers.job.conditions import FAILURE_TARGET, SUCCESS_CRITERIA_MET, JobOutcome, find_true_condition
 from kubesim.controllers.job.indexes import (
     Intervals,
-    completion_index,
+    count_indexes,
     failure_counts,
+    get_completion_index,
     has_index,
     parse_indexes,
-    total,
     with_indexes,
 )
-from kubesim.controllers.job.policies import BackOff, judge_failure, success_message
-from kubesim.controllers.pods import is_active, is_ready, is_terminating
+from kubesim.controllers.job.policies import match_pod_failure_policy, match_success_policy
+from kubesim.controllers.pods import is_pod_active, is_pod_ready, is_pod_terminating
 from kubesim.sim import parse_timestamp
 
 FINALIZER = "batch.kubernetes.io/job-tracking"
 
 
 class JobState:
-    """A Job and its Pods as one sync sees them.
+    """A Job and its Pods, as seen by one sync.
 
-    `view` is the Job as it was read; `status` is a copy of its status that this sync changes and writes. `removing` are
-    the uids of Pods that have lost the finalizer though the cache still shows it.
+    `view` is the Job as it was read, and `status` is a copy of its status that this sync modifies and writes.
+    `removing` holds the UIDs of Pods whose finalizer has been removed, although the cache still shows it.
     """
 
-    def __init__(self, job: Stored, pods: Sequence[Stored], removing: Collection[str], known: BackOff) -> None:
+    def __init__(self, job: Stored, pods: Sequence[Stored], removing: Collection[str], previous: BackoffRecord) -> None:
         self.job = job
         self.view = job.view(Job)
         self.spec = self.view.spec
@@ -44,9 +44,9 @@ class JobState:
         self.start_time = self.view.status.start_time
         self.pods = pods
         self.removing = removing
-        self.active = [pod for pod in pods if is_active(pod.view(Pod))]
-        self.ready = sum(is_ready(pod.view(Pod)) for pod in self.active)
-        self.terminating = sum(is_terminating(pod.view(Pod)) for pod in pods)
+        self.active = [pod for pod in pods if is_pod_active(pod.view(Pod))]
+        self.ready = sum(is_pod_ready(pod.view(Pod)) for pod in self.active)
+        self.terminating = sum(is_pod_terminating(pod.view(Pod)) for pod in pods)
         uncounted = self.view.status.uncounted_terminated_pods
         self.uncounted_succeeded = list(uncounted.succeeded) if uncounted else []
         self.uncounted_failed = list(uncounted.failed) if uncounted else []
@@ -54,167 +54,170 @@ class JobState:
         self.completions = self.spec.completions
         self.per_index_limit = self.spec.backoff_limit_per_index
         self.policy = self.spec.pod_failure_policy
-        new_succeeded = [p for p in self._new(self.uncounted_succeeded) if p.view(Pod).status.phase == "Succeeded"]
-        new_failed = [p for p in self._new(self.uncounted_failed) if self.is_failed(p)]
-        self.back_off = policies.after(known, views(new_succeeded), views(new_failed))
+        new_succeeded = [
+            p for p in self._unrecorded_pods(self.uncounted_succeeded) if p.view(Pod).status.phase == "Succeeded"
+        ]
+        new_failed = [p for p in self._unrecorded_pods(self.uncounted_failed) if self.is_failed(p)]
+        self.backoff = new_backoff_record(previous, pod_views(new_succeeded), pod_views(new_failed))
         self.succeeded = self.view.status.succeeded + len(new_succeeded) + len(self.uncounted_succeeded)
-        counted = sum(judge_failure(self.policy, pod.view(Pod)).counts for pod in new_failed)
+        counted = sum(match_pod_failure_policy(self.policy, pod.view(Pod)).counts for pod in new_failed)
         self.failed = self.view.status.failed + counted + len(self.uncounted_failed)
         self.previous_indexes: Intervals = []
         self.succeeded_indexes: Intervals = []
         self.failed_indexes: Intervals | None = None
-        self.delayed: dict[int, Stored] = {}  # The last failed Pod of each index that gets another try.
+        self.delayed_deletion_pods: dict[int, Stored] = {}  # The last failed Pod of each index that will be retried.
         if self.indexed:
             self._read_indexes()
-        self.ending: Ending | None = None
+        self.outcome: JobOutcome | None = None
 
     # -- deciding -------------------------------------------------------------------------------------
 
-    def decide(self, now: float) -> None:
-        """Sets `ending` if the Job ends, whatever its active Pods do; `now` is in seconds since 1970."""
-        met = true_condition(self.view, SUCCESS_CRITERIA_MET)
-        target = true_condition(self.view, FAILURE_TARGET)
+    def evaluate_outcome(self, now: float) -> None:
+        """Sets `outcome` if the Job has failed or meets its success policy. `now` is a Unix time."""
+        met = find_true_condition(self.view, SUCCESS_CRITERIA_MET)
+        target = find_true_condition(self.view, FAILURE_TARGET)
         if met:
-            self.ending = Ending(SUCCESS_CRITERIA_MET, met.reason, met.message)
+            self.outcome = JobOutcome(SUCCESS_CRITERIA_MET, met.reason, met.message)
         elif target:
-            self.ending = Ending(FAILURE_TARGET, target.reason, target.message)
+            self.outcome = JobOutcome(FAILURE_TARGET, target.reason, target.message)
         else:
-            self.ending = self._failure(now) or self._index_failure() or self._success_by_policy()
+            self.outcome = self._check_failure(now) or self._check_failed_indexes() or self._check_success_policy()
 
     def start(self, now: str) -> None:
-        """Notes in the status when the Job became active."""
-        self.start_time = self.status["startTime"] = now
+        """Sets `status.startTime`."""
+        self.start_time = now
+        self.status["startTime"] = now
 
     def is_complete(self, active: int) -> bool:
-        """Whether as many Pods have succeeded as were asked for."""
+        """Whether enough Pods have succeeded and none is active."""
         if active:
             return False
         return self.succeeded > 0 if self.completions is None else self.succeeded >= self.completions
 
     @property
     def is_suspended(self) -> bool:
-        """Whether `spec.suspend` stops it for now."""
+        """Whether `spec.suspend` is set."""
         return bool(self.spec.suspend)
 
     @property
-    def replaces_only_failed(self) -> bool:
-        """Whether a terminating Pod is replaced only once it has ended."""
+    def only_replace_failed_pods(self) -> bool:
+        """Whether a terminating Pod is replaced only after it has reached the Failed phase."""
         return self.policy is not None or self.spec.pod_replacement_policy == "Failed"
 
     def seconds_to_deadline(self, now: float) -> float | None:
-        """Seconds until activeDeadlineSeconds have passed; None without a deadline or before the Job has started."""
+        """Returns the time until `activeDeadlineSeconds` expires, or None if no deadline is running."""
         limit = self.spec.active_deadline_seconds
         if limit is None or not self.start_time or self.is_suspended:
             return None
         return parse_timestamp(self.start_time) + limit - now
 
-    def _failure(self, now: float) -> Ending | None:
+    def _check_failure(self, now: float) -> JobOutcome | None:
         for pod in self.pods:
-            if self.is_failed(pod) and (message := judge_failure(self.policy, pod.view(Pod)).message):
-                return Ending(FAILURE_TARGET, "PodFailurePolicy", message)
-        if self.failed > deref(self.spec.backoff_limit, 6) or self._restarted_too_often():
-            return Ending(FAILURE_TARGET, "BackoffLimitExceeded", "Job has reached the specified backoff limit")
-        left = self.seconds_to_deadline(now)
-        if left is not None and left <= 0:
-            return Ending(FAILURE_TARGET, "DeadlineExceeded", "Job was active longer than specified deadline")
+            if self.is_failed(pod) and (message := match_pod_failure_policy(self.policy, pod.view(Pod)).message):
+                return JobOutcome(FAILURE_TARGET, "PodFailurePolicy", message)
+        if self.failed > deref(self.spec.backoff_limit, 6) or self._past_backoff_limit_on_failure():
+            return JobOutcome(FAILURE_TARGET, "BackoffLimitExceeded", "Job has reached the specified backoff limit")
+        seconds_left = self.seconds_to_deadline(now)
+        if seconds_left is not None and seconds_left <= 0:
+            return JobOutcome(FAILURE_TARGET, "DeadlineExceeded", "Job was active longer than specified deadline")
         return None
 
-    def _restarted_too_often(self) -> bool:
+    def _past_backoff_limit_on_failure(self) -> bool:
         if self.spec.template.spec.restart_policy != "OnFailure":
             return False
-        alive = [pod for pod in views(self.pods) if pod.status.phase in ("Pending", "Running")]
+        running = [pod for pod in pod_views(self.pods) if pod.status.phase in ("Pending", "Running")]
         restarts = sum(
             status.restart_count
-            for pod in alive
+            for pod in running
             for status in (*pod.status.init_container_statuses, *pod.status.container_statuses)
         )
         return restarts > 0 and restarts >= deref(self.spec.backoff_limit, 6)
 
-    def _index_failure(self) -> Ending | None:
+    def _check_failed_indexes(self) -> JobOutcome | None:
         if self.failed_indexes is None or self.completions is None:
             return None
-        failed = total(self.failed_indexes)
+        failed = count_indexes(self.failed_indexes)
         limit = self.spec.max_failed_indexes
         if limit is not None and failed > limit:
             message = "Job has exceeded the specified maximal number of failed indexes"
-            return Ending(FAILURE_TARGET, "MaxFailedIndexesExceeded", message)
-        if failed and failed + total(self.succeeded_indexes) >= self.completions:
-            return Ending(FAILURE_TARGET, "FailedIndexes", "Job has failed indexes")
+            return JobOutcome(FAILURE_TARGET, "MaxFailedIndexesExceeded", message)
+        if failed and failed + count_indexes(self.succeeded_indexes) >= self.completions:
+            return JobOutcome(FAILURE_TARGET, "FailedIndexes", "Job has failed indexes")
         return None
 
-    def _success_by_policy(self) -> Ending | None:
+    def _check_success_policy(self) -> JobOutcome | None:
         if not self.indexed:
             return None
-        message = success_message(self.spec.success_policy, self.completions or 0, self.succeeded_indexes)
-        return Ending(SUCCESS_CRITERIA_MET, "SuccessPolicy", message) if message else None
+        message = match_success_policy(self.spec.success_policy, self.completions or 0, self.succeeded_indexes)
+        return JobOutcome(SUCCESS_CRITERIA_MET, "SuccessPolicy", message) if message else None
 
     # -- reading --------------------------------------------------------------------------------------
 
     def is_tracked(self, pod: Stored) -> bool:
-        """Whether it still has the finalizer: it is not counted yet, or listed as uncounted."""
+        """Whether the Pod still has the tracking finalizer, so that it is not in the status counters yet."""
         return FINALIZER in pod.metadata.finalizers and pod.uid not in self.removing
 
     def is_failed(self, pod: Stored) -> bool:
-        """Whether it failed, or is being deleted and counts as failed."""
+        """Whether the Pod counts as failed. Depending on the replacement policy, a terminating Pod does too."""
         view = pod.view(Pod)
-        if view.status.phase == "Failed" or self.replaces_only_failed:
+        if view.status.phase == "Failed" or self.only_replace_failed_pods:
             return view.status.phase == "Failed"
         return bool(view.metadata.deletion_timestamp) and view.status.phase != "Succeeded"
 
     def has_valid_index(self, pod: Stored) -> bool:
-        """Whether a Pod of an Indexed Job is for an index that the Job has."""
-        index = completion_index(pod)
+        """Whether the Pod's index is in range. Always true for a Job that is not Indexed."""
+        index = get_completion_index(pod)
         return not self.indexed or (index is not None and index < (self.completions or 0))
 
-    def _new(self, uncounted: Collection[str]) -> list[Stored]:
+    def _unrecorded_pods(self, uncounted: Collection[str]) -> list[Stored]:
         return [
-            pod
-            for pod in self.pods
-            if self.is_tracked(pod) and pod.uid not in uncounted and self.has_valid_index(pod)
-        ]  # fmt: skip
+            pod for pod in self.pods if self.is_tracked(pod) and pod.uid not in uncounted and self.has_valid_index(pod)
+        ]
 
     def _read_indexes(self) -> None:
         completions = self.completions or 0
         self.previous_indexes = parse_indexes(self.view.status.completed_indexes, completions)
-        done = (
+        newly_succeeded = (
             index
             for pod in self.pods
             if pod.view(Pod).status.phase == "Succeeded" and self.is_tracked(pod) and self.has_valid_index(pod)
-            if (index := completion_index(pod)) is not None
+            if (index := get_completion_index(pod)) is not None
         )
-        self.succeeded_indexes = with_indexes(self.previous_indexes, done)
-        self.succeeded = total(self.succeeded_indexes)
+        self.succeeded_indexes = with_indexes(self.previous_indexes, newly_succeeded)
+        self.succeeded = count_indexes(self.succeeded_indexes)
         if self.per_index_limit is None:
             return
-        failed = [pod for pod in self._new(()) if self.is_failed(pod)]
-        given_up = (index for pod in failed if self._gives_up(pod) if (index := completion_index(pod)) is not None)
-        known = parse_indexes(self.view.status.failed_indexes or "", completions)
-        self.failed_indexes = with_indexes(known, given_up)
-        self.delayed = self._delayed(failed)
+        failed = [pod for pod in self._unrecorded_pods(()) if self.is_failed(pod)]
+        newly_failed = (
+            index for pod in failed if self._is_index_failed(pod) if (index := get_completion_index(pod)) is not None
+        )
+        previous = parse_indexes(self.view.status.failed_indexes or "", completions)
+        self.failed_indexes = with_indexes(previous, newly_failed)
+        self.delayed_deletion_pods = self._get_pods_with_delayed_deletion(failed)
 
-    def _gives_up(self, pod: Stored) -> bool:
-        """Whether its index gets no further try after this failure."""
-        verdict = judge_failure(self.policy, pod.view(Pod))
-        if verdict.action == "FailIndex":
+    def _is_index_failed(self, pod: Stored) -> bool:
+        """Whether this failure makes the Pod's index fail permanently."""
+        result = match_pod_failure_policy(self.policy, pod.view(Pod))
+        if result.action == "FailIndex":
             return True
-        return verdict.counts and failure_counts(pod)[0] >= (self.per_index_limit or 0)
+        return result.counts and failure_counts(pod)[0] >= (self.per_index_limit or 0)
 
-    def _delayed(self, failed: Sequence[Stored]) -> dict[int, Stored]:
-        """Failed Pods that keep their finalizer until the next Pod of their index has taken over the failure count."""
-        working = {completion_index(pod) for pod in self.active}
+    def _get_pods_with_delayed_deletion(self, failed: Sequence[Stored]) -> dict[int, Stored]:
+        """Returns the failed Pods that keep their finalizer until a replacement Pod has copied their failure count."""
+        active_indexes = {get_completion_index(pod) for pod in self.active}
         delayed: dict[int, Stored] = {}
         for pod in failed:
-            index = completion_index(pod)
-            if index is None or index in working or has_index(self.succeeded_indexes, index):
+            index = get_completion_index(pod)
+            if index is None or index in active_indexes or has_index(self.succeeded_indexes, index):
                 continue
             if self.failed_indexes is not None and has_index(self.failed_indexes, index):
                 continue
-            known = delayed.get(index)
-            if known is None or sum(failure_counts(known)) <= sum(failure_counts(pod)):
+            previous = delayed.get(index)
+            if previous is None or sum(failure_counts(previous)) <= sum(failure_counts(pod)):
                 delayed[index] = pod
         return delayed
 
 
-def views(pods: Sequence[Stored]) -> list[Pod]:
-    """The Pods, typed."""
+def pod_views(pods: Sequence[Stored]) -> list[Pod]:
+    """Returns the typed views of the Pods."""
     return [pod.view(Pod) for pod in pods]

@@ -1,37 +1,32 @@
-"""Limits the rate of evictions by zone: when many nodes fail at once, the control plane itself may be cut off.
+"""Pure functions that set the eviction rate of each zone.
 
-A zone is *partially* disrupted when more than two of its nodes and at least 55 % are not ready: then Pods of one node
-in 100 s are evicted, in a small zone none. It is *fully* disrupted when no node is ready: then the rate is normal
-again, since other zones can run the Pods. If all zones are fully disrupted, nothing is evicted, because the fault is
-most likely in the control plane.
+When many nodes fail at once, the cause is more likely a network partition than the nodes, and evicting their Pods would
+make the outage worse. So the rate depends on the state of the zone:
 
-Pure. Upstream: ComputeZoneState and handleDisruption in pkg/controller/nodelifecycle.
+- Normal: one node is tainted every 10 s.
+- Partial disruption (more than two nodes and at least 55% are not ready): one node every 100 s, or none in a zone of up
+  to 50 nodes.
+- Full disruption (no node is ready): the normal rate, because other zones can run the Pods. If all zones are fully
+  disrupted, the control plane itself is probably cut off, and nothing is evicted.
+
+Upstream: ComputeZoneState and handleDisruption in pkg/controller/nodelifecycle.
 """
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Mapping
 from enum import Enum
 from typing import NamedTuple
 
 import msgspec
 
-from kubesim.api.errors import ApiError, ConflictError, NotFoundError, TransportError
-from kubesim.api.resources import NODES, PODS
-from kubesim.api.stored import Object, Stored
-from kubesim.api.views import Node, Pod
-from kubesim.client.client import Client
-from kubesim.client.events import EventRecorder
-from kubesim.controllers.pods import ready_condition, with_pod_condition
-from kubesim.controllers.taints import TaintKey, with_taint, without_taint
-from kubesim.sim import Clock
+from kubesim.api.views import Node
 
 EVICTION_QPS = 0.1
 SECONDARY_EVICTION_QPS = 0.01
 LARGE_CLUSTER_NODES = 50
 UNHEALTHY_SHARE = 0.55
-NOT_READY_NODES_MIN = 2  # With up to this number a zone is normal, whatever its size.
+NOT_READY_NODES_MIN = 2  # Up to this many not-ready nodes never cause a partial disruption.
 
 REGION_LABELS = ("topology.kubernetes.io/region", "failure-domain.beta.kubernetes.io/region")
 ZONE_LABELS = ("topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone")
@@ -48,36 +43,31 @@ class ZoneState(Enum):
 
 
 class ZoneCount(NamedTuple):
-    """The nodes of a zone."""
+    """The number of ready and not-ready nodes in a zone."""
 
     ready: int = 0
     not_ready: int = 0
 
 
 class DisruptionPlan(msgspec.Struct, frozen=True):
-    """The new states of the zones, and what follows.
-
-    `rates`: nodes a second that may be tainted NoExecute, for zones where that changes. `is_blind`: all nodes are lost,
-    so all NoExecute taints are removed. `sees_again`: some nodes came back, so the time since a heartbeat is counted
-    from now.
-    """
+    """The new zone states, and the actions that follow from them."""
 
     states: dict[str, ZoneState]
-    rates: dict[str, float]
-    is_blind: bool = False
-    sees_again: bool = False
+    rates: dict[str, float]  # Nodes per second that may be tainted NoExecute. Only zones whose rate changes.
+    enters_full_disruption: bool = False  # No node is ready any more: remove all NoExecute taints.
+    leaves_full_disruption: bool = False  # A node is ready again: restart the grace period of every node.
 
 
-def zone_key(node: Node) -> str:
-    """The region and zone of a node in one word; "" without both labels."""
+def get_zone_key(node: Node) -> str:
+    """Returns a key for the node's region and zone, or "" if it has neither label."""
     labels = node.metadata.labels
     region = next((labels[name] for name in REGION_LABELS if name in labels), "")
     zone = next((labels[name] for name in ZONE_LABELS if name in labels), "")
     return f"{region}:\x00:{zone}" if region or zone else ""
 
 
-def zone_state(count: ZoneCount) -> ZoneState:
-    """The state of a zone with so many nodes."""
+def compute_zone_state(count: ZoneCount) -> ZoneState:
+    """Returns the state of a zone with these node counts."""
     if count.ready == 0 and count.not_ready > 0:
         return ZoneState.FULL_DISRUPTION
     share = count.not_ready / max(1, count.ready + count.not_ready)
@@ -87,106 +77,25 @@ def zone_state(count: ZoneCount) -> ZoneState:
 
 
 def eviction_rate(state: ZoneState, size: int) -> float:
-    """Nodes a second that may be tainted NoExecute in a zone of `size` nodes."""
+    """Returns how many nodes per second may be tainted NoExecute in a zone of `size` nodes."""
     if state is ZoneState.PARTIAL_DISRUPTION:
         return SECONDARY_EVICTION_QPS if size > LARGE_CLUSTER_NODES else 0.0
     return EVICTION_QPS
 
 
 def plan_disruption(zones: Mapping[str, ZoneCount], before: Mapping[str, ZoneState]) -> DisruptionPlan:
-    """Compares the zones with their states at the last check."""
-    was = {zone: before.get(zone, ZoneState.INITIAL) for zone in zones}
-    now = {zone: zone_state(count) for zone, count in zones.items()}
-    all_lost = all(state is ZoneState.FULL_DISRUPTION for state in now.values())
-    all_were_lost = all(state is ZoneState.FULL_DISRUPTION for state in was.values())
-    if all_lost and all_were_lost:
-        return DisruptionPlan(was, {})
-    if all_lost:
-        return DisruptionPlan(now, dict.fromkeys(now, 0.0), is_blind=True)
+    """Compares the current zone states with those of the previous check."""
+    old_states = {zone: before.get(zone, ZoneState.INITIAL) for zone in zones}
+    new_states = {zone: compute_zone_state(count) for zone, count in zones.items()}
+    all_disrupted = all(state is ZoneState.FULL_DISRUPTION for state in new_states.values())
+    all_were_disrupted = all(state is ZoneState.FULL_DISRUPTION for state in old_states.values())
+    if all_disrupted and all_were_disrupted:
+        return DisruptionPlan(old_states, {})
+    if all_disrupted:
+        return DisruptionPlan(new_states, dict.fromkeys(new_states, 0.0), enters_full_disruption=True)
     rates = {
         zone: eviction_rate(state, zones[zone].ready + zones[zone].not_ready)
-        for zone, state in now.items()
-        if all_were_lost or state is not was[zone]
+        for zone, state in new_states.items()
+        if all_were_disrupted or state is not old_states[zone]
     }
-    return DisruptionPlan(now, rates, sees_again=all_were_lost)
-
-
-# Writes the taints of nodes, and sets Pods of lost nodes to not ready.
-#
-# Upstream: SwapNodeControllerTaint and MarkPodsNotReady in pkg/controller/util/node, AddOrUpdateTaintOnNode in
-# pkg/controller.
-
-TAINT_TRIES_MAX = 5
-TAINT_RETRY_SECONDS = 0.1
-
-
-class NodeWriter:
-    """Writes with one controller's client and recorder."""
-
-    def __init__(self, client: Client, recorder: EventRecorder, clock: Clock) -> None:
-        self._client = client
-        self._recorder = recorder
-        self._clock = clock
-
-    async def swap_taints(self, name: str, add: Sequence[TaintKey], remove: Sequence[TaintKey]) -> None:
-        """Adds taints to a node, then removes others, in two writes as upstream does."""
-        if add:
-            now = self._clock.timestamp()
-            await self._change_taints(name, lambda taints: folded(with_taint, taints, add, now))
-        if remove:
-            await self._change_taints(name, lambda taints: folded(without_taint, taints, remove))
-
-    async def mark_pods_not_ready(self, pods: Iterable[Stored]) -> bool:
-        """Sets the condition Ready of Pods to False, with an event; False if a write failed."""
-        is_complete = True
-        for pod in pods:
-            try:
-                await self._mark_not_ready(pod)
-            except NotFoundError:
-                continue  # Gone meanwhile.
-            except (ApiError, TransportError):
-                is_complete = False
-        return is_complete
-
-    def record(self, node: Stored, reason: str, message: str) -> None:
-        """An event about a node, with only its name and uid for a reference."""
-        about: Object = {"kind": "Node", "name": node.name, "uid": node.uid, "apiVersion": "v1"}
-        self._recorder.event(about, "Normal", reason, message)
-
-    async def _mark_not_ready(self, pod: Stored) -> None:
-        if (known := ready_condition(pod.view(Pod))) is None or known.status == "False":
-            return
-        ready = next(condition for condition in pod.object["status"]["conditions"] if condition["type"] == known.type)
-        changed = with_pod_condition(pod.object, ready | {"status": "False"}, self._clock.timestamp())
-        await self._client.update_status(PODS, changed)
-        self._recorder.event(pod, "Warning", "NodeNotReady", "Node is not ready")
-
-    async def _change_taints(self, name: str, change: Callable[[list[Object]], list[Object]]) -> None:
-        """Writes changed taints, again after a conflict."""
-        for tries_left in reversed(range(TAINT_TRIES_MAX)):
-            node = await self._client.get(NODES, name)
-            before: list[Object] = node.object["spec"].get("taints") or []
-            after = change(before)
-            if after == before:
-                return
-            patch = {
-                "metadata": {"resourceVersion": node.metadata.resource_version},
-                "spec": {"taints": after or None},
-            }
-            try:
-                await self._client.patch(NODES, name, patch)
-            except ConflictError:
-                if not tries_left:
-                    raise
-                await asyncio.sleep(TAINT_RETRY_SECONDS)
-            else:
-                return
-
-
-def folded(
-    step: Callable[..., list[Object]], taints: list[Object], keys: Iterable[TaintKey], *arguments: str
-) -> list[Object]:
-    """Applies `step` for each key in turn."""
-    for key in keys:
-        taints = step(taints, key, *arguments)
-    return taints
+    return DisruptionPlan(new_states, rates, leaves_full_disruption=all_were_disrupted)

@@ -1,5 +1,7 @@
-"""StatefulSets: Pods with names and storage of their own, in order.
+"""The StatefulSet controller: Pods with stable names and storage, created and updated in order.
 
+Read `controller.py`, then `sync.py`, which has the ordering rules. `pods.py` builds a Pod's identity, `claims.py`
+manages its PersistentVolumeClaims, and `status.py` calculates the status.
 Upstream: pkg/controller/statefulset.
 """
 

@@ -25,7 +25,7 @@ from kubesim.api.resources import (
 from kubesim.api.stored import Stored
 from kubesim.api.views import CSIDriver, Node, PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttachment
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.pods import is_terminal, node_name
+from kubesim.controllers.pods import is_pod_terminal, node_name
 from kubesim.controllers.taints import OUT_OF_SERVICE, is_node_ready
 from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, claims_of, pods_by_claim
 
@@ -106,7 +106,7 @@ class AttachDetachController(Controller):
         if claim is None or claim.view(PersistentVolumeClaim).spec.volume_name != volume.name:
             return wanted
         for pod in sorted(self._pods.by_index(CLAIM_INDEX, key), key=lambda one: one.name):
-            if node_name(pod) and not is_terminal(pod.view(Pod)):
+            if node_name(pod) and not is_pod_terminal(pod.view(Pod)):
                 wanted.setdefault(node_name(pod), []).append(pod)
         return wanted
 
@@ -201,7 +201,7 @@ class AttachDetachController(Controller):
         after = pod.view(Pod)
         if not after.spec.volumes:
             return
-        if not before.spec.node_name or is_terminal(before) != is_terminal(after):
+        if not before.spec.node_name or is_pod_terminal(before) != is_pod_terminal(after):
             self._pod_seen(pod)
 
     def _claim_seen(self, claim: Stored) -> None:

@@ -22,7 +22,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import PersistentVolume, PersistentVolumeClaim, Pod, StorageClass
 from kubesim.api.volume_match import annotations_of, class_of, is_for, matches, mismatch
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.ownership import live_object
+from kubesim.controllers.ownership import get_live_object
 from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, pods_by_claim
 from kubesim.sim import Tasks
 
@@ -223,7 +223,7 @@ class PersistentVolumeBinder(Controller):
             namespace = reference.namespace
             name = reference.name
             uid = reference.uid
-            claim = await live_object(self.client, PERSISTENT_VOLUME_CLAIMS, namespace, name, uid)
+            claim = await get_live_object(self.client, PERSISTENT_VOLUME_CLAIMS, namespace, name, uid)
         if claim is None:
             if volume.view(PersistentVolume).status.phase not in ("Released", "Failed"):
                 volume = await self._set_phase(volume, "Released")

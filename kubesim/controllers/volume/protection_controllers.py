@@ -20,7 +20,7 @@ from kubesim.api.views import PersistentVolume, PersistentVolumeClaim, Pod
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer, Informers
 from kubesim.controllers.controller import Controller, ControllerContext
-from kubesim.controllers.pods import is_terminal
+from kubesim.controllers.pods import is_pod_terminal
 
 CLAIM_FINALIZER = "kubernetes.io/pvc-protection"
 VOLUME_FINALIZER = "kubernetes.io/pv-protection"
@@ -57,7 +57,7 @@ class ClaimProtectionController(Controller):
             self.enqueue(claim)
 
     def _pod_updated(self, _: Stored, pod: Stored) -> None:
-        if pod.view(Pod).spec.volumes and is_terminal(pod.view(Pod)):
+        if pod.view(Pod).spec.volumes and is_pod_terminal(pod.view(Pod)):
             self._pod_gone(pod)
 
     def _pod_gone(self, pod: Stored) -> None:

@@ -10,8 +10,9 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import DEPLOYMENTS, PODS, REPLICA_SETS
 from kubesim.api.stored import Object
 from kubesim.client.events import EventRecorder
-from kubesim.controllers.deployment.controller import Rollout, sync_new_set
-from kubesim.controllers.deployment.revision import template_hash
+from kubesim.controllers.deployment.new_replica_set import sync_new_replica_set
+from kubesim.controllers.deployment.revision import compute_hash
+from kubesim.controllers.deployment.rollout import Rollout
 from kubesim.sim import Simulation
 
 Make = Callable[..., Object]
@@ -23,7 +24,7 @@ async def test_a_new_deployment_tells_its_story(sim: Simulation, make_world: Any
     async with make_world(sim) as world:
         created = await world.client.create(DEPLOYMENTS, make_deployment(3))
         await world.run_for(1)
-        hash_ = template_hash(created.object["spec"]["template"], None)
+        hash_ = compute_hash(created.object["spec"]["template"], None)
         (replica_set,) = world.all(REPLICA_SETS)
         assert replica_set.name == f"web-{hash_}"
         assert replica_set.object["metadata"]["labels"] == {"app": "web", "pod-template-hash": hash_}
@@ -51,7 +52,7 @@ async def test_a_taken_name_counts_as_a_hash_collision(sim: Simulation, make_wor
     """Teaches: what collisionCount is for; the next hash is another one."""
     async with make_world(sim) as world:
         paused = await world.client.create(DEPLOYMENTS, make_deployment(1, paused=True))
-        hash_ = template_hash(paused.object["spec"]["template"], None)
+        hash_ = compute_hash(paused.object["spec"]["template"], None)
         stranger = make_deployment(0, "other", selector={"matchLabels": {"app": "db"}})
         template = with_fields(stranger["spec"]["template"], {"labels": {"app": "db"}}, "metadata")
         stranger = with_fields(
@@ -63,7 +64,7 @@ async def test_a_taken_name_counts_as_a_hash_collision(sim: Simulation, make_wor
         assert world.one(DEPLOYMENTS, "web")["status"]["collisionCount"] == 1
         names = [stored.name for stored in world.all(REPLICA_SETS)]
         assert len(names) == 2
-        assert f"web-{template_hash(paused.object['spec']['template'], 1)}" in names
+        assert f"web-{compute_hash(paused.object['spec']['template'], 1)}" in names
 
 
 async def test_a_matching_orphan_set_is_adopted_and_found(
@@ -109,7 +110,7 @@ async def test_a_set_that_the_cache_does_not_show_yet_is_taken_not_made_twice(
         deployment = await world.client.get(DEPLOYMENTS, "web", "default")
         blind = Rollout(world.client, EventRecorder(sim, world.client, "test"), sim.clock, deployment, ())
         assert blind.new is None
-        await sync_new_set(blind, create=True)
+        await sync_new_replica_set(blind, create=True)
         assert blind.new is not None
         assert [stored.uid for stored in world.all(REPLICA_SETS)] == [blind.new.uid]
         assert "collisionCount" not in world.one(DEPLOYMENTS, "web")["status"]
@@ -121,7 +122,7 @@ async def test_a_set_that_cannot_be_made_is_reported(sim: Simulation, make_world
         world.refuse(ForbiddenError("no sets today"), "create", REPLICA_SETS)
         created = await world.client.create(DEPLOYMENTS, make_deployment(1))
         await world.run_for(1)
-        name = f"web-{template_hash(created.object['spec']['template'], None)}"
+        name = f"web-{compute_hash(created.object['spec']['template'], None)}"
         (condition,) = world.one(DEPLOYMENTS, "web")["status"]["conditions"]
         assert (condition["status"], condition["reason"]) == ("False", "ReplicaSetCreateError")
         assert condition["message"] == f'Failed to create new replica set "{name}": no sets today'

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from kubesim.controllers.deployment.revision import UnknownFieldError, dump, template_hash
+from kubesim.controllers.deployment.go_structs import UnknownFieldError, dump
+from kubesim.controllers.deployment.revision import compute_hash
 
 
 def template(image: str = "nginx", pull: str = "Always", **spec: Any) -> dict[str, Any]:
@@ -70,7 +71,7 @@ SPREAD = {
 )
 def test_a_template_has_the_hash_that_a_real_control_plane_gave_it(given: dict[str, Any], hash_: str) -> None:
     """Teaches: pod-template-hash is no secret; the same template has the same hash on every v1.36 cluster."""
-    assert template_hash(given, None) == hash_
+    assert compute_hash(given, None) == hash_
 
 
 @pytest.mark.parametrize(
@@ -110,4 +111,4 @@ def test_what_has_no_known_text_still_has_a_hash() -> None:
     odd = template(resources={"requests": {"cpu": "1234567890123456789"}})
     with pytest.raises(UnknownFieldError):
         dump(odd, "core.v1.PodTemplateSpec")
-    assert template_hash(odd, None) != template_hash(template(), None)
+    assert compute_hash(odd, None) != compute_hash(template(), None)

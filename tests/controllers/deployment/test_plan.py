@@ -10,7 +10,7 @@ from kubesim.controllers.deployment.plan import (
     Limits,
     Scale,
     SetSize,
-    active_or_latest,
+    find_active_or_latest,
     plan_new_set,
     plan_old_sets,
     plan_scaling,
@@ -110,8 +110,8 @@ def test_once_the_new_set_is_complete_the_old_ones_go_to_zero() -> None:
 
 def test_several_active_sets_have_no_single_one() -> None:
     """Teaches: then shares must be computed."""
-    assert active_or_latest(size("new", 1), [size("old", 1)]) is None
-    assert active_or_latest(size("new", 0), [size("old", 1)]) == size("old", 1)
+    assert find_active_or_latest(size("new", 1), [size("old", 1)]) is None
+    assert find_active_or_latest(size("new", 0), [size("old", 1)]) == size("old", 1)
 
 
 @given(st.integers(1, 30), st.integers(0, 30), st.integers(0, 30), st.lists(st.integers(0, 12), max_size=3))

@@ -10,9 +10,9 @@ from kubesim.api.stored import Stored
 from kubesim.api.views import DeploymentStatus, read
 from kubesim.controllers.deployment.plan import Limits
 from kubesim.controllers.deployment.status import (
-    compute_status,
-    is_complete,
-    is_progressing,
+    calculate_status,
+    deployment_complete,
+    deployment_progressing,
     make_condition,
     remove_condition,
     seconds_until_deadline,
@@ -44,7 +44,7 @@ def replica_set(name: str = "web-1", *, wants: int = 3, conditions: Any = (), **
 def judged(owner: Stored, *sets: Stored, at: str = LATER) -> dict[str, Any]:
     """The status after one sync, the last set being the new one."""
     new = sets[-1] if sets else None
-    status = compute_status(owner, Limits(3, 1, 0), sets, new, at)
+    status = calculate_status(owner, Limits(3, 1, 0), sets, new, at)
     return with_replica_failure(with_progress(owner, status, new, at, parse_timestamp(at)), sets, new)
 
 
@@ -153,18 +153,18 @@ def test_terminating_pods_of_all_sets_are_counted() -> None:
 def test_complete_means_all_new_all_available_and_none_old() -> None:
     """Teaches: when `kubectl rollout status` says successfully rolled out."""
     done = {"observedGeneration": 1, "replicas": 3, "updatedReplicas": 3, "availableReplicas": 3}
-    assert is_complete(deployment(), read(done, DeploymentStatus))
+    assert deployment_complete(deployment(), read(done, DeploymentStatus))
     for field in done:
-        assert not is_complete(deployment(), read({**done, field: 0}, DeploymentStatus))
+        assert not deployment_complete(deployment(), read({**done, field: 0}, DeploymentStatus))
 
 
 def test_any_step_forward_is_progress() -> None:
     """Teaches: old Pods going counts as much as new ones coming."""
     before = DeploymentStatus(replicas=4, updated_replicas=1, ready_replicas=3, available_replicas=3)
-    assert not is_progressing(before, before)
-    assert is_progressing(before, replace(before, replicas=3))
-    assert is_progressing(before, replace(before, ready_replicas=4))
-    assert not is_progressing(before, replace(before, available_replicas=2))
+    assert not deployment_progressing(before, before)
+    assert deployment_progressing(before, replace(before, replicas=3))
+    assert deployment_progressing(before, replace(before, ready_replicas=4))
+    assert not deployment_progressing(before, replace(before, available_replicas=2))
 
 
 def test_conditions_are_replaced_only_when_something_changed() -> None:

@@ -45,7 +45,7 @@ class World:
 async def test_what_was_written_counts_before_the_cache_shows_it() -> None:
     """Teaches: a sync right after a write must not work from what was before."""
     world = World()
-    world.written.wrote(SERVICE, endpoint_slice(5))
+    world.written.wrote_at(SERVICE, endpoint_slice(5))
     assert world.revisions() == [5]
     world.event(ADDED, endpoint_slice(5))
     assert world.revisions() == [5]
@@ -56,8 +56,8 @@ async def test_what_was_written_counts_before_the_cache_shows_it() -> None:
 async def test_a_late_event_of_an_earlier_write_does_not_bring_the_old_slice_back() -> None:
     """Teaches: events of two writes may both be on their way."""
     world = World()
-    world.written.wrote(SERVICE, endpoint_slice(5))
-    world.written.wrote(SERVICE, endpoint_slice(6))
+    world.written.wrote_at(SERVICE, endpoint_slice(5))
+    world.written.wrote_at(SERVICE, endpoint_slice(6))
     world.event(ADDED, endpoint_slice(5))
     assert world.revisions() == [6]
     world.event(MODIFIED, endpoint_slice(6))
@@ -70,14 +70,14 @@ async def test_an_event_may_be_faster_than_the_answer() -> None:
     world = World()
     world.event(ADDED, endpoint_slice(5))
     assert world.foreign == [5]
-    world.written.wrote(SERVICE, endpoint_slice(5))
+    world.written.wrote_at(SERVICE, endpoint_slice(5))
     assert not world.written.was_disturbed(SERVICE)
 
 
 async def test_a_write_of_somebody_else_disturbs() -> None:
     """Teaches: a slice that is edited by hand is restored."""
     world = World()
-    world.written.wrote(SERVICE, endpoint_slice(5))
+    world.written.wrote_at(SERVICE, endpoint_slice(5))
     world.event(ADDED, endpoint_slice(5))
     world.event(MODIFIED, endpoint_slice(9))
     assert world.foreign == [9]
@@ -88,7 +88,7 @@ async def test_a_write_of_somebody_else_disturbs() -> None:
 async def test_a_deleted_slice_is_gone_before_the_cache_knows() -> None:
     """Teaches: a deletion by another client causes a sync, the controller's own does not."""
     world = World()
-    world.written.wrote(SERVICE, endpoint_slice(5))
+    world.written.wrote_at(SERVICE, endpoint_slice(5))
     world.event(ADDED, endpoint_slice(5))
     world.written.deleted(SERVICE, KnownSlice(endpoint_slice(5)))
     assert world.revisions() == []

@@ -1,14 +1,14 @@
 """Tests of kubesim.controllers.namespace."""
 
-from kubesim.controllers.namespace import Remains, with_conditions
+from kubesim.controllers.namespace_conditions import RemainingContent, with_conditions
 
 NOW = "2024-01-13T09:00:00Z"
 LATER = "2024-01-13T09:00:10Z"
 EMPTY = {"metadata": {"name": "team"}, "spec": {}, "status": {"phase": "Terminating"}}
 
 
-def held() -> Remains:
-    remains = Remains()
+def held() -> RemainingContent:
+    remains = RemainingContent()
     remains.resources = {"replicasets.apps": 2, "configmaps.": 1}
     remains.finalizers = {"example.com/hold": 1}
     return remains
@@ -29,7 +29,7 @@ def test_all_five_conditions_say_false_when_all_is_well() -> None:
 
 def test_what_is_left_is_told_by_kind_and_by_finalizer() -> None:
     """Teaches: the words that explain a namespace that hangs, sorted; the core group's dot is upstream's."""
-    troubles = held().troubles()
+    troubles = held().failures()
     assert troubles == {
         "NamespaceContentRemaining": (
             "SomeResourcesRemain",
@@ -45,9 +45,9 @@ def test_what_is_left_is_told_by_kind_and_by_finalizer() -> None:
 
 def test_errors_are_counted_and_sorted() -> None:
     """Teaches: one kind that cannot be deleted does not keep the others."""
-    remains = Remains()
+    remains = RemainingContent()
     remains.errors = ["b is down", "a is down"]
-    assert remains.troubles()["NamespaceDeletionContentFailure"] == (
+    assert remains.failures()["NamespaceDeletionContentFailure"] == (
         "ContentDeletionFailed",
         "Failed to delete all resource types, 2 remaining: a is down, b is down",
     )
@@ -55,10 +55,10 @@ def test_errors_are_counted_and_sorted() -> None:
 
 def test_only_a_changed_status_moves_the_transition_time() -> None:
     """Teaches: lastTransitionTime is about the status, not about the words."""
-    first = with_conditions(EMPTY, held().troubles(), NOW)
+    first = with_conditions(EMPTY, held().failures(), NOW)
     fewer = held()
     fewer.resources = {"configmaps.": 1}
-    second = with_conditions(first, fewer.troubles(), LATER)
+    second = with_conditions(first, fewer.failures(), LATER)
     third = with_conditions(second, {}, LATER)
     dates = [[c["lastTransitionTime"] for c in obj["status"]["conditions"][2:4]] for obj in (first, second, third)]
     assert dates == [[NOW, NOW], [NOW, NOW], [NOW, LATER]]
@@ -66,5 +66,5 @@ def test_only_a_changed_status_moves_the_transition_time() -> None:
 
 def test_the_same_trouble_again_changes_nothing() -> None:
     """Teaches: no write without news."""
-    first = with_conditions(EMPTY, held().troubles(), NOW)
-    assert with_conditions(first, held().troubles(), LATER) is first
+    first = with_conditions(EMPTY, held().failures(), NOW)
+    assert with_conditions(first, held().failures(), LATER) is first

@@ -3,7 +3,7 @@
 from typing import Any
 
 from kubesim.api.stored import Stored
-from kubesim.controllers.node_lifecycle.controller import NodeHealth, first_look, plan_node_health
+from kubesim.controllers.node_lifecycle.health import NodeHealth, new_node_health, plan_node_health
 
 SECOND = 1_000_000_000
 CREATED = "2024-01-13T09:00:00Z"
@@ -26,8 +26,8 @@ def lease(renewed: str) -> Stored:
 
 
 def watched(stored: Stored, at_seconds: int = 0) -> NodeHealth:
-    health = first_look(stored, at_seconds * SECOND, UNIX_OFFSET_NS)
-    health.saw_node(stored, at_seconds * SECOND)
+    health = new_node_health(stored, at_seconds * SECOND, UNIX_OFFSET_NS)
+    health.observe_node(stored, at_seconds * SECOND)
     return health
 
 
@@ -41,26 +41,26 @@ def test_fifty_seconds_of_silence_are_too_long_and_one_nanosecond_less_is_not() 
 def test_a_renewed_lease_is_a_sign_of_life_and_an_old_one_is_not() -> None:
     """Teaches: heartbeats are Leases; the status is posted only every five minutes."""
     health = watched(node())
-    health.saw_lease(lease("2024-01-13T09:00:10.000000Z"), 12 * SECOND)
+    health.observe_lease(lease("2024-01-13T09:00:10.000000Z"), 12 * SECOND)
     assert health.deadline_ns == 62 * SECOND
-    health.saw_lease(lease("2024-01-13T09:00:10.000000Z"), 30 * SECOND)
+    health.observe_lease(lease("2024-01-13T09:00:10.000000Z"), 30 * SECOND)
     assert health.deadline_ns == 62 * SECOND
-    health.saw_lease(None, 31 * SECOND)  # Deleted: no sign of life, and no reason to forget the last one.
+    health.observe_lease(None, 31 * SECOND)  # Deleted: no sign of life, and no reason to forget the last one.
     assert health.deadline_ns == 62 * SECOND
 
 
 def test_the_kubelets_clock_does_not_matter() -> None:
     """Teaches: dates are only compared with each other, so a kubelet that lives in the past is fine."""
     health = watched(node(), at_seconds=100)
-    health.saw_lease(lease("1999-12-31T23:59:00.000000Z"), 110 * SECOND)
-    health.saw_lease(lease("1999-12-31T23:59:10.000000Z"), 120 * SECOND)
+    health.observe_lease(lease("1999-12-31T23:59:00.000000Z"), 110 * SECOND)
+    health.observe_lease(lease("1999-12-31T23:59:10.000000Z"), 120 * SECOND)
     assert health.deadline_ns == 170 * SECOND
 
 
 def test_a_new_heartbeat_in_the_status_is_a_sign_of_life_too() -> None:
     """Teaches: without Leases it works as it did before they existed."""
     health = watched(node())
-    health.saw_node(node(heartbeat="2024-01-13T09:00:40Z"), 41 * SECOND)
+    health.observe_node(node(heartbeat="2024-01-13T09:00:40Z"), 41 * SECOND)
     assert health.deadline_ns == 91 * SECOND
 
 

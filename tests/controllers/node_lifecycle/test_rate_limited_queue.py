@@ -2,7 +2,7 @@
 
 import asyncio
 
-from kubesim.controllers.node_lifecycle.controller import RateLimitedQueue
+from kubesim.controllers.node_lifecycle.rate_limited_queue import RateLimitedQueue
 from kubesim.sim import Simulation
 
 
@@ -14,7 +14,7 @@ class Log:
         self.succeeds = succeeds
         self.done: list[tuple[float, str]] = []
 
-    async def work(self, name: str) -> bool:
+    async def try_process(self, name: str) -> bool:
         self.done.append((self.sim.clock.now(), name))
         return self.succeeds
 
@@ -22,7 +22,7 @@ class Log:
 async def poll(queue: RateLimitedQueue, log: Log, seconds: float) -> None:
     """Looks every 100 ms, as the controller does."""
     for _ in range(round(seconds * 10)):
-        await queue.work(log.work)
+        await queue.try_process(log.try_process)
         await asyncio.sleep(0.1)
 
 

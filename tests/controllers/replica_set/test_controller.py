@@ -13,8 +13,8 @@ from kubesim.api.meta import controller_of
 from kubesim.api.resources import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS
 from kubesim.api.stored import Object
 from kubesim.client.informer import Informer
+from kubesim.controllers.consistency import ConsistencyStore
 from kubesim.controllers.controller import RetryLaterError
-from kubesim.controllers.expectations import OwnWrites
 from kubesim.sim import Simulation
 
 Make = Callable[..., Object]
@@ -272,14 +272,14 @@ async def test_nobody_acts_on_a_cache_older_than_the_own_last_write() -> None:
     """Teaches: the v1.36 check, in its words; once the cache has caught up it is silent."""
     informer = Informer(PODS)
     informer.revision = 7
-    writes = OwnWrites()
-    writes.wrote("default/web", informer, 9)
-    writes.wrote("default/web", informer, 8)
+    writes = ConsistencyStore()
+    writes.wrote_at("default/web", informer, 9)
+    writes.wrote_at("default/web", informer, 8)
     with pytest.raises(RetryLaterError) as raised:
-        writes.check("default/web")
+        writes.ensure_ready("default/web")
     assert str(raised.value) == "read version: 7 is not as new as written version: 9 for group resource pods"
-    writes.check("default/other")
+    writes.ensure_ready("default/other")
     informer.revision = 9
-    writes.check("default/web")
+    writes.ensure_ready("default/web")
     informer.revision = 0
-    writes.check("default/web")
+    writes.ensure_ready("default/web")

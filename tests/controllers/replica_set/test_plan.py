@@ -9,15 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kubesim.api.stored import Stored
-from kubesim.controllers.replica_set import (
-    BURST_REPLICAS,
-    ReplicaCounts,
-    ReplicaPlan,
-    count_replicas,
-    failure_conditions,
-    plan_replicas,
-    replica_status,
-)
+from kubesim.controllers.replica_set import BURST_REPLICAS, ReplicaPlan, plan_replicas
+from kubesim.controllers.replica_set_status import ReplicaCounts, calculate_status, count_replicas, failure_conditions
 from kubesim.sim import parse_timestamp
 
 NOW = parse_timestamp("2024-01-13T10:00:00Z")
@@ -75,9 +68,9 @@ def test_fully_labeled_pods_carry_all_labels_of_the_template() -> None:
 
 def test_a_status_leaves_zeros_out_but_says_how_many_replicas() -> None:
     """Teaches: what is absent from a Go status is zero; a real cluster's first status looks like this."""
-    empty = replica_status(ReplicaCounts(), 1, (), terminating=True)
+    empty = calculate_status(ReplicaCounts(), 1, (), terminating=True)
     assert empty == {"replicas": 0, "terminatingReplicas": 0, "observedGeneration": 1}
-    full = replica_status(ReplicaCounts(3, 3, 2, 1), 4, (), terminating=False)
+    full = calculate_status(ReplicaCounts(3, 3, 2, 1), 4, (), terminating=False)
     assert list(full) == [
         "replicas", "fullyLabeledReplicas", "readyReplicas", "availableReplicas", "observedGeneration"
     ]  # fmt: skip

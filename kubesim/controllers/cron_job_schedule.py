@@ -1,0 +1,122 @@
+"""Pure functions for CronJobs: when the next Job is due, what it looks like, and which finished Jobs to delete.
+
+If several scheduled times were missed, only the most recent one gets a Job.
+Upstream: pkg/controller/cronjob/utils.go.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
+
+import msgspec
+
+from kubesim.api.cron import Schedule, time_zone
+from kubesim.api.meta import owner_reference
+from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP
+from kubesim.api.stored import Object, Stored
+from kubesim.api.views import CronJob, CronJobSpec, Job
+from kubesim.controllers.job.conditions import COMPLETE, FAILED, finished_condition
+from kubesim.sim.clock import bounded_duration
+
+NEXT_SCHEDULE_DELTA = timedelta(milliseconds=100)  # Requeue slightly late, so that the scheduled time has passed.
+MANY_MISSED_THRESHOLD = 100
+RFC1123Z = "%a, %d %b %Y %H:%M:%S %z"
+
+
+class InvalidScheduleError(ValueError):
+    """The schedule has no next time. The message appears in an Event."""
+
+
+class MissedSchedules(msgspec.Struct, frozen=True):
+    """The scheduled times between `earliest` and now: the latest one, if any, and the number of missed ones."""
+
+    earliest: datetime
+    latest: datetime | None
+    missed: int
+
+
+def most_recent_schedule_time(
+    cron_job: CronJob, now: datetime, schedule: Schedule, *, with_deadline: bool
+) -> MissedSchedules:
+    """Finds the most recent scheduled time.
+
+    As upstream, it estimates the missed times from the interval between the first two, so a long outage does not make
+    it slow.
+    """
+    earliest = parse_time(cron_job.status.last_schedule_time or cron_job.metadata.creation_timestamp)
+    deadline = cron_job.spec.starting_deadline_seconds
+    if with_deadline and deadline is not None:
+        earliest = max(earliest, now - bounded_duration(deadline))
+    first = schedule.next(earliest)
+    if first is None:
+        raise InvalidScheduleError("time difference between two schedules is less than 1 second")
+    if now < first:
+        return MissedSchedules(earliest, None, 0)
+    second = schedule.next(first)
+    if second is None or now < second:
+        return MissedSchedules(earliest, first, 0)
+    interval = max(1, round((second - first).total_seconds()))
+    missed = int((now - first).total_seconds()) // interval + 1
+    moment = schedule.next(first + timedelta(seconds=(missed - 2) * interval))
+    latest = None
+    while moment is not None and moment <= now:
+        latest = moment
+        moment = schedule.next(moment)
+    return MissedSchedules(earliest, latest, missed)
+
+
+def next_schedule_time_duration(cron_job: CronJob, now: datetime, schedule: Schedule) -> float | None:
+    """Returns the time until the next sync, or None if the schedule has no further time."""
+    try:
+        due = most_recent_schedule_time(cron_job, now, schedule, with_deadline=False)
+    except InvalidScheduleError:
+        due = MissedSchedules(now, now, 0)
+    since = due.latest or (due.earliest if due.missed == 0 else now)
+    following = schedule.next(since)
+    return None if following is None else (following + NEXT_SCHEDULE_DELTA - now).total_seconds()
+
+
+def get_job_name(cron_job: Stored, scheduled: datetime) -> str:
+    """Returns the CronJob's name plus the scheduled time in minutes, which makes creating the Job idempotent."""
+    return f"{cron_job.name}-{int(scheduled.timestamp()) // 60}"
+
+
+def get_job_from_template(cron_job: Stored, scheduled: datetime) -> Object:
+    """Builds the Job for one scheduled time from the Job template."""
+    spec = cron_job.view(CronJob).spec
+    template = spec.job_template.metadata
+    local = scheduled.astimezone(time_zone(spec.time_zone))
+    annotations = {**template.annotations, CRON_JOB_SCHEDULED_TIMESTAMP: format_rfc3339(local)}
+    metadata: Object = {"name": get_job_name(cron_job, scheduled), "annotations": annotations}
+    if template.labels:
+        metadata["labels"] = template.labels
+    metadata["ownerReferences"] = [owner_reference(cron_job.object)]
+    job_spec = cron_job.object["spec"]["jobTemplate"].get("spec") or {}
+    return {"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": job_spec}
+
+
+def jobs_beyond_history_limits(spec: CronJobSpec, jobs: Sequence[Stored]) -> list[Stored]:
+    """Returns the oldest finished Jobs beyond the history limits: successful ones first, then failed ones."""
+    surplus: list[Stored] = []
+    for type_, limit in ((COMPLETE, spec.successful_jobs_history_limit), (FAILED, spec.failed_jobs_history_limit)):
+        finished = [job for job in jobs if (condition := finished_condition(job)) and condition.type == type_]
+        if limit is not None and len(finished) > limit:
+            surplus += sorted(finished, key=by_start_time)[: len(finished) - limit]
+    return surplus
+
+
+def by_start_time(job: Stored) -> tuple[bool, str, str]:
+    """A sort key: the start time. Jobs that never started come last."""
+    started = job.view(Job).status.start_time
+    return not started, started, job.name
+
+
+def parse_time(timestamp: str) -> datetime:
+    """Parses an API timestamp."""
+    return datetime.fromisoformat(timestamp).astimezone(UTC)
+
+
+def format_rfc3339(moment: datetime) -> str:
+    """Formats a time as RFC 3339, with Z for UTC and an offset for other time zones."""
+    return moment.strftime("%Y-%m-%dT%H:%M:%SZ") if moment.tzinfo is UTC else moment.isoformat(timespec="seconds")

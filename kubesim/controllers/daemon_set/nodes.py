@@ -1,0 +1,127 @@
+"""Pure functions that decide which nodes should run a DaemonSet's Pod, and build that Pod.
+
+The controller does not bind Pods itself. It gives each Pod a required node affinity for one node, and the scheduler
+binds it there. It also adds tolerations for nodes that are not ready, under resource pressure or cordoned.
+
+A node with a taint that the Pod does not tolerate gets no new Pod. An existing Pod keeps running unless the taint is
+NoExecute. So on a failed node, which has the unreachable NoSchedule taint, the Pod stays and counts as misscheduled.
+Upstream: NodeShouldRunDaemonPod in pkg/controller/daemon, and pkg/controller/daemon/util.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import msgspec
+
+from kubesim.api.meta import with_fields
+from kubesim.api.scheduling import compile_terms, tolerates
+from kubesim.api.services import CONTROLLER_REVISION_HASH, TEMPLATE_GENERATION
+from kubesim.api.stored import Object, Stored
+from kubesim.api.views import DaemonSet, Node, NodeSelectorTerm, Pod, PodSpec, Toleration, read
+from kubesim.controllers.pod_control import get_pod_from_template
+from kubesim.controllers.taints import CONDITION_TAINTS, NO_EXECUTE, NO_SCHEDULE, NOT_READY, UNREACHABLE, UNSCHEDULABLE
+
+GENERATION_LABEL = "pod-template-generation"
+PRESSURES = (("DiskPressure", "True"), ("MemoryPressure", "True"), ("PIDPressure", "True"))
+NODE_NAME_FIELD = "metadata.name"
+
+
+class NodeEligibility(msgspec.Struct, frozen=True):
+    """Whether a node should get a Pod of the DaemonSet, and whether an existing one may keep running."""
+
+    should_run: bool
+    should_continue_running: bool
+
+
+def daemon_tolerations(spec: Object) -> list[Object]:
+    """Returns the template's tolerations plus those that every DaemonSet Pod gets."""
+    added = [(NOT_READY, NO_EXECUTE), (UNREACHABLE, NO_EXECUTE)]
+    added += [(CONDITION_TAINTS[pressure], NO_SCHEDULE) for pressure in PRESSURES]
+    added.append((UNSCHEDULABLE, NO_SCHEDULE))
+    if spec.get("hostNetwork"):
+        added.append((CONDITION_TAINTS[("NetworkUnavailable", "True")], NO_SCHEDULE))
+    tolerations: list[Object] = list(spec.get("tolerations") or ())
+    for key, effect in added:
+        toleration = {"key": key, "operator": "Exists", "effect": effect}
+        same = [index for index, old in enumerate(tolerations) if _covers(old, key, effect)]
+        if same:
+            tolerations[same[0]] = toleration
+        else:
+            tolerations.append(toleration)
+    return tolerations
+
+
+def _covers(toleration: Object, key: str, effect: str) -> bool:
+    fields = ("key", "effect", "operator")
+    return [toleration.get(name) for name in fields] == [key, effect, "Exists"] and not toleration.get("value")
+
+
+def new_daemon_pod(owner: Stored, node: str, hash_: str) -> Object:
+    """Builds the DaemonSet's Pod for one node."""
+    pod = get_pod_from_template(owner.object)
+    generation = owner.metadata.annotations.get(TEMPLATE_GENERATION)
+    labels = {
+        **owner.view(DaemonSet).spec.template.metadata.labels,
+        **({GENERATION_LABEL: generation} if generation is not None else {}),
+        CONTROLLER_REVISION_HASH: hash_,
+    }
+    spec = pod["spec"]
+    fields = {
+        "affinity": replace_node_name_affinity(spec.get("affinity") or {}, node),
+        "tolerations": daemon_tolerations(spec),
+    }
+    return with_fields(with_fields(pod, {"labels": labels}, "metadata"), fields, "spec")
+
+
+def replace_node_name_affinity(affinity: Object, node: str) -> Object:
+    """Returns the affinity with the node's name as its only required node selector term."""
+    field = {"key": NODE_NAME_FIELD, "operator": "In", "values": [node]}
+    required = {"nodeSelectorTerms": [{"matchFields": [field]}]}
+    node_affinity = affinity.get("nodeAffinity") or {}
+    return {**affinity, "nodeAffinity": {**node_affinity, "requiredDuringSchedulingIgnoredDuringExecution": required}}
+
+
+def get_target_node_name(pod: Pod) -> str:
+    """Returns the node that the Pod is bound to or that its affinity names, or "" if there is none."""
+    if pod.spec.node_name:
+        return pod.spec.node_name
+    for term in required_terms(pod.spec) or ():
+        for field in term.match_fields:
+            if field.key == NODE_NAME_FIELD and field.operator == "In" and len(field.values) == 1:
+                return field.values[0]
+    return ""
+
+
+def node_should_run_daemon_pod(owner: Stored, node: Stored) -> NodeEligibility:
+    """Checks the Pod template's node name, node selector, node affinity and tolerations against a node."""
+    spec = owner.view(DaemonSet).spec.template.spec
+    if spec.node_name not in ("", node.name) or not matches_node(spec, node.view(Node)):
+        return NodeEligibility(should_run=False, should_continue_running=False)
+    tolerations = owner.derived(_tolerations)
+    untolerated = [
+        taint.effect
+        for taint in node.view(Node).spec.taints
+        if taint.effect in (NO_SCHEDULE, NO_EXECUTE)
+        and not any(tolerates(toleration, taint) for toleration in tolerations)
+    ]
+    return NodeEligibility(should_run=not untolerated, should_continue_running=NO_EXECUTE not in untolerated)
+
+
+def _tolerations(owner: Stored) -> list[Toleration]:
+    return [read(toleration, Toleration) for toleration in daemon_tolerations(owner.object["spec"]["template"]["spec"])]
+
+
+def matches_node(spec: PodSpec, node: Node) -> bool:
+    """Whether the node matches the nodeSelector and the required node affinity."""
+    if not spec.node_selector.items() <= node.metadata.labels.items():
+        return False
+    terms = required_terms(spec)
+    return terms is None or compile_terms(terms)(node)
+
+
+def required_terms(spec: PodSpec) -> Sequence[NodeSelectorTerm] | None:
+    """Returns the terms of the required node affinity, of which one must match, or None if there is none."""
+    affinity = spec.affinity.node_affinity if spec.affinity else None
+    required = affinity.required_during_scheduling_ignored_during_execution if affinity else None
+    return required.node_selector_terms if required else None

@@ -1,0 +1,116 @@
+"""Creates and deletes the Pods of Jobs, and removes their tracking finalizer.
+
+Upstream: deleteActivePods, deleteJobPods and removeTrackingFinalizerFromPods in pkg/controller/job/job_controller.go.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import msgspec
+
+from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.meta import with_fields
+from kubesim.api.stored import Object, Stored
+from kubesim.api.views import Pod
+from kubesim.client.client import Client
+from kubesim.client.events import EventRecorder
+from kubesim.client.informer import Informer
+from kubesim.controllers.consistency import ConsistencyStore
+from kubesim.controllers.expectations import Expectations
+from kubesim.controllers.job.indexes import indexed_pod
+from kubesim.controllers.job.plan import get_new_index_failure_counts
+from kubesim.controllers.job.state import FINALIZER, JobState
+from kubesim.controllers.ownership import (
+    is_namespace_terminating,
+)
+from kubesim.controllers.pod_control import PodControl, get_pod_from_template, slow_start_batches
+from kubesim.controllers.pods import is_pod_ready
+
+REMOVE_FINALIZER = {"$deleteFromPrimitiveList/finalizers": [FINALIZER]}
+
+
+class BatchResult(msgspec.Struct, frozen=True):
+    """The number of Pods created or deleted, how many of them were ready, and the first error."""
+
+    pods: int = 0
+    ready: int = 0
+    error: Exception | None = None
+
+
+class JobPodControl:
+    """Writes the Pods of Jobs, and keeps the expectations and the `ConsistencyStore` up to date."""
+
+    def __init__(
+        self,
+        client: Client,
+        recorder: EventRecorder,
+        pods: Informer,
+        expectations: Expectations,
+        consistency: ConsistencyStore,
+    ) -> None:
+        self._control = PodControl(client, recorder, pods, consistency, expectations)
+        self._expectations = expectations
+
+    async def create(self, state: JobState, indexes: Sequence[int | None]) -> BatchResult:
+        """Creates Pods in slow-start batches, so that few requests are wasted if all of them fail."""
+        job = state.job
+        self._expectations.expect_creations(job.key, len(indexes))
+        base = with_tracking_finalizer(get_pod_from_template(job.object))
+        pending = list(indexes)
+        created = tried = 0
+        first_error: Exception | None = None
+        for batch in slow_start_batches(len(indexes)):
+            for _ in range(batch):
+                index = pending.pop(0)
+                tried += 1
+                pod = (
+                    base
+                    if index is None
+                    else indexed_pod(base, job.name, index, get_new_index_failure_counts(state, index))
+                )
+                try:
+                    await self._control.create(job, pod)
+                    created += 1
+                except (ApiError, TransportError) as error:
+                    if not is_namespace_terminating(error):
+                        first_error = first_error or error
+                    self._expectations.creation_observed(job.key)
+            if first_error is not None:
+                break
+        self._expectations.creation_observed(job.key, len(indexes) - tried)
+        return BatchResult(created, 0, first_error)
+
+    async def delete(self, job: Stored, pods: Sequence[Stored], *, release: bool) -> BatchResult:
+        """Deletes Pods. With `release`, removes their finalizer first, so that they do not count as failed."""
+        self._expectations.expect_deletions(job.key, [pod.key for pod in pods])
+        deleted = ready = 0
+        first_error: Exception | None = None
+        for pod in pods:
+            try:
+                if release:
+                    await self.release(job.key, pod)
+                await self._control.delete(job, pod)
+            except NotFoundError:
+                self._expectations.deletion_observed(job.key, pod.key)
+            except (ApiError, TransportError) as error:
+                self._expectations.deletion_observed(job.key, pod.key)
+                first_error = first_error or error
+                continue
+            deleted += 1
+            if is_pod_ready(pod.view(Pod)):
+                ready += 1
+        return BatchResult(deleted, ready, first_error)
+
+    async def release(self, job_key: str, pod: Stored) -> None:
+        """Removes the tracking finalizer, unless the Pod does not have it or has been deleted."""
+        if FINALIZER in pod.metadata.finalizers:
+            await self._control.patch(job_key, pod, {"metadata": {**REMOVE_FINALIZER, "uid": pod.uid}})
+
+
+def with_tracking_finalizer(pod: Object) -> Object:
+    """Returns the Pod with the tracking finalizer added."""
+    finalizers = pod["metadata"].get("finalizers") or []
+    if FINALIZER in finalizers:
+        return pod
+    return with_fields(pod, {"finalizers": [*finalizers, FINALIZER]}, "metadata")

@@ -1,0 +1,152 @@
+"""Tracks the heartbeats of a node, and decides when to mark it Ready=Unknown. No I/O.
+
+A kubelet sends two kinds of heartbeat: it renews its Lease every 10 s, and it posts the node status every 5 minutes or
+after a change. If neither arrives for 50 s, the node's conditions are set to Unknown.
+
+The timestamps in a heartbeat come from the node's clock, which may be wrong. So the controller only checks whether a
+timestamp has changed, and measures the time since that change with its own clock.
+Upstream: nodeHealthData and tryUpdateNodeHealth in pkg/controller/nodelifecycle.
+"""
+
+from __future__ import annotations
+
+from kubesim.api.meta import with_fields
+from kubesim.api.stored import Object, Stored
+from kubesim.api.views import Node
+from kubesim.controllers.node_lifecycle.zones import (
+    EXCLUDED_LABEL,
+    get_zone_key,
+)
+from kubesim.sim import NANOSECONDS_PER_SECOND
+from kubesim.sim.clock import parse_timestamp_ns
+
+MONITOR_GRACE_PERIOD_NS = 50 * NANOSECONDS_PER_SECOND  # --node-monitor-grace-period
+STARTUP_GRACE_PERIOD_NS = 60 * NANOSECONDS_PER_SECOND  # --node-startup-grace-period: until the first status update.
+
+READY = "Ready"
+# NetworkUnavailable is not listed, because the kubelet does not own that condition.
+KUBELET_CONDITIONS = (READY, "MemoryPressure", "DiskPressure", "PIDPressure")
+
+
+class NodeHealth:
+    """The last observed state of one node, and the time of its last heartbeat."""
+
+    __slots__ = (
+        "grace_period_ns",
+        "heartbeat",
+        "is_counted",
+        "is_settled",
+        "lease",
+        "lease_key",
+        "node",
+        "probe_ns",
+        "ready",
+        "renew_time",
+        "zone",
+    )
+
+    def __init__(self, node: Stored, probe_ns: int) -> None:
+        self.node = node
+        self.lease: Stored | None = None
+        self.lease_key = f"kube-node-lease/{node.name}"
+        self.renew_time = ""  # The Lease's renewTime.
+        self.heartbeat: str | None = None  # The Ready condition's lastHeartbeatTime, or None without that condition.
+        self.ready = ""  # The Ready condition's status: "True", "False" or "Unknown".
+        self.probe_ns = probe_ns  # When the last heartbeat was observed, by the controller's clock.
+        self.grace_period_ns = MONITOR_GRACE_PERIOD_NS
+        self.zone = ""
+        self.is_counted = True  # Whether the node counts towards the state of its zone.
+        self.is_settled = False  # The node was ready at the last check and has not changed since.
+
+    @property
+    def deadline_ns(self) -> int:
+        """The time at which the node is marked Ready=Unknown, unless another heartbeat arrives."""
+        return self.probe_ns + self.grace_period_ns
+
+    def is_still_healthy(self, lease: Stored | None, now_ns: int) -> bool:
+        """Whether the node is ready, unchanged and within its grace period. Observes the Lease if it has changed."""
+        if not self.is_settled:
+            return False
+        if lease is not self.lease:
+            self.observe_lease(lease, now_ns)
+        return now_ns < self.deadline_ns
+
+    def observe_lease(self, lease: Stored | None, now_ns: int) -> None:
+        """Records the node's Lease. A later renewTime counts as a heartbeat."""
+        self.lease = lease
+        if lease is None:
+            return
+        # Read the raw dict: building a view for every heartbeat would be slow.
+        renew_time: str = lease.object["spec"].get("renewTime") or ""
+        if self.renew_time == "" or is_later(renew_time, self.renew_time):
+            self.renew_time = renew_time
+            self.probe_ns = now_ns
+
+    def observe_node(self, node: Stored, now_ns: int) -> None:
+        """Records the node's status. A changed lastHeartbeatTime counts as a heartbeat."""
+        self.node = node
+        view = node.view(Node)
+        self.zone = get_zone_key(view)
+        self.is_counted = EXCLUDED_LABEL not in view.metadata.labels
+        ready = next((condition for condition in view.status.conditions if condition.type == READY), None)
+        if ready is None:
+            self.ready = "Unknown"
+            self.heartbeat = None
+            self.grace_period_ns = STARTUP_GRACE_PERIOD_NS
+            return
+        if ready.last_heartbeat_time != self.heartbeat:
+            self.probe_ns = now_ns
+        self.ready = ready.status
+        self.heartbeat = ready.last_heartbeat_time
+        self.grace_period_ns = MONITOR_GRACE_PERIOD_NS
+
+
+def new_node_health(node: Stored, now_ns: int, unix_offset_ns: int) -> NodeHealth:
+    """Starts tracking a node. If it has never posted a status, its grace period starts at its creation."""
+    health = NodeHealth(node, now_ns)
+    health.zone = get_zone_key(node.view(Node))
+    conditions = node.view(Node).status.conditions
+    if not any(condition.type == READY for condition in conditions):
+        health.probe_ns = parse_timestamp_ns(node.view(Node).metadata.creation_timestamp) - unix_offset_ns
+    return health
+
+
+def plan_node_health(health: NodeHealth, now_ns: int, timestamp: str) -> Object | None:
+    """Returns the node with Unknown conditions if its grace period has expired, or None if no update is needed."""
+    is_already_unknown = health.ready == "Unknown" and health.heartbeat is not None
+    if now_ns < health.deadline_ns or is_already_unknown:
+        return None
+    return with_unknown_conditions(health.node.object, timestamp)
+
+
+def with_unknown_conditions(node: Object, timestamp: str) -> Object:
+    """Returns a copy of the node with all conditions that the kubelet owns set to Unknown."""
+    conditions: list[Object] = list((node.get("status") or {}).get("conditions") or ())
+    for type_ in KUBELET_CONDITIONS:
+        index = next((i for i, condition in enumerate(conditions) if condition["type"] == type_), None)
+        if index is None:
+            conditions.append(
+                {
+                    "type": type_,
+                    "status": "Unknown",
+                    "lastHeartbeatTime": node["metadata"]["creationTimestamp"],
+                    "lastTransitionTime": timestamp,
+                    "reason": "NodeStatusNeverUpdated",
+                    "message": "Kubelet never posted node status.",
+                }
+            )
+        elif conditions[index]["status"] != "Unknown":
+            conditions[index] = conditions[index] | {
+                "status": "Unknown",
+                "lastTransitionTime": timestamp,
+                "reason": "NodeStatusUnknown",
+                "message": "Kubelet stopped posting node status.",
+            }
+    return with_fields(node, {"conditions": conditions}, "status")
+
+
+def is_later(a: str, b: str) -> bool:
+    """Whether timestamp `a` is after `b`. Timestamps in the same format are compared as strings, which is faster."""
+    if len(a) == len(b):
+        return a > b
+    return bool(a) and parse_timestamp_ns(a) > parse_timestamp_ns(b)

@@ -1,0 +1,129 @@
+"""Creates and deletes Pods on behalf of their owner, and records Events on the owner.
+
+Upstream: RealPodControl in pkg/controller/controller_utils.go, and slowStartBatch in pkg/controller/replicaset.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.meta import owner_reference
+from kubesim.api.resources import PODS
+from kubesim.api.stored import Object, Stored
+from kubesim.client.client import Client
+from kubesim.client.events import EventRecorder
+from kubesim.client.informer import Informer
+from kubesim.controllers.consistency import ConsistencyStore
+from kubesim.controllers.expectations import Expectations
+from kubesim.controllers.ownership import is_namespace_terminating
+
+SLOW_START_INITIAL_BATCH = 1
+
+
+class PodControl:
+    """Writes Pods, and keeps the owner's expectations and its `ConsistencyStore` up to date."""
+
+    def __init__(
+        self,
+        client: Client,
+        recorder: EventRecorder,
+        pods: Informer,
+        consistency: ConsistencyStore,
+        expectations: Expectations,
+    ) -> None:
+        self._client = client
+        self._recorder = recorder
+        self._pods = pods
+        self._consistency = consistency
+        self._expectations = expectations
+
+    async def create_pods(self, owner: Stored, pods: Sequence[Object]) -> Exception | None:
+        """Creates Pods in batches of 1, 2, 4 and so on, and returns the first error.
+
+        This slow start stops after the first batch with a failure, so that an exhausted quota does not cause hundreds
+        of rejected requests. The caller must have set the expectations.
+        """
+        tried = failed = 0
+        first_error: Exception | None = None
+        for batch in slow_start_batches(len(pods)):
+            for pod in pods[tried : tried + batch]:
+                try:
+                    await self.create(owner, pod)
+                except (ApiError, TransportError) as error:
+                    if not is_namespace_terminating(error):
+                        failed += 1
+                        first_error = first_error or error
+            tried += batch
+            if first_error is not None:
+                break
+        # Pods that failed or were skipped will never appear in the cache, so stop expecting them.
+        self._expectations.creation_observed(owner.key, len(pods) - tried + failed)
+        return first_error
+
+    async def delete_pods(self, owner: Stored, pods: Sequence[Stored]) -> Exception | None:
+        """Deletes Pods and returns the first error. The caller must have set the expectations."""
+        first_error: Exception | None = None
+        for pod in pods:
+            try:
+                await self.delete(owner, pod)
+            except (ApiError, TransportError) as error:
+                self._expectations.deletion_observed(owner.key, pod.key)
+                if not isinstance(error, NotFoundError):
+                    first_error = first_error or error
+        return first_error
+
+    async def create(self, owner: Stored, pod: Object) -> Stored:
+        """Creates one Pod."""
+        try:
+            created = await self._client.create(PODS, pod, owner.namespace)
+        except (ApiError, TransportError) as error:
+            if not is_namespace_terminating(error):
+                self._recorder.event(owner, "Warning", "FailedCreate", f"Error creating: {error}")
+            raise
+        self._consistency.wrote_at(owner.key, self._pods, created.revision)
+        self._recorder.event(owner, "Normal", "SuccessfulCreate", f"Created pod: {created.name}")
+        return created
+
+    async def delete(self, owner: Stored, pod: Stored) -> None:
+        """Deletes one Pod, with the grace period from its spec."""
+        try:
+            remaining = await self._client.delete(PODS, pod.name, pod.namespace)
+        except NotFoundError:
+            raise
+        except (ApiError, TransportError) as error:
+            self._recorder.event(owner, "Warning", "FailedDelete", f"Error deleting: {error}")
+            raise
+        if remaining is not None:
+            self._consistency.wrote_at(owner.key, self._pods, remaining.revision)
+        self._recorder.event(owner, "Normal", "SuccessfulDelete", f"Deleted pod: {pod.name}")
+
+    async def patch(self, owner_key: str, pod: Stored, patch: Object) -> None:
+        """Patches a Pod, unless it has been deleted."""
+        try:
+            patched = await self._client.patch(PODS, pod.name, patch, pod.namespace)
+        except NotFoundError:
+            return
+        self._consistency.wrote_at(owner_key, self._pods, patched.revision)
+
+
+def slow_start_batches(count: int) -> Iterator[int]:
+    """Yields the batch sizes 1, 2, 4 and so on, until they add up to `count`."""
+    batch = min(count, SLOW_START_INITIAL_BATCH)
+    while batch > 0:
+        yield batch
+        count -= batch
+        batch = min(2 * batch, count)
+
+
+def get_pod_from_template(owner: Object) -> Object:
+    """Builds a Pod from the owner's `spec.template`. Nested objects are shared with the template, not copied."""
+    template = owner["spec"]["template"]
+    template_metadata = template.get("metadata") or {}
+    metadata: dict[str, Any] = {"generateName": f"{owner['metadata']['name']}-"}
+    for name in ("labels", "annotations", "finalizers"):
+        if template_metadata.get(name):
+            metadata[name] = template_metadata[name]
+    metadata["ownerReferences"] = [owner_reference(owner)]
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template["spec"]}

@@ -1,0 +1,268 @@
+"""The ordering rules of a StatefulSet: one sync creates missing Pods, deletes surplus Pods, and takes an update step.
+
+With the OrderedReady policy, a sync stops at the first Pod that is not available. So a Pod is created only after all
+its predecessors are available, and Pods are deleted one at a time, starting at the highest ordinal. With the Parallel
+policy, a sync does not wait.
+
+A Pod cannot be replaced until it is fully deleted, because its replacement has the same name. On a failed node, that
+requires a force deletion. This guarantees that at most one Pod has each identity.
+Upstream: updateStatefulSet in pkg/controller/statefulset/stateful_set_control.go.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Sequence
+from itertools import islice
+from typing import TypeVar
+
+from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
+from kubesim.api.meta import with_fields
+from kubesim.api.resources import PODS
+from kubesim.api.stored import Object, Stored
+from kubesim.api.views import Pod, StatefulSet, deref
+from kubesim.client.client import Client
+from kubesim.client.events import EventRecorder
+from kubesim.controllers.controller import RetryLaterError
+from kubesim.controllers.oversized import creations_allowed
+from kubesim.controllers.pod_control import slow_start_batches
+from kubesim.controllers.stateful_set import pods as identity
+from kubesim.controllers.stateful_set.claims import ClaimControl
+from kubesim.controllers.stateful_set.status import Revisions, compute_replica_status
+
+Failure = Exception | None
+Item = TypeVar("Item")
+ERRORS = (ApiError, TransportError, RetryLaterError)
+
+
+class StatefulSetSync:
+    """One sync of a StatefulSet's Pods.
+
+    `replicas` lists the desired Pods by ordinal, with None for a missing Pod that this sync may create. `condemned`
+    lists the Pods outside the ordinal range, highest ordinal first. There can be two billion `ordinals`, so nothing may
+    iterate over all of them.
+    """
+
+    def __init__(
+        self,
+        client: Client,
+        recorder: EventRecorder,
+        claims: ClaimControl,
+        owner: Stored,
+        revisions: Revisions,
+        templates: tuple[Object, Object],
+        pods: Sequence[Stored],
+        now: float,
+    ) -> None:
+        self._client = client
+        self._recorder = recorder
+        self._claims = claims
+        self.owner = owner
+        self.revisions = revisions
+        self._templates = templates  # The templates of the current revision and the update revision.
+        self._now = now
+        self.spec = owner.view(StatefulSet).spec
+        self.min_ready_seconds = self.spec.min_ready_seconds
+        self.ordered = self.spec.pod_management_policy != "Parallel"
+        # The API server's responses for the Pods that this sync created or deleted.
+        self.written_pods: list[Stored] = []
+        self.deleted_for_update = 0
+        self.ordinals = identity.ordinals(self.spec)
+        desired = self.ordinals
+        numbered = [(identity.get_ordinal(pod.name), pod) for pod in pods]
+        existing = {ordinal: pod for ordinal, pod in numbered if ordinal in desired}
+        missing = (ordinal for ordinal in desired if ordinal not in existing)
+        creations = 1 if self.ordered else creations_allowed(len(desired), len(existing))
+        numbers = sorted([*existing, *islice(missing, creations)])
+        self.replicas = [(ordinal, existing.get(ordinal)) for ordinal in numbers]
+        self.condemned = [
+            pod
+            for ordinal, pod in sorted(numbered, key=lambda each: -each[0])
+            if ordinal not in desired and ordinal >= 0
+        ]
+
+    def status(self) -> Object:
+        """Calculates the status from the Pods in the cache."""
+        pods = [pod for _, pod in self.replicas if pod is not None]
+        generation = self.owner.metadata.generation
+        status = compute_replica_status(
+            [*pods, *self.condemned], self.revisions, generation, self.min_ready_seconds, self._now
+        )
+        status["currentReplicas"] -= self.deleted_for_update
+        return status
+
+    async def run(self) -> Failure:
+        """Takes every step that is possible now, and returns the first error."""
+        if self.owner.metadata.deletion_timestamp:
+            return None
+        try:
+            if await self._run_for_all(self.replicas, self._process_replica):
+                return None
+            if await self._run_for_all(self.condemned, self._update_claim_owners):
+                return None
+            if await self._run_for_all(self.condemned, self._process_condemned):
+                return None
+            await self._rolling_update_step()
+        except ERRORS as error:
+            return error
+        return None
+
+    async def _run_for_all(self, items: Sequence[Item], work: Callable[[Item], Awaitable[bool]]) -> bool:
+        """Calls `work` for each item, and returns whether the sync must stop.
+
+        With OrderedReady, it stops at the first item for which `work` returns True. With Parallel, it works in
+        slow-start batches and stops only after an error.
+        """
+        if self.ordered:
+            for item in items:
+                if await work(item):
+                    return True
+            return False
+        first_error: Failure = None
+        position = 0
+        for batch in slow_start_batches(len(items)):
+            for item in items[position : position + batch]:
+                try:
+                    await work(item)
+                except ERRORS as error:
+                    first_error = first_error or error
+            if first_error is not None:
+                raise first_error
+            position += batch
+        return False
+
+    # -- desired Pods ---------------------------------------------------------------------------------
+
+    async def _process_replica(self, replica: tuple[int, Stored | None]) -> bool:
+        """Reconciles the Pod with one ordinal. Returns True if Pods with higher ordinals have to wait for it."""
+        ordinal, pod = replica
+        if pod is None:
+            return await self._create_stateful_pod(ordinal)
+        if identity.is_failed_or_succeeded(pod):
+            if not identity.is_terminating(pod):
+                await self._delete_stateful_pod(pod)
+            return True  # The replacement can be created only after the API server has removed this Pod.
+        if pod.view(Pod).status.phase == "Pending":
+            await self._claims.create_missing(self.owner, pod.name, pod)
+        if self.ordered and (identity.is_terminating(pod) or not self._is_available(pod)):
+            return True
+        await self._update_stateful_pod(pod)
+        return False
+
+    async def _create_stateful_pod(self, ordinal: int) -> bool:
+        pod = self._new_pod(ordinal)
+        name = pod["metadata"]["name"]
+        if self._claims.pod_claim_is_stale(self.owner, name):
+            return True
+        try:
+            await self._claims.create_missing(self.owner, name)
+            created = await self._client.create(PODS, pod, self.owner.namespace)
+        except AlreadyExistsError:
+            raise
+        except ERRORS as error:
+            self._record_pod_event("Create", name, error)
+            raise
+        self.written_pods.append(created)
+        self._record_pod_event("Create", created.name)
+        return self.ordered
+
+    def _new_pod(self, ordinal: int) -> Object:
+        strategy = self.spec.update_strategy
+        current, update = self._templates
+        is_old = False
+        if strategy.type == "RollingUpdate":
+            rolling = strategy.rolling_update
+            if rolling is None:
+                partition = self.owner.view(StatefulSet).status.current_replicas
+            else:
+                partition = rolling.partition or 0
+            is_old = ordinal < identity.ordinals(self.spec).start + partition
+        if is_old:
+            return identity.new_stateful_set_pod(self.owner, current, self.revisions.current, ordinal)
+        return identity.new_stateful_set_pod(self.owner, update, self.revisions.update, ordinal)
+
+    async def _update_stateful_pod(self, pod: Stored) -> None:
+        """Restores a Pod's identity labels and volumes, and the owner references of its PVCs."""
+        owner = self.owner
+        changed = pod.object
+        if not identity.identity_matches(owner, pod):
+            labels = {**pod.metadata.labels, **identity.identity_labels(pod.name)}
+            changed = with_fields(changed, {"labels": labels}, "metadata")
+        if not identity.storage_matches(owner, pod):
+            changed = identity.with_storage(owner, changed)
+            await self._claims.create_missing(owner, pod.name, pod)
+        if not self._claims.claims_match_retention_policy(owner, pod):
+            await self._claims.update_pod_claim_for_retention_policy(owner, pod.name, pod)
+        if changed is pod.object:
+            return
+        try:
+            await self._client.update(PODS, changed)
+        except (ApiError, TransportError) as error:
+            self._record_pod_event("Update", pod.name, error)
+            raise
+        self._record_pod_event("Update", pod.name)
+
+    # -- surplus and outdated Pods --------------------------------------------------------------------
+
+    async def _update_claim_owners(self, pod: Stored) -> bool:
+        if not self._claims.claims_match_retention_policy(self.owner, pod):
+            await self._claims.update_pod_claim_for_retention_policy(self.owner, pod.name, pod)
+        return False
+
+    async def _process_condemned(self, pod: Stored) -> bool:
+        if identity.is_terminating(pod):
+            return self.ordered
+        if self.ordered and not self._is_available(pod) and pod is not self._first_unavailable():
+            return True
+        await self._delete_stateful_pod(pod)
+        return True
+
+    def _first_unavailable(self) -> Stored | None:
+        pods = [pod for _, pod in self.replicas] + self.condemned[::-1]
+        return next((pod for pod in pods if pod is None or self._is_unavailable(pod)), None)
+
+    async def _rolling_update_step(self) -> None:
+        """Deletes the outdated Pod with the highest ordinal, once all Pods above it are updated and available.
+
+        Pods are updated one at a time: `maxUnavailable` requires the MaxUnavailableStatefulSet feature gate, which is
+        disabled.
+        """
+        strategy = self.spec.update_strategy
+        if strategy.type == "OnDelete":
+            return
+        partition = deref(strategy.rolling_update.partition, 0) if strategy.rolling_update else 0
+        pods = dict(self.replicas)
+        for ordinal in reversed(self.ordinals[partition:]):
+            pod = pods.get(ordinal)
+            if pod is None:
+                return
+            if identity.get_pod_revision(pod) != self.revisions.update and not identity.is_terminating(pod):
+                await self._delete_stateful_pod(pod)
+                self.deleted_for_update += 1
+                return
+            if self._is_unavailable(pod):
+                return
+
+    async def _delete_stateful_pod(self, pod: Stored) -> None:
+        try:
+            remaining = await self._client.delete(PODS, pod.name, pod.namespace)
+        except NotFoundError:
+            return
+        except (ApiError, TransportError) as error:
+            self._record_pod_event("Delete", pod.name, error)
+            raise
+        if remaining is not None:
+            self.written_pods.append(remaining)
+        self._record_pod_event("Delete", pod.name)
+
+    def _is_available(self, pod: Stored) -> bool:
+        return identity.is_running_and_available(pod, self.min_ready_seconds, self._now)
+
+    def _is_unavailable(self, pod: Stored) -> bool:
+        return identity.is_terminating(pod) or not self._is_available(pod)
+
+    def _record_pod_event(self, verb: str, name: str, error: Exception | None = None) -> None:
+        message = f"{verb} Pod {name} in StatefulSet {self.owner.name}"
+        if error is None:
+            self._recorder.event(self.owner, "Normal", f"Successful{verb}", f"{message} successful")
+        else:
+            self._recorder.event(self.owner, "Warning", f"Failed{verb}", f"{message} failed error: {error}")
