@@ -1,7 +1,7 @@
-"""Type-checks the expressions of ValidatingAdmissionPolicies.
+"""Type-checks the CEL expressions of ValidatingAdmissionPolicies, and reports warnings in `status.typeChecking`.
 
-The apiserver's packages know CEL and the schemas, so the cluster passes a function from there to this controller. Its
-warnings are written to `status.typeChecking`; the policy works all the same.
+The warnings do not affect how the policy is enforced. CEL and the schemas are part of the API server's package, which
+controllers do not import, so the check is passed in as `ControllerContext.check_policy`.
 Upstream: pkg/controller/validatingadmissionpolicystatus.
 """
 
@@ -14,7 +14,7 @@ from kubesim.controllers.controller import Controller, ControllerContext
 
 
 class ValidatingAdmissionPolicyStatusController(Controller):
-    """Checks every new generation once."""
+    """Type-checks each generation of a policy once."""
 
     name = "validatingadmissionpolicy-status-controller"
     workers = 5
@@ -27,7 +27,7 @@ class ValidatingAdmissionPolicyStatusController(Controller):
             self._policies.add_handler(on_add=self.enqueue, on_update=lambda _, new: self.enqueue(new))
 
     async def reconcile(self, key: str) -> None:
-        """Checks and writes the status if it is of an older generation."""
+        """Type-checks a policy and updates its status, unless this generation has already been checked."""
         policy = self._policies.get(key)
         if policy is None or self._check is None:
             return
@@ -37,10 +37,10 @@ class ValidatingAdmissionPolicyStatusController(Controller):
         try:
             warnings = self._check(policy.object)
         except InternalError:
-            return  # The package for expressions is not installed, so there is nothing to check with.
+            return  # The optional CEL dependency is not installed.
         checked = {"expressionWarnings": warnings} if warnings else {}
         status = {**(policy.object.get("status") or {}), "observedGeneration": generation, "typeChecking": checked}
         try:
             await self.client.update_status(VALIDATING_POLICIES, with_fields(policy.object, {"status": status}))
         except (ConflictError, NotFoundError):
-            return  # A newer generation follows, or it was deleted.
+            return  # The policy was updated, which causes another sync, or it was deleted.

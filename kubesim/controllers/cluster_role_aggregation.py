@@ -1,6 +1,6 @@
-"""Gives aggregated ClusterRoles the rules of all ClusterRoles that they select.
+"""The ClusterRole aggregation controller: fills an aggregated ClusterRole with the rules of the roles that it selects.
 
-So a ClusterRole with the right label adds permissions to `view`, `edit` or `admin`.
+This is how a ClusterRole with the right label adds permissions to the built-in `view`, `edit` and `admin` roles.
 Upstream: pkg/controller/clusterroleaggregation.
 """
 
@@ -16,7 +16,7 @@ from kubesim.controllers.controller import Controller, ControllerContext
 
 
 class ClusterRoleAggregationController(Controller):
-    """The queue holds names of ClusterRoles with an aggregationRule."""
+    """Reconciles the ClusterRoles that have an `aggregationRule`."""
 
     name = "clusterrole-aggregation-controller"
 
@@ -24,19 +24,19 @@ class ClusterRoleAggregationController(Controller):
         super().__init__(context)
         self._roles = self.informers.of(CLUSTER_ROLES)
         self._roles.add_handler(
-            on_add=self._changed, on_update=lambda _old, new: self._changed(new), on_delete=self._changed
+            on_add=self._enqueue_all, on_update=lambda _old, new: self._enqueue_all(new), on_delete=self._enqueue_all
         )
 
     async def reconcile(self, key: str) -> None:
-        """Writes the rules if they have changed."""
+        """Updates the rules of an aggregated ClusterRole if they have changed."""
         role = self._roles.get(key)
         if role is None or not selectors_of(role):
             return
-        rules = self._rules(role)
+        rules = self._aggregate_rules(role)
         if rules != (role.object.get("rules") or []):
             await self.client.update(CLUSTER_ROLES, {**role.object, "rules": rules})
 
-    def _rules(self, role: Stored) -> list[Object]:
+    def _aggregate_rules(self, role: Stored) -> list[Object]:
         rules: list[Object] = []
         for selector in selectors_of(role):
             matches = label_selector(selector)
@@ -45,14 +45,14 @@ class ClusterRoleAggregationController(Controller):
                     rules += [rule for rule in other.object.get("rules") or () if rule not in rules]
         return rules
 
-    def _changed(self, _role: Stored) -> None:
-        """Enqueues all aggregated roles, which are few: each may select the changed one."""
+    def _enqueue_all(self, _role: Stored) -> None:
+        """Enqueues all aggregated ClusterRoles. There are few, and any of them may select the changed role."""
         for role in self._roles.list():
             if selectors_of(role):
                 self.enqueue(role)
 
 
 def selectors_of(role: Stored) -> Sequence[LabelSelector]:
-    """Select the ClusterRoles from which an aggregated one has its rules."""
+    """Returns the selectors of a ClusterRole's `aggregationRule`."""
     rule = role.view(ClusterRole).aggregation_rule
     return rule.cluster_role_selectors if rule else ()

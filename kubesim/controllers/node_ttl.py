@@ -1,7 +1,7 @@
-"""Sets for how many seconds kubelets may cache Secrets and ConfigMaps: longer in a larger cluster.
+"""The TTL controller: tells kubelets how long they may cache Secrets and ConfigMaps, depending on the cluster size.
 
-Each node gets the annotation `node.alpha.kubernetes.io/ttl`. The ranges of the steps overlap, so that a size that
-varies around a limit does not change the annotation each time.
+It sets the annotation `node.alpha.kubernetes.io/ttl` on each node. The size ranges overlap, so that the annotation does
+not flap when the cluster size hovers around a boundary.
 Upstream: pkg/controller/ttl.
 """
 
@@ -17,33 +17,39 @@ from kubesim.controllers.controller import Controller, ControllerContext
 ANNOTATION = "node.alpha.kubernetes.io/ttl"
 
 
-class Step(msgspec.Struct, frozen=True):
-    """A range of cluster sizes, and its seconds."""
+class TTLBoundary(msgspec.Struct, frozen=True):
+    """A range of cluster sizes, and its TTL."""
 
     size_min: int
     size_max: int
     seconds: int
 
 
-STEPS = (Step(0, 100, 0), Step(90, 500, 15), Step(450, 1000, 30), Step(900, 2000, 60), Step(1800, 10**9, 300))
+TTL_BOUNDARIES = (
+    TTLBoundary(0, 100, 0),
+    TTLBoundary(90, 500, 15),
+    TTLBoundary(450, 1000, 30),
+    TTLBoundary(900, 2000, 60),
+    TTLBoundary(1800, 10**9, 300),
+)
 
 
 class TTLController(Controller):
-    """The queue holds names of nodes."""
+    """Reconciles the TTL annotation. The queue holds node names."""
 
     name = "ttl-controller"
 
     def __init__(self, context: ControllerContext) -> None:
         super().__init__(context)
         self._nodes = self.informers.of(NODES)
-        self._count = 0
+        self._node_count = 0
         self._step = 0
-        self._nodes.add_handler(on_add=self._added, on_update=self._updated, on_delete=self._deleted)
+        self._nodes.add_handler(on_add=self._add_node, on_update=self._update_node, on_delete=self._delete_node)
 
     async def reconcile(self, key: str) -> None:
-        """Writes the annotation if it has changed."""
+        """Patches a node's annotation if it differs from the desired TTL."""
         node = self._nodes.get(key)
-        seconds = str(STEPS[self._step].seconds)
+        seconds = str(TTL_BOUNDARIES[self._step].seconds)
         if node is None or ttl_of(node) == seconds:
             return
         try:
@@ -51,28 +57,28 @@ class TTLController(Controller):
         except NotFoundError:
             return
 
-    def _added(self, node: Stored) -> None:
-        self._count += 1
-        if self._count > STEPS[self._step].size_max:
-            self._go(self._step + 1)
+    def _add_node(self, node: Stored) -> None:
+        self._node_count += 1
+        if self._node_count > TTL_BOUNDARIES[self._step].size_max:
+            self._set_step(self._step + 1)
         self.enqueue(node)
 
-    def _deleted(self, _node: Stored) -> None:
-        self._count -= 1
-        if self._count < STEPS[self._step].size_min:
-            self._go(self._step - 1)
+    def _delete_node(self, _node: Stored) -> None:
+        self._node_count -= 1
+        if self._node_count < TTL_BOUNDARIES[self._step].size_min:
+            self._set_step(self._step - 1)
 
-    def _updated(self, _old: Stored, node: Stored) -> None:
-        if ttl_of(node) != str(STEPS[self._step].seconds):
+    def _update_node(self, _old: Stored, node: Stored) -> None:
+        if ttl_of(node) != str(TTL_BOUNDARIES[self._step].seconds):
             self.enqueue(node)
 
-    def _go(self, step: int) -> None:
+    def _set_step(self, step: int) -> None:
         self._step = step
         for node in self._nodes.list():
             self.enqueue(node)
 
 
 def ttl_of(node: Stored) -> str:
-    """The annotation, "" without one."""
+    """Returns the node's TTL annotation, or "" if it has none."""
     text: str = node.metadata.annotations.get(ANNOTATION, "")
     return text

@@ -22,9 +22,9 @@ from kubesim.api.resources import (
 )
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
-from kubesim.controllers.volume.attach_detach_controller import (
+from kubesim.controllers.volume.attach_detach_plan import (
     attachment_name,
-    multi_attach_words,
+    multi_attach_message,
     plan_volume,
     unique_name,
 )
@@ -252,7 +252,7 @@ def node(ready: str, *, in_use: bool, **spec: Any) -> Stored:
 def test_a_disk_that_is_mounted_stays_on_a_node_that_lives() -> None:
     """Teaches: taking a disk from under a program loses data; so the kubelet is asked first."""
     plan = plan_volume(disk(), {}, [attachment("n")], {"n": node("True", in_use=True)}, {"n": 10_000})
-    assert (plan.detach, plan.look_again_seconds) == ([], float("inf"))
+    assert (plan.detach, plan.requeue_seconds) == ([], float("inf"))
     plan = plan_volume(disk(), {}, [attachment("n")], {"n": node("True", in_use=False)}, {"n": 0})
     assert len(plan.detach) == 1
 
@@ -261,7 +261,7 @@ def test_a_dead_node_loses_its_disk_after_six_minutes() -> None:
     """Teaches: nobody can ask a dead kubelet; the taint out-of-service says that it is dead indeed."""
     for seconds, left in ((0, 360), (359, 1)):
         plan = plan_volume(disk(), {}, [attachment("n")], {"n": node("Unknown", in_use=True)}, {"n": seconds})
-        assert (plan.detach, plan.look_again_seconds) == ([], left)
+        assert (plan.detach, plan.requeue_seconds) == ([], left)
     plan = plan_volume(disk(), {}, [attachment("n")], {"n": node("Unknown", in_use=True)}, {"n": 360})
     assert len(plan.detach) == 1
     taints = [{"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}]
@@ -286,15 +286,15 @@ def test_who_has_the_disk_is_told_but_not_across_namespaces() -> None:
 
     mine = named("mine", "a")
     head = 'Multi-Attach error for volume "pv" Volume is already '
-    assert multi_attach_words("pv", mine, []) == (
+    assert multi_attach_message("pv", mine, []) == (
         f"{head}exclusively attached to one node and can't be attached to another"
     )
     near, far = named("near", "a"), named("far", "b")
-    assert multi_attach_words("pv", mine, [near]) == f"{head}used by pod(s) near"
-    assert multi_attach_words("pv", mine, [near, far]) == (
+    assert multi_attach_message("pv", mine, [near]) == f"{head}used by pod(s) near"
+    assert multi_attach_message("pv", mine, [near, far]) == (
         f"{head}used by pod(s) near and 1 pod(s) in different namespaces"
     )
-    assert multi_attach_words("pv", mine, [far]) == f"{head}used by 1 pod(s) in different namespaces"
+    assert multi_attach_message("pv", mine, [far]) == f"{head}used by 1 pod(s) in different namespaces"
 
 
 async def test_an_attachment_that_others_made_stays(cluster: SimCluster) -> None:

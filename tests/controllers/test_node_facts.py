@@ -7,7 +7,7 @@ import pytest
 from kubesim.api.resources import EVENTS, NODES, PODS
 from kubesim.cluster import SimCluster
 from kubesim.controllers import node_ipam
-from kubesim.controllers.node_ipam import NETWORKS, RESERVED, network_of, number_of
+from kubesim.controllers.node_ipam import NETWORKS, RESERVED, cidr_to_index, index_to_cidr
 from kubesim.controllers.node_ttl import ANNOTATION
 from kubesim.kubelet import NodeConfig
 
@@ -56,8 +56,8 @@ async def test_when_all_networks_are_taken_the_node_is_told(
     cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Teaches: a /16 has room for so many nodes; the next one that leaves makes room."""
-    assert number_of(network_of(NETWORKS - 1)) == NETWORKS - 1
-    assert [number_of(text) for text in ("10.0.0.0/24", "10.244.7.0/25", "fd00::/64", "10.244.0.0/24")] == [
+    assert cidr_to_index(index_to_cidr(NETWORKS - 1)) == NETWORKS - 1
+    assert [cidr_to_index(text) for text in ("10.0.0.0/24", "10.244.7.0/25", "fd00::/64", "10.244.0.0/24")] == [
         None, None, None, RESERVED - 1,
     ]  # fmt: skip
     monkeypatch.setattr(node_ipam, "NETWORKS", 4)

@@ -1,4 +1,4 @@
-"""Signs certificate requests, and publishes the certificate authority.
+"""The controllers that sign CertificateSigningRequests and publish the cluster's CA certificate.
 
 Upstream: pkg/controller/certificates.
 """

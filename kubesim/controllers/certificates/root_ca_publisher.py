@@ -1,6 +1,6 @@
-"""Puts the cluster's CA certificate into every namespace, as ConfigMap `kube-root-ca.crt`.
+"""Publishes the cluster's CA certificate in every namespace, as the ConfigMap `kube-root-ca.crt`.
 
-Pods mount it beside their token, to know the apiserver when they talk to it.
+Pods mount it next to their ServiceAccount token, and use it to verify the API server's certificate.
 Upstream: pkg/controller/certificates/rootcacertpublisher.
 """
 
@@ -12,7 +12,7 @@ from kubesim.api.resources import CONFIG_MAPS, NAMESPACES
 from kubesim.api.stored import Object, Stored
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.ownership import is_namespace_terminating
-from kubesim.controllers.service_account.controller import is_active
+from kubesim.controllers.service_account.controller import is_namespace_active
 
 CONFIG_MAP = "kube-root-ca.crt"
 KEY = "ca.crt"
@@ -25,7 +25,7 @@ DESCRIPTION_TEXT = (
 
 
 class RootCACertificatePublisher(Controller):
-    """The queue holds names of namespaces. The certificate is the cluster's (upstream: --root-ca-file)."""
+    """Reconciles the ConfigMap of each namespace. The queue holds namespace names."""
 
     name = "root-ca-certificate-publisher-controller"
     service_account = "root-ca-cert-publisher"
@@ -42,15 +42,15 @@ class RootCACertificatePublisher(Controller):
     async def reconcile(self, key: str) -> None:
         """Creates or restores the ConfigMap of an active namespace."""
         namespace = self._namespaces.get(key)
-        if namespace is None or not is_active(namespace):
+        if namespace is None or not is_namespace_active(namespace):
             return
-        present = self._config_maps.get(f"{key}/{CONFIG_MAP}")
-        if present is None:
+        existing = self._config_maps.get(f"{key}/{CONFIG_MAP}")
+        if existing is None:
             await self._create(key)
             return
-        wanted = with_certificate(present.object, self.trust.authority)
-        if wanted != present.object:
-            await self.client.update(CONFIG_MAPS, wanted)
+        desired = with_certificate(existing.object, self.trust.authority)
+        if desired != existing.object:
+            await self.client.update(CONFIG_MAPS, desired)
 
     async def _create(self, namespace: str) -> None:
         empty: Object = {
@@ -72,6 +72,6 @@ class RootCACertificatePublisher(Controller):
 
 
 def with_certificate(config_map: Object, certificate: str) -> Object:
-    """The ConfigMap as it should be: exactly that one key, and a description."""
+    """Returns the ConfigMap with the certificate as its only key, and with the description annotation."""
     described = with_fields(config_map, {DESCRIPTION: DESCRIPTION_TEXT}, "metadata", "annotations")
     return described | {"data": {KEY: certificate}}

@@ -168,7 +168,7 @@ def scale_proportionally(limits: Limits, status_replicas: int, active: Sequence[
 
 
 def get_replica_set_proportion(limits: Limits, status_replicas: int, size: SetSize, to_add: int, added: int) -> int:
-    """Returns one ReplicaSet's share of the `to_add` replicas, of which `add_object` are already assigned."""
+    """Returns one ReplicaSet's share of the `to_add` replicas, of which `added` are already assigned."""
     if size.replicas == 0 or to_add in (0, added):
         return 0
     rest = to_add - added

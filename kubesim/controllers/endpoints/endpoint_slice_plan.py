@@ -1,8 +1,11 @@
-"""Decides which EndpointSlices to create, update and delete for the wanted endpoints. Pure.
+"""Pure functions that decide which EndpointSlices to create, update and delete.
 
-An endpoint stays in its slice, which keeps changes small: every node receives each of them. New endpoints first fill
-slices that change anyway, then one that has room for all of them, then new slices.
-Upstream: reconciler.go of k8s.io/endpointslice. Left out: topology-aware hints.
+Every change to a slice is sent to kube-proxy on every node, so the plan changes as few slices as possible. Existing
+endpoints stay in their slice. New endpoints go first into slices that change anyway, then into one slice with room for
+all of them, and then into new slices.
+
+Left out: topology-aware hints.
+Upstream: reconciler.go in k8s.io/endpointslice.
 """
 
 from __future__ import annotations
@@ -24,8 +27,8 @@ RESERVED_LABELS = (SERVICE_NAME, MANAGED_BY, HEADLESS_SERVICE)
 Endpoints = dict[EndpointKey, Object]
 
 
-class KnownSlice:
-    """A slice that exists, with its endpoints by key and the labels that it has from its Service."""
+class ExistingSlice:
+    """An existing EndpointSlice, with its endpoints by key and the labels copied from its Service."""
 
     __slots__ = ("endpoints", "group", "labels", "name", "stored")
 
@@ -33,104 +36,110 @@ class KnownSlice:
         view = stored.view(EndpointSlice)
         self.stored = stored
         self.name = stored.name
-        self.labels = unreserved(view.metadata.labels)
+        self.labels = without_reserved_labels(view.metadata.labels)
         self.group = Group(view.address_type, port_key(view.ports))
-        written = stored.object.get("endpoints") or ()
-        self.endpoints: Endpoints = {key_of(each): entry for each, entry in zip(view.endpoints, written, strict=True)}
+        raw_endpoints = stored.object.get("endpoints") or ()
+        self.endpoints: Endpoints = {
+            key_of(each): entry for each, entry in zip(view.endpoints, raw_endpoints, strict=True)
+        }
 
 
 class SlicePlan(NamedTuple):
-    """The slices to write. An update has the resourceVersion and fails if another client changed the slice."""
+    """The EndpointSlices to create, update and delete."""
 
     create: list[Object]
     update: list[Object]
-    delete: list[KnownSlice]
+    delete: list[ExistingSlice]
 
 
 def plan_slices(
     service: Stored,
     address_types: Sequence[str],
-    slices: Sequence[KnownSlice],
-    wanted: Mapping[Group, Endpoints],
+    slices: Sequence[ExistingSlice],
+    desired: Mapping[Group, Endpoints],
     touched: Collection[EndpointKey] | None = None,
 ) -> SlicePlan:
-    """Compares slices with the wanted endpoints; with `touched`, all others are known to be equal."""
+    """Compares the existing slices with the desired endpoints. If `touched` is given, only those can differ."""
     plan = SlicePlan([], [], [])
     for address_type in address_types:
-        of_type = [known for known in slices if known.group.address_type == address_type]
-        merge(plan, plan_address_type(service, address_type, of_type, wanted, touched))
-    plan.delete.extend(known for known in slices if known.group.address_type not in address_types)
+        of_type = [existing for existing in slices if existing.group.address_type == address_type]
+        merge_plans(plan, plan_address_type(service, address_type, of_type, desired, touched))
+    plan.delete.extend(existing for existing in slices if existing.group.address_type not in address_types)
     return plan
 
 
 def plan_address_type(
-    service: Stored, address_type: str, slices: Sequence[KnownSlice], wanted: Mapping[Group, Endpoints],
+    service: Stored, address_type: str, slices: Sequence[ExistingSlice], desired: Mapping[Group, Endpoints],
     touched: Collection[EndpointKey] | None,
 ) -> SlicePlan:  # fmt: skip
     """Plans the slices of one address type."""
     plan = SlicePlan([], [], [])
-    by_group: dict[Group, list[KnownSlice]] = {}
-    for known in slices:
-        if is_owned(known, service):
-            by_group.setdefault(known.group, []).append(known)
+    by_group: dict[Group, list[ExistingSlice]] = {}
+    for existing in slices:
+        if is_owned(existing, service):
+            by_group.setdefault(existing.group, []).append(existing)
         else:
-            plan.delete.append(known)  # Of an earlier Service with the same name.
-    for group, endpoints in wanted.items():
+            plan.delete.append(existing)  # The slice belongs to a deleted Service with the same name.
+    for group, endpoints in desired.items():
         if group.address_type == address_type:
-            merge(plan, plan_group(service, group, by_group.pop(group, []), endpoints, touched))
-    for unwanted in by_group.values():
-        plan.delete.extend(unwanted)
+            merge_plans(plan, plan_group(service, group, by_group.pop(group, []), endpoints, touched))
+    for obsolete in by_group.values():
+        plan.delete.extend(obsolete)
     if len(plan.delete) == len(slices) and not plan.create:
         placeholder = new_slice(service, Group(address_type, ()), [])
         if len(plan.delete) == 1 and is_same_placeholder(plan.delete[0], placeholder):
             plan.delete.clear()
         else:
             plan.create.append(placeholder)
-    reuse(plan, service)
+    recycle_slices(plan, service)
     return plan
 
 
 def plan_group(
-    service: Stored, group: Group, slices: Sequence[KnownSlice], wanted: Endpoints,
+    service: Stored, group: Group, slices: Sequence[ExistingSlice], desired: Endpoints,
     touched: Collection[EndpointKey] | None,
 ) -> SlicePlan:  # fmt: skip
-    """Plans the slices of one group, which may exchange endpoints."""
+    """Plans the slices that have one address type and list of ports."""
     plan = SlicePlan([], [], [])
-    left = dict(wanted) if touched is None else {key: wanted[key] for key in touched if key in wanted}
-    labels = unreserved(service.metadata.labels)
+    unassigned = dict(desired) if touched is None else {key: desired[key] for key in touched if key in desired}
+    labels = without_reserved_labels(service.metadata.labels)
     changed: dict[str, list[Object]] = {}
-    unchanged: dict[str, KnownSlice] = {}
-    for known in slices:
-        after = keep(known, left, touched)
-        if after is None and known.labels == labels:
-            unchanged[known.name] = known
-        elif after is None or after:
-            changed[known.name] = list(known.endpoints.values()) if after is None else after
+    unchanged: dict[str, ExistingSlice] = {}
+    for existing in slices:
+        after = retain_endpoints(existing, unassigned, touched)
+        if after is None and existing.labels == labels:
+            unchanged[existing.name] = existing
+        elif after is None:
+            changed[existing.name] = list(existing.endpoints.values())
+        elif after:
+            changed[existing.name] = after
         else:
-            plan.delete.append(known)
+            plan.delete.append(existing)
     for name in sorted(changed, key=lambda name: -len(changed[name])):
-        changed[name] += take(left, ENDPOINTS_PER_SLICE_MAX - len(changed[name]))
-    while left:
-        name = slice_with_room(unchanged, len(left)) if len(left) < ENDPOINTS_PER_SLICE_MAX else ""
+        changed[name] += take_endpoints(unassigned, ENDPOINTS_PER_SLICE_MAX - len(changed[name]))
+    while unassigned:
+        name = get_slice_to_fill(unchanged, len(unassigned)) if len(unassigned) < ENDPOINTS_PER_SLICE_MAX else ""
         if name:
-            changed[name] = [*unchanged.pop(name).endpoints.values(), *take(left, len(left))]
+            changed[name] = [*unchanged.pop(name).endpoints.values(), *take_endpoints(unassigned, len(unassigned))]
         else:
-            plan.create.append(new_slice(service, group, take(left, ENDPOINTS_PER_SLICE_MAX)))
-    for known in slices:
-        if known.name in changed:
-            plan.update.append(with_endpoints(service, known, changed[known.name]))
+            plan.create.append(new_slice(service, group, take_endpoints(unassigned, ENDPOINTS_PER_SLICE_MAX)))
+    for existing in slices:
+        if existing.name in changed:
+            plan.update.append(with_endpoints(service, existing, changed[existing.name]))
     return plan
 
 
-def keep(known: KnownSlice, left: Endpoints, touched: Collection[EndpointKey] | None) -> list[Object] | None:
-    """The endpoints that stay in a slice, removed from `left`; None if the slice does not change."""
-    if touched is not None and not any(key in known.endpoints for key in touched):
+def retain_endpoints(
+    existing: ExistingSlice, unassigned: Endpoints, touched: Collection[EndpointKey] | None
+) -> list[Object] | None:
+    """Returns the endpoints that stay in a slice, or None if it is unchanged. Removes them from `unassigned`."""
+    if touched is not None and not any(key in existing.endpoints for key in touched):
         return None
     kept = []
     is_same = True
-    for key, entry in known.endpoints.items():
-        if key in left:
-            kept.append(left.pop(key))
+    for key, entry in existing.endpoints.items():
+        if key in unassigned:
+            kept.append(unassigned.pop(key))
             is_same = is_same and kept[-1] == entry
         elif touched is not None and key not in touched:
             kept.append(entry)
@@ -139,38 +148,38 @@ def keep(known: KnownSlice, left: Endpoints, touched: Collection[EndpointKey] | 
     return None if is_same else kept
 
 
-def take(left: Endpoints, count: int) -> list[Object]:
-    """Removes the first `count` endpoints from `left`."""
-    return [left.pop(key) for key in list(left)[: max(0, count)]]
+def take_endpoints(unassigned: Endpoints, count: int) -> list[Object]:
+    """Removes and returns the first `count` endpoints of `unassigned`."""
+    return [unassigned.pop(key) for key in list(unassigned)[: max(0, count)]]
 
 
-def slice_with_room(slices: Mapping[str, KnownSlice], count: int) -> str:
-    """The fullest slice with room for `count` more endpoints; "" if there is none."""
-    rooms = {name: ENDPOINTS_PER_SLICE_MAX - len(known.endpoints) - count for name, known in slices.items()}
+def get_slice_to_fill(slices: Mapping[str, ExistingSlice], count: int) -> str:
+    """Returns the name of the fullest slice with room for `count` more endpoints, or "" if there is none."""
+    rooms = {name: ENDPOINTS_PER_SLICE_MAX - len(existing.endpoints) - count for name, existing in slices.items()}
     fitting = [name for name, room in rooms.items() if room >= 0]
     return min(fitting, key=lambda name: rooms[name], default="")
 
 
-def reuse(plan: SlicePlan, service: Stored) -> None:
-    """Turns pairs of a deletion and a creation into updates."""
-    for doomed in list(plan.delete):
+def recycle_slices(plan: SlicePlan, service: Stored) -> None:
+    """Replaces each pair of a deletion and a creation with one update."""
+    for to_delete in list(plan.delete):
         if not plan.create:
             return
-        if is_owned(doomed, service):
-            fresh = plan.create.pop()
-            plan.delete.remove(doomed)
-            plan.update.append(with_fields(fresh, {"name": doomed.name}, "metadata"))
+        if is_owned(to_delete, service):
+            to_create = plan.create.pop()
+            plan.delete.remove(to_delete)
+            plan.update.append(with_fields(to_create, {"name": to_delete.name}, "metadata"))
 
 
-def merge(plan: SlicePlan, more: SlicePlan) -> None:
-    """Adds one plan to another."""
+def merge_plans(plan: SlicePlan, more: SlicePlan) -> None:
+    """Appends the writes of `more` to `plan`."""
     plan.create.extend(more.create)
     plan.update.extend(more.update)
     plan.delete.extend(more.delete)
 
 
 def new_slice(service: Stored, group: Group, endpoints: list[Object]) -> Object:
-    """A slice to create."""
+    """Builds a new EndpointSlice."""
     return {
         "apiVersion": "discovery.k8s.io/v1",
         "kind": "EndpointSlice",
@@ -186,46 +195,46 @@ def new_slice(service: Stored, group: Group, endpoints: list[Object]) -> Object:
     }
 
 
-def with_endpoints(service: Stored, known: KnownSlice, endpoints: list[Object]) -> Object:
-    """An existing slice with other endpoints and the Service's present labels.
+def with_endpoints(service: Stored, existing: ExistingSlice, endpoints: list[Object]) -> Object:
+    """Returns an existing slice with these endpoints and the Service's current labels.
 
-    The reserved labels are only restored together with a change of the others.
+    The reserved labels are restored only when the other labels change too.
     """
-    is_current = known.labels == unreserved(service.metadata.labels)
-    labels = known.stored.metadata.labels if is_current else slice_labels(service)
-    return with_fields(known.stored.object, {"labels": labels}, "metadata") | {"endpoints": endpoints}
+    is_current = existing.labels == without_reserved_labels(service.metadata.labels)
+    labels = existing.stored.metadata.labels if is_current else slice_labels(service)
+    return with_fields(existing.stored.object, {"labels": labels}, "metadata") | {"endpoints": endpoints}
 
 
 def slice_labels(service: Stored) -> dict[str, str]:
-    """The labels of a Service's slices: the Service's own and the reserved ones."""
-    labels = unreserved(service.metadata.labels)
+    """Returns the labels for a Service's slices: the Service's labels and the reserved ones."""
+    labels = without_reserved_labels(service.metadata.labels)
     if service.view(Service).spec.cluster_ip in ("", HEADLESS):
         labels[HEADLESS_SERVICE] = ""
     return labels | {SERVICE_NAME: service.name, MANAGED_BY: MANAGER}
 
 
-def unreserved(labels: Mapping[str, str]) -> dict[str, str]:
-    """The labels that a Service shares with its slices."""
+def without_reserved_labels(labels: Mapping[str, str]) -> dict[str, str]:
+    """Returns the labels that are copied from a Service to its slices."""
     return {name: value for name, value in labels.items() if name not in RESERVED_LABELS}
 
 
 def key_of(endpoint: Endpoint) -> EndpointKey:
-    """The key of an endpoint in a slice."""
+    """Returns the key of an endpoint."""
     return EndpointKey(endpoint.addresses, endpoint.target_ref.name if endpoint.target_ref else "")
 
 
-def is_owned(known: KnownSlice, service: Stored) -> bool:
-    """Whether a slice belongs to this Service, and not to an earlier one of its name."""
-    owners = known.stored.metadata.owner_references
+def is_owned(existing: ExistingSlice, service: Stored) -> bool:
+    """Whether a slice belongs to this Service, and not to a deleted one with the same name."""
+    owners = existing.stored.metadata.owner_references
     return any((owner.kind, owner.uid) == ("Service", service.uid) for owner in owners)
 
 
-def is_same_placeholder(known: KnownSlice, placeholder: Object) -> bool:
-    """Whether a slice is the empty one already."""
-    is_empty = not known.endpoints and not known.group.ports
-    return is_empty and known.stored.metadata.labels == placeholder["metadata"]["labels"]
+def is_same_placeholder(existing: ExistingSlice, placeholder: Object) -> bool:
+    """Whether an existing slice equals the empty placeholder slice of a Service without endpoints."""
+    is_empty = not existing.endpoints and not existing.group.ports
+    return is_empty and existing.stored.metadata.labels == placeholder["metadata"]["labels"]
 
 
-def own_service_of_slice(stored: Stored, manager: str) -> Sequence[str]:
-    """The key of the Service that a slice belongs to; nothing if another than `manager` manages the slice."""
+def service_of_managed_slice(stored: Stored, manager: str) -> Sequence[str]:
+    """An index function: the key of a slice's Service, or nothing if the slice is not managed by `manager`."""
     return service_of_slice(stored) if stored.metadata.labels.get(MANAGED_BY) == manager else ()

@@ -1,6 +1,6 @@
-"""The endpoint of a Pod behind a Service: addresses, conditions and ports. Pure.
+"""Pure functions that convert a Pod to an endpoint of a Service: addresses, conditions and ports.
 
-Upstream: utils.go and util/controller_utils.go of k8s.io/endpointslice.
+Upstream: utils.go and util/controller_utils.go in k8s.io/endpointslice.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from kubesim.controllers.pods import is_pod_ready, is_pod_terminal
 HEADLESS = "None"
 ADDRESS_TYPES = ("IPv4", "IPv6")
 SAME_NODE = "PreferSameNode"
-NEAR = (SAME_NODE, "PreferSameZone", "PreferClose")
+ZONE_DISTRIBUTIONS = (SAME_NODE, "PreferSameZone", "PreferClose")
 
 PortKey = tuple[tuple[str, str, int, str], ...]  # (name, protocol, port, application protocol), sorted.
 
@@ -31,14 +31,14 @@ class EndpointKey(msgspec.Struct, frozen=True):
 
 
 class Group(msgspec.Struct, frozen=True):
-    """Endpoints in one slice have the same address type and ports."""
+    """An address type and a list of ports. All endpoints in one EndpointSlice have the same ones."""
 
     address_type: str
     ports: PortKey
 
 
-class Placed(msgspec.Struct, frozen=True):
-    """A Pod's endpoint of one kind of address."""
+class PodEndpoint(msgspec.Struct, frozen=True):
+    """A Pod's endpoint for one address type, and the group that it belongs to."""
 
     group: Group
     key: EndpointKey
@@ -46,7 +46,7 @@ class Placed(msgspec.Struct, frozen=True):
 
 
 def address_types(service: Service) -> Sequence[str]:
-    """The kinds of addresses that a Service has."""
+    """Returns the address types (IP families) of a Service."""
     types = [family for family in service.spec.ip_families if family in ADDRESS_TYPES]
     if types:
         return types
@@ -55,25 +55,30 @@ def address_types(service: Service) -> Sequence[str]:
     return ("IPv6",) if ":" in service.spec.cluster_ip else ("IPv4",)
 
 
-def belongs(pod: Pod) -> bool:
-    """Whether a Pod has an endpoint: it needs an address and must not have ended; a terminating one still has it."""
+def should_pod_be_in_endpoints(pod: Pod) -> bool:
+    """Whether a Pod has an IP address and is not in a terminal phase. A terminating Pod keeps its endpoint."""
     return not is_pod_terminal(pod) and bool(pod.status.pod_ip or pod.status.pod_ips)
 
 
-def place(pod: Pod, service: Service, zone: str) -> list[Placed]:
-    """The Pod's endpoints, one per kind of address that both have."""
-    ports = ports_of(pod, service)
-    placed = []
+def pod_to_endpoints(pod: Pod, service: Service, zone: str) -> list[PodEndpoint]:
+    """Returns one endpoint for each address type that both the Pod and the Service have."""
+    ports = get_endpoint_ports(pod, service)
+    endpoints = []
     for address_type in address_types(service):
         addresses = tuple(ip.ip for ip in pod.status.pod_ips if (":" in ip.ip) == (address_type == "IPv6"))
         if addresses:
             key = EndpointKey(addresses, pod.metadata.name)
-            placed.append(Placed(Group(address_type, ports), key, endpoint(pod, service, addresses, zone)))
-    return placed
+            endpoints.append(
+                PodEndpoint(Group(address_type, ports), key, pod_to_endpoint(pod, service, addresses, zone))
+            )
+    return endpoints
 
 
-def endpoint(pod: Pod, service: Service, addresses: Sequence[str], zone: str) -> Object:
-    """The Pod as an entry of a slice. A terminating Pod may still serve, but is never "ready"."""
+def pod_to_endpoint(pod: Pod, service: Service, addresses: Sequence[str], zone: str) -> Object:
+    """Builds the EndpointSlice entry for a Pod.
+
+    A terminating Pod can be `serving`, but it is not `ready` unless the Service has `publishNotReadyAddresses`.
+    """
     serving = is_pod_ready(pod)
     terminating = bool(pod.metadata.deletion_timestamp)
     ready = service.spec.publish_not_ready_addresses or (serving and not terminating)
@@ -85,29 +90,32 @@ def endpoint(pod: Pod, service: Service, addresses: Sequence[str], zone: str) ->
     if pod.spec.hostname and pod.spec.subdomain == service.metadata.name:
         entry["hostname"] = pod.spec.hostname
     entry["targetRef"] = {
-        "kind": "Pod", "namespace": metadata.namespace, "name": metadata.name, "uid": metadata.uid,
-    }  # fmt: skip
+        "kind": "Pod",
+        "namespace": metadata.namespace,
+        "name": metadata.name,
+        "uid": metadata.uid,
+    }
     if pod.spec.node_name:
         entry["nodeName"] = pod.spec.node_name
     if zone:
         entry["zone"] = zone
-    if near := hints(service.spec.traffic_distribution, pod.spec.node_name, zone):
-        entry["hints"] = near
+    if hints := topology_hints(service.spec.traffic_distribution, pod.spec.node_name, zone):
+        entry["hints"] = hints
     return entry
 
 
-def hints(distribution: str, node: str, zone: str) -> Object:
-    """The zone and node whose clients should use an endpoint, if `trafficDistribution` asks for it."""
+def topology_hints(distribution: str, node: str, zone: str) -> Object:
+    """Returns the topology hints that the Service's `trafficDistribution` calls for."""
     found: Object = {}
-    if zone and distribution in NEAR:
+    if zone and distribution in ZONE_DISTRIBUTIONS:
         found["forZones"] = [{"name": zone}]
     if node and distribution == SAME_NODE:
         found["forNodes"] = [{"name": node}]
     return found
 
 
-def ports_of(pod: Pod, service: Service) -> PortKey:
-    """The Pod's ports behind the Service's, without named ones that the Pod lacks."""
+def get_endpoint_ports(pod: Pod, service: Service) -> PortKey:
+    """Resolves the Service's target ports for a Pod. Skips named ports that the Pod does not have."""
     found = []
     for port in service.spec.ports:
         number = find_port(pod, port)
@@ -117,7 +125,7 @@ def ports_of(pod: Pod, service: Service) -> PortKey:
 
 
 def find_port(pod: Pod, port: ServicePort) -> int | None:
-    """The container port that a Service's port leads to: a number, or a name that a container gives."""
+    """Resolves a `targetPort`, which is a number or the name of a container port."""
     target = port.target_port
     if not isinstance(target, str):
         return target or port.port
@@ -130,7 +138,7 @@ def find_port(pod: Pod, port: ServicePort) -> int | None:
 
 
 def port_objects(ports: PortKey) -> list[Object]:
-    """The ports as a slice holds them."""
+    """Converts ports to the form in an EndpointSlice."""
     objects = []
     for name, protocol, port, app_protocol in ports:
         entry: Object = {"name": name, "protocol": protocol, "port": port}
@@ -141,23 +149,29 @@ def port_objects(ports: PortKey) -> list[Object]:
 
 
 def port_key(ports: Iterable[EndpointPort]) -> PortKey:
-    """The ports of a slice in a form that can be compared."""
+    """Converts the ports of an EndpointSlice to a comparable key."""
     return tuple(sorted((port.name, port.protocol, port.port or 0, port.app_protocol) for port in ports))
 
 
-def is_change(old: Stored, new: Stored) -> bool:
-    """Whether a change of a Pod can change its endpoints. Most status updates cannot."""
-    return facts_of(old.view(Pod)) != facts_of(new.view(Pod))
+def pod_endpoints_changed(old: Stored, new: Stored) -> bool:
+    """Whether a Pod update can change its endpoints. Most status updates cannot."""
+    return _endpoint_fields(old.view(Pod)) != _endpoint_fields(new.view(Pod))
 
 
-def facts_of(pod: Pod) -> tuple[object, ...]:
-    """All that endpoints show of a Pod, and the labels by which Services select it."""
+def _endpoint_fields(pod: Pod) -> tuple[object, ...]:
+    """Returns the Pod fields that appear in endpoints, and the labels that Services select by."""
     return (
-        pod.metadata.labels, bool(pod.metadata.deletion_timestamp), pod.status.pod_ips, pod.spec.node_name,
-        pod.spec.hostname, pod.spec.subdomain, is_pod_ready(pod), is_pod_terminal(pod),
-    )  # fmt: skip
+        pod.metadata.labels,
+        bool(pod.metadata.deletion_timestamp),
+        pod.status.pod_ips,
+        pod.spec.node_name,
+        pod.spec.hostname,
+        pod.spec.subdomain,
+        is_pod_ready(pod),
+        is_pod_terminal(pod),
+    )
 
 
 def zone_of(node: Stored) -> str:
-    """The zone of a node; "" if it has no such label."""
+    """Returns the node's zone label, or "" if it has none."""
     return node.metadata.labels.get(ZONE, "")

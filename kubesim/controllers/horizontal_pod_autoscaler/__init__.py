@@ -1,5 +1,8 @@
-"""HorizontalPodAutoscalers: as many replicas as the metrics ask for.
+"""The HorizontalPodAutoscaler (HPA) controller: scales a workload so that its metrics stay near a target.
 
+Read `controller.py` (one sync), `replica_calculator.py` (the scaling formula) and `limits.py` (stabilization and rate
+limits). `metrics_reader.py` combines several metrics. `custom_metrics.py` and `metrics_client.py` can be skipped at
+first.
 Upstream: pkg/controller/podautoscaler.
 """
 

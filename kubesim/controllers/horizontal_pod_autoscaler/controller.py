@@ -1,7 +1,7 @@
-"""Scales workloads so that their metrics reach a target.
+"""The sync loop of the HorizontalPodAutoscaler (HPA) controller.
 
-Every autoscaler is synced each 15 s, for the first time 15 s after its creation; no event causes a sync. It reads and
-writes the subresource `scale` of its target, so it works for every resource that has one.
+Metrics cannot be watched, so this controller polls: it syncs each HPA every 15 s, starting 15 s after the HPA is
+created. It reads and writes the `scale` subresource of the target, so it does not need to know the target's schema.
 Upstream: pkg/controller/podautoscaler/horizontal.go.
 """
 
@@ -20,37 +20,39 @@ from kubesim.api.views import CrossVersionObjectReference, HorizontalPodAutoscal
 from kubesim.client.pod_groups import Labels, PodGroups
 from kubesim.client.rate_limit import RateLimiter
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
-from kubesim.controllers.horizontal_pod_autoscaler.limits import History, Said, with_said
-from kubesim.controllers.horizontal_pod_autoscaler.metrics_reader import MetricsReader, Target
+from kubesim.controllers.horizontal_pod_autoscaler.limits import ConditionValue, ScalingHistory, set_condition_in_list
+from kubesim.controllers.horizontal_pod_autoscaler.metrics_reader import MetricsReader, ScaleTarget
 
 SYNC_SECONDS = 15.0  # --horizontal-pod-autoscaler-sync-period
-ABLE = "AbleToScale"
-ACTIVE = "ScalingActive"
-LIMITED = "ScalingLimited"
-GOT_SCALE = Said("True", "SucceededGetScale", "the HPA controller was able to get the target's current scale")
-DISABLED = Said("False", "ScalingDisabled", "scaling is disabled since the replica count of the target is zero")
-NO_SELECTOR = Said("False", "InvalidSelector", "the HPA target's scale is missing a selector")
-ABOVE = "Current number of replicas above Spec.MaxReplicas"
-BELOW = "Current number of replicas below Spec.MinReplicas"
+ABLE_TO_SCALE = "AbleToScale"
+SCALING_ACTIVE = "ScalingActive"
+SCALING_LIMITED = "ScalingLimited"
+GOT_SCALE = ConditionValue("True", "SucceededGetScale", "the HPA controller was able to get the target's current scale")
+DISABLED = ConditionValue(
+    "False", "ScalingDisabled", "scaling is disabled since the replica count of the target is zero"
+)
+NO_SELECTOR = ConditionValue("False", "InvalidSelector", "the HPA target's scale is missing a selector")
+ABOVE_MAX_REASON = "Current number of replicas above Spec.MaxReplicas"
+BELOW_MIN_REASON = "Current number of replicas below Spec.MinReplicas"
 
 
-class FixedInterval:
-    """Every key is due again in 15 s, whether its sync failed or not."""
+class FixedItemIntervalRateLimiter:
+    """A rate limiter that always delays a key by the sync period, whether or not its sync failed."""
 
     def when(self, key: Hashable) -> float:  # noqa: ARG002 (every key waits as long)
-        """15 s."""
+        """Returns the sync period."""
         return SYNC_SECONDS
 
     def forget(self, key: Hashable) -> None:
-        """Does nothing: no key has a state."""
+        """Does nothing, because there is no state per key."""
 
     def requeues(self, key: Hashable) -> int:  # noqa: ARG002 (nothing is counted)
-        """Always 1: this is not counted."""
+        """Returns 1, because requeues are not counted."""
         return 1
 
 
 class Recommendation(msgspec.Struct, frozen=True):
-    """The number of replicas to scale to; `reason` is "" if that is the present one."""
+    """The replica count to scale to. `reason` is "" if no scaling is needed."""
 
     replicas: int
     reason: str
@@ -69,70 +71,72 @@ class HorizontalPodAutoscalerController(Controller):
         super().__init__(context)
         self._autoscalers = self.informers.of(HORIZONTAL_POD_AUTOSCALERS)
         self._pods = self.informers.of(PODS)
-        self._histories: dict[str, History] = {}
+        self._histories: dict[str, ScalingHistory] = {}
         self._groups: PodGroups | None = None
-        self._selected: dict[str, tuple[str, Sequence[Labels]]] = {}  # By autoscaler: selector, groups that it finds.
-        self._rivals: dict[tuple[str, Labels], dict[str, None]] = {}  # (namespace, group) → the autoscalers of it.
+        # HPA key → its selector, and the Pod groups that it matches.
+        self._selected: dict[str, tuple[str, Sequence[Labels]]] = {}
+        # (namespace, Pod group) → the keys of the HPAs that select it.
+        self._hpas_by_group: dict[tuple[str, Labels], dict[str, None]] = {}
         self._autoscalers.add_handler(
-            on_add=self._soon, on_update=lambda _, new: self._soon(new), on_delete=self._deleted
+            on_add=self._enqueue_hpa, on_update=lambda _, new: self._enqueue_hpa(new), on_delete=self._delete_hpa
         )
 
     def make_rate_limiter(self) -> RateLimiter:
-        """A sync each 15 s."""
-        return FixedInterval()
+        """Syncs each HPA every 15 s."""
+        return FixedItemIntervalRateLimiter()
 
     async def reconcile(self, key: str) -> None:
-        """Scales the target if needed; the next sync is in 15 s."""
+        """Syncs one HPA: scales its target if necessary, updates its status, and requeues it."""
         autoscaler = self._autoscalers.get(key)
         if autoscaler is None:
             return
-        sync = _Sync(self, autoscaler)
+        sync = _AutoscalerSync(self, autoscaler)
         try:
             await sync.run()
         finally:
-            await sync.write()
+            await sync.update_status_if_needed()
         self.queue.add_rate_limited(key)
 
-    def history_of(self, key: str, replicas: int) -> History:
-        """The autoscaler's history, which begins with the present number of replicas."""
-        return self._histories.setdefault(key, History(replicas, self.sim.clock.now()))
+    def history_of(self, key: str, replicas: int) -> ScalingHistory:
+        """Returns the HPA's history. A new history starts with the current replica count as its recommendation."""
+        return self._histories.setdefault(key, ScalingHistory(replicas, self.sim.clock.now()))
 
     def selected_by(self, autoscaler: Stored, text: str) -> tuple[list[Stored], list[str]]:
-        """The Pods that a selector finds, and all autoscalers that find one of them."""
+        """Returns the Pods that match a selector, and the keys of all HPAs that select any of them."""
         namespace = autoscaler.namespace
         key = autoscaler.key
-        if self._groups is None:  # Made with the first autoscaler: without any it would only cost time.
+        if self._groups is None:  # Built lazily, so that a cluster without HPAs does not pay for the index.
             self._groups = PodGroups(self._pods)
         groups = self._groups.groups(namespace, text, parse_label_selector(text))
         if self._selected.get(key) != (text, groups):
-            self._let_go(key)
+            self._forget_selector(key)
             self._selected[key] = (text, groups)
             for group in groups:
-                self._rivals.setdefault((namespace, group), {})[key] = None
-        rivals = {rival for group in groups for rival in self._rivals.get((namespace, group), ())}
-        return self._groups.pods(namespace, groups), sorted(rivals)
+                self._hpas_by_group.setdefault((namespace, group), {})[key] = None
+        hpa_keys = {hpa_key for group in groups for hpa_key in self._hpas_by_group.get((namespace, group), ())}
+        return self._groups.pods(namespace, groups), sorted(hpa_keys)
 
-    def _let_go(self, key: str) -> None:
+    def _forget_selector(self, key: str) -> None:
         namespace = key.partition("/")[0]
         text, groups = self._selected.pop(key, ("", ()))
         if self._groups is not None:
             self._groups.forget(namespace, text)
         for group in groups:
-            rivals = self._rivals.get((namespace, group), {})
-            rivals.pop(key, None)
-            if not rivals:
-                self._rivals.pop((namespace, group), None)
+            hpa_keys = self._hpas_by_group.get((namespace, group), {})
+            hpa_keys.pop(key, None)
+            if not hpa_keys:
+                self._hpas_by_group.pop((namespace, group), None)
 
-    def _soon(self, autoscaler: Stored) -> None:
+    def _enqueue_hpa(self, autoscaler: Stored) -> None:
         self.queue.add_rate_limited(autoscaler.key)
 
-    def _deleted(self, autoscaler: Stored) -> None:
+    def _delete_hpa(self, autoscaler: Stored) -> None:
         self._histories.pop(autoscaler.key, None)
-        self._let_go(autoscaler.key)
+        self._forget_selector(autoscaler.key)
 
 
-class _Sync:
-    """One sync of one autoscaler; it changes `_status`, which is written at the end."""
+class _AutoscalerSync:
+    """One sync of one HPA. It modifies `_status`, which is written at the end."""
 
     def __init__(self, controller: HorizontalPodAutoscalerController, autoscaler: Stored) -> None:
         self._controller = controller
@@ -144,20 +148,20 @@ class _Sync:
         self._status: Object = dict(autoscaler.object.get("status") or {})
 
     async def run(self) -> None:
-        """Gets the scale, asks the metrics, and changes the scale."""
+        """Reads the scale subresource, calculates the desired replicas from the metrics, and updates the scale."""
         resource, scale = await self._get_scale()
-        self._say(ABLE, GOT_SCALE)
+        self._set_condition(ABLE_TO_SCALE, GOT_SCALE)
         current = scale.view(Scale).spec.replicas
         history = self._controller.history_of(self._autoscaler.key, current)
         recommendation = await self._recommend(scale, current, history)
         if recommendation.reason:
             await self._rescale(resource, scale, recommendation)
-            history.note_scale(self._spec.behavior, current, recommendation.replicas, self._clock.now())
+            history.store_scale_event(self._spec.behavior, current, recommendation.replicas, self._clock.now())
             self._status["lastScaleTime"] = self._clock.timestamp()
-        self._set(current, recommendation.replicas, recommendation.metrics)
+        self._set_status(current, recommendation.replicas, recommendation.metrics)
 
-    async def write(self) -> None:
-        """Writes the status if it has changed."""
+    async def update_status_if_needed(self) -> None:
+        """Updates the status if it has changed."""
         if self._status == (self._autoscaler.object.get("status") or {}):
             return
         obj = with_fields(self._autoscaler.object, {"status": self._status})
@@ -179,87 +183,87 @@ class _Sync:
             scale = await self._client.get(resource, target.name, self._autoscaler.namespace, subresource="scale")
         except (ApiError, TransportError) as error:
             self._event("Warning", "FailedGetScale", str(error))
-            words = f"the HPA controller was unable to get the target's current scale: {error}"
-            self._say(ABLE, Said("False", "FailedGetScale", words))
+            message = f"the HPA controller was unable to get the target's current scale: {error}"
+            self._set_condition(ABLE_TO_SCALE, ConditionValue("False", "FailedGetScale", message))
             raise
         return resource, scale
 
-    async def _recommend(self, scale: Stored, current: int, history: History) -> Recommendation:
+    async def _recommend(self, scale: Stored, current: int, history: ScalingHistory) -> Recommendation:
         minimum = deref(self._spec.min_replicas, 1)
         maximum = self._spec.max_replicas
         if current == 0 and minimum != 0:
-            self._say(ACTIVE, DISABLED)
+            self._set_condition(SCALING_ACTIVE, DISABLED)
             return Recommendation(0, "", [])
         if current > maximum:
-            return Recommendation(maximum, ABOVE, [])
+            return Recommendation(maximum, ABOVE_MAX_REASON, [])
         if current < minimum:
-            return Recommendation(minimum, BELOW, [])
+            return Recommendation(minimum, BELOW_MIN_REASON, [])
         return await self._recommend_by_metrics(scale, current, history)
 
-    async def _recommend_by_metrics(self, scale: Stored, current: int, history: History) -> Recommendation:
+    async def _recommend_by_metrics(self, scale: Stored, current: int, history: ScalingHistory) -> Recommendation:
         target = self._target(scale, current)
         now = self._clock.unix_seconds()
         reader = MetricsReader(self._client, self._controller.recorder, self._autoscaler, target, now)
-        verdict = await reader.read()
-        self._say(ACTIVE, verdict.active)
-        if verdict.replicas is None:
-            self._fail(current, verdict.error, verdict.statuses)
-        desired = verdict.replicas or 0
-        reason = f"{verdict.name} above target" if desired > current else "All metrics below target"
-        limited = history.limit(self._spec, current, desired, self._clock.now())
-        self._say(ABLE, limited.able)
-        self._say(LIMITED, limited.limited)
-        return Recommendation(limited.replicas, reason if limited.replicas != current else "", verdict.statuses)
+        result = await reader.compute_replicas_for_metrics()
+        self._set_condition(SCALING_ACTIVE, result.active)
+        if result.replicas is None:
+            self._fail(current, result.error, result.statuses)
+        desired = result.replicas or 0
+        reason = f"{result.name} above target" if desired > current else "All metrics below target"
+        normalized = history.normalize_desired_replicas(self._spec, current, desired, self._clock.now())
+        self._set_condition(ABLE_TO_SCALE, normalized.able_to_scale)
+        self._set_condition(SCALING_LIMITED, normalized.scaling_limited)
+        return Recommendation(normalized.replicas, reason if normalized.replicas != current else "", result.statuses)
 
-    def _target(self, scale: Stored, current: int) -> Target:
+    def _target(self, scale: Stored, current: int) -> ScaleTarget:
         status = scale.view(Scale).status
         text = status.selector
         if not text:
             self._event("Warning", "SelectorRequired", "selector is required")
-            self._say(ACTIVE, NO_SELECTOR)
+            self._set_condition(SCALING_ACTIVE, NO_SELECTOR)
             self._fail(current, "selector is required", [])
-        pods, rivals = self._controller.selected_by(self._autoscaler, text)
-        if len(rivals) > 1:
-            names = " ".join("{" + key.replace("/", " ") + "}" for key in rivals)
-            words = f"pods by selector {text} are controlled by multiple HPAs: [{names}]"
-            self._event("Warning", "AmbiguousSelector", words)
-            self._say(ACTIVE, Said("False", "AmbiguousSelector", words))
-            self._fail(current, words, [])
-        return Target(self._autoscaler.namespace, text, pods, current, status.replicas)
+        pods, hpa_keys = self._controller.selected_by(self._autoscaler, text)
+        if len(hpa_keys) > 1:
+            names = " ".join("{" + key.replace("/", " ") + "}" for key in hpa_keys)
+            message = f"pods by selector {text} are controlled by multiple HPAs: [{names}]"
+            self._event("Warning", "AmbiguousSelector", message)
+            self._set_condition(SCALING_ACTIVE, ConditionValue("False", "AmbiguousSelector", message))
+            self._fail(current, message, [])
+        return ScaleTarget(self._autoscaler.namespace, text, pods, current, status.replicas)
 
     async def _rescale(self, resource: Resource, scale: Stored, recommendation: Recommendation) -> None:
         try:
             changed = with_fields(scale.object, {"replicas": recommendation.replicas}, "spec")
             await self._client.update(resource, changed, subresource="scale")
         except (ApiError, TransportError) as error:
-            words = f"New size: {recommendation.replicas}; reason: {recommendation.reason}; error: {error}"
-            self._event("Warning", "FailedRescale", words)
-            words = f"the HPA controller was unable to update the target scale: {error}"
-            self._say(ABLE, Said("False", "FailedUpdateScale", words))
-            self._set(scale.view(Scale).spec.replicas, self._desired_before, None)
+            message = f"New size: {recommendation.replicas}; reason: {recommendation.reason}; error: {error}"
+            self._event("Warning", "FailedRescale", message)
+            message = f"the HPA controller was unable to update the target scale: {error}"
+            self._set_condition(ABLE_TO_SCALE, ConditionValue("False", "FailedUpdateScale", message))
+            self._set_status(scale.view(Scale).spec.replicas, self._desired_before, None)
             raise
-        words = f"the HPA controller was able to update the target scale to {recommendation.replicas}"
-        self._say(ABLE, Said("True", "SucceededRescale", words))
+        message = f"the HPA controller was able to update the target scale to {recommendation.replicas}"
+        self._set_condition(ABLE_TO_SCALE, ConditionValue("True", "SucceededRescale", message))
         self._event(
             "Normal", "SuccessfulRescale", f"New size: {recommendation.replicas}; reason: {recommendation.reason}"
         )
 
     def _fail(self, current: int, error: str, metrics: list[Object]) -> None:
-        """Ends the sync without a recommendation, with an event."""
-        self._set(current, self._desired_before, metrics)
+        """Records an Event and aborts the sync."""
+        self._set_status(current, self._desired_before, metrics)
         self._event("Warning", "FailedComputeMetricsReplicas", error)
         raise RetryLaterError(f"failed to compute desired number of replicas based on listed metrics: {error}")
 
-    def _set(self, current: int, desired: int, metrics: list[Object] | None) -> None:
-        """Puts the counts into the status; `metrics` None keeps the present ones."""
+    def _set_status(self, current: int, desired: int, metrics: list[Object] | None) -> None:
+        """Sets the replica counts in the status. If `metrics` is None, the current metrics are kept."""
         self._status["currentReplicas"] = current
         self._status["desiredReplicas"] = desired
         if metrics is not None:
             self._status["currentMetrics"] = metrics or None
 
-    def _say(self, type_: str, said: Said) -> None:
-        self._status["conditions"] = with_said(
-            self._status.get("conditions") or (), type_, said, self._clock.timestamp()
+    def _set_condition(self, type_: str, value: ConditionValue) -> None:
+        self._status["conditions"] = set_condition_in_list(
+            self._status.get("conditions") or (), type_, value, self._clock.timestamp()
         )
 
     def _event(self, type_: str, reason: str, message: str) -> None:
@@ -267,6 +271,6 @@ class _Sync:
 
 
 def resource_of(target: CrossVersionObjectReference) -> Resource | None:
-    """The resource of a target's kind and group, in any version."""
+    """Returns the resource with the target's group and kind, in any version."""
     group = target.api_version.rpartition("/")[0]
-    return next((row for row in RESOURCES if (row.group, row.kind) == (group, target.kind)), None)
+    return next((resource for resource in RESOURCES if (resource.group, resource.kind) == (group, target.kind)), None)

@@ -1,4 +1,4 @@
-"""ServiceAccounts and the tokens in their Secrets.
+"""The controllers that create default ServiceAccounts and populate token Secrets.
 
 Upstream: pkg/controller/serviceaccount.
 """

@@ -1,4 +1,4 @@
-"""Gives every namespace the ServiceAccount `default`, which Pods use unless they name another.
+"""Creates the ServiceAccount `default` in every namespace. Pods use it unless they specify another one.
 
 Upstream: pkg/controller/serviceaccount.
 """
@@ -16,7 +16,7 @@ DEFAULT = "default"
 
 
 class ServiceAccountController(Controller):
-    """The queue holds names of namespaces."""
+    """Reconciles the default ServiceAccount of each namespace. The queue holds namespace names."""
 
     name = "serviceaccount-controller"
     service_account = "service-account-controller"
@@ -29,9 +29,13 @@ class ServiceAccountController(Controller):
         self._accounts.add_handler(on_delete=self._account_deleted)
 
     async def reconcile(self, key: str) -> None:
-        """Creates the account if the namespace is active and has none."""
+        """Creates the default ServiceAccount if the namespace is active and does not have it."""
         namespace = self._namespaces.get(key)
-        if namespace is None or not is_active(namespace) or self._accounts.get(f"{key}/{DEFAULT}") is not None:
+        if (
+            namespace is None
+            or not is_namespace_active(namespace)
+            or self._accounts.get(f"{key}/{DEFAULT}") is not None
+        ):
             return
         account: Object = {
             "apiVersion": "v1",
@@ -51,6 +55,6 @@ class ServiceAccountController(Controller):
             self.queue.add(account.namespace)
 
 
-def is_active(namespace: Stored) -> bool:
-    """Whether objects may be created in a namespace."""
+def is_namespace_active(namespace: Stored) -> bool:
+    """Whether a namespace is in phase Active, so that objects can be created in it."""
     return namespace.view(Namespace).status.phase == "Active"

@@ -1,9 +1,11 @@
-"""Fills Secrets of type kubernetes.io/service-account-token, and deletes them with their account.
+"""Populates Secrets of type kubernetes.io/service-account-token, and deletes them with their ServiceAccount.
 
-Since v1.24 only users create such Secrets, for tokens that do not expire. The controller adds the token, the cluster's
-CA and the namespace. It deletes a Secret whose account does not exist, or is another one of the same name.
+Since Kubernetes 1.24, such Secrets are only created by users who want a token that does not expire. The controller adds
+the token, the cluster's CA certificate and the namespace. It deletes a Secret whose ServiceAccount does not exist or
+has been recreated with a different UID.
+
+Left out: references in `ServiceAccount.secrets`, and the last-used label.
 Upstream: TokensController in pkg/controller/serviceaccount.
-Left out: references in ServiceAccount.secrets, the label of the last use.
 """
 
 from __future__ import annotations
@@ -25,7 +27,7 @@ BY_ACCOUNT = "token-account"
 
 
 class TokensController(Controller):
-    """The queue holds keys of Secrets."""
+    """Reconciles token Secrets. The queue holds their keys."""
 
     name = "serviceaccount-token-controller"
     service_account = "tokens-controller"
@@ -39,7 +41,7 @@ class TokensController(Controller):
         self._accounts.add_handler(on_add=self._account_changed, on_delete=self._account_changed)
 
     async def reconcile(self, key: str) -> None:
-        """Fills a Secret, or deletes it if its account does not exist."""
+        """Populates a token Secret, or deletes it if its ServiceAccount does not exist."""
         secret = self._secrets.get(key)
         if secret is None or not account_of(secret):
             return
@@ -53,20 +55,20 @@ class TokensController(Controller):
             except NotFoundError:
                 return
             return
-        wanted = self._completed(secret, account)
-        if wanted is not secret.object:
-            await self.client.update(SECRETS, wanted)
+        desired = self._generate_token_if_needed(secret, account)
+        if desired is not secret.object:
+            await self.client.update(SECRETS, desired)
 
-    def _completed(self, secret: Stored, account: Stored) -> Object:
+    def _generate_token_if_needed(self, secret: Stored, account: Stored) -> Object:
         data = secret.view(Secret).data
-        wanted = {"ca.crt": base64(self.trust.authority), "namespace": base64(secret.namespace)}
+        desired = {"ca.crt": base64(self.trust.authority), "namespace": base64(secret.namespace)}
         if not data.get("token"):
             claims = legacy_claims(secret.namespace, secret.name, account.name, account.uid)
-            wanted["token"] = base64(make_token(self.trust.signer, claims))
-        if wanted.items() <= data.items() and secret.metadata.annotations.get(ACCOUNT_UID):
+            desired["token"] = base64(make_token(self.trust.signer, claims))
+        if desired.items() <= data.items() and secret.metadata.annotations.get(ACCOUNT_UID):
             return secret.object
         obj = with_fields(secret.object, {ACCOUNT_UID: account.uid}, "metadata", "annotations")
-        return obj | {"data": {**data, **wanted}}
+        return obj | {"data": {**data, **desired}}
 
     def _secret_changed(self, secret: Stored) -> None:
         if account_of(secret):
@@ -78,7 +80,7 @@ class TokensController(Controller):
 
 
 def account_of(secret: Stored) -> tuple[str, ...]:
-    """The key of the account that a token Secret is for; nothing for other Secrets."""
+    """An index function: the key of a token Secret's ServiceAccount, and nothing for other Secrets."""
     if secret.view(Secret).type != TYPE:
         return ()
     name = secret.metadata.annotations.get(ACCOUNT_NAME)
@@ -86,5 +88,5 @@ def account_of(secret: Stored) -> tuple[str, ...]:
 
 
 def base64(text: str) -> str:
-    """The text in base64, as in the data of a Secret."""
+    """Encodes text as base64, as in the data of a Secret."""
     return b64encode(text.encode()).decode()

@@ -1,7 +1,7 @@
-"""Creates the claims of ephemeral volumes (`volumes[].ephemeral`), which are deleted with their Pod.
+"""Creates the PVCs for generic ephemeral volumes (`volumes[].ephemeral`).
 
-The claim is called POD-VOLUME and the Pod owns it, so the garbage collector deletes it. A claim of that name with
-another owner is not used.
+The PVC is named after the Pod and the volume. The Pod owns it, so the garbage collector deletes it with the Pod. An
+existing PVC of that name that the Pod does not own is not used.
 Upstream: pkg/controller/volume/ephemeral.
 """
 
@@ -19,7 +19,7 @@ from kubesim.controllers.ownership import is_controlled_by
 
 
 class EphemeralVolumeController(Controller):
-    """The queue holds keys of Pods."""
+    """Reconciles the Pods that have ephemeral volumes."""
 
     name = "ephemeral-volume-controller"
     event_source = "ephemeral_volume"
@@ -28,47 +28,49 @@ class EphemeralVolumeController(Controller):
         super().__init__(context)
         self._pods = self.informers.of(PODS)
         self._claims = self.informers.of(PERSISTENT_VOLUME_CLAIMS)
-        self._pods.add_handler(on_add=self._seen)
-        self._claims.add_handler(on_delete=self._claim_gone)
+        self._pods.add_handler(on_add=self._enqueue_pod)
+        self._claims.add_handler(on_delete=self._claim_deleted)
 
     async def reconcile(self, key: str) -> None:
-        """Creates what is missing."""
+        """Creates the missing PVCs of a Pod."""
         pod = self._pods.get(key)
         if pod is None or pod.metadata.deletion_timestamp:
             return
         for volume in pod.view(Pod).spec.volumes:
             if volume.ephemeral is not None:
-                await self._create(pod, volume.name, volume.ephemeral.get("volumeClaimTemplate") or {})
+                await self._handle_volume(pod, volume.name, volume.ephemeral.get("volumeClaimTemplate") or {})
 
-    async def _create(self, pod: Stored, volume: str, template: Object) -> None:
+    async def _handle_volume(self, pod: Stored, volume: str, template: Object) -> None:
         name = f"{pod.name}-{volume}"
-        known = self._claims.get(f"{pod.namespace}/{name}")
-        if known is not None:
-            if not is_controlled_by(known, pod):
-                words = f"PVC {pod.namespace}/{name} was not created for pod {pod.key} (pod is not owner)"
-                self.recorder.event(pod, "Warning", "FailedBinding", f"ephemeral volume {volume}: {words}")
-                raise RetryLaterError(words)
+        existing = self._claims.get(f"{pod.namespace}/{name}")
+        if existing is not None:
+            if not is_controlled_by(existing, pod):
+                message = f"PVC {pod.namespace}/{name} was not created for pod {pod.key} (pod is not owner)"
+                self.recorder.event(pod, "Warning", "FailedBinding", f"ephemeral volume {volume}: {message}")
+                raise RetryLaterError(message)
             return
-        described: Object = template.get("metadata") or {}
+        template_metadata: Object = template.get("metadata") or {}
         metadata: dict[str, Any] = {"name": name, "ownerReferences": [owner_reference(pod.object)]}
-        metadata |= {field: described[field] for field in ("annotations", "labels") if described.get(field)}
+        metadata |= {
+            field: template_metadata[field] for field in ("annotations", "labels") if template_metadata.get(field)
+        }
         claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": template["spec"]}
         try:
             await self.client.create(PERSISTENT_VOLUME_CLAIMS, claim, pod.namespace)
         except AlreadyExistsError:
             raise
         except (ApiError, TransportError) as error:
-            words = f"ephemeral volume {volume}: create PVC {name}: {error}"
-            self.recorder.event(pod, "Warning", "FailedBinding", words)
+            message = f"ephemeral volume {volume}: create PVC {name}: {error}"
+            self.recorder.event(pod, "Warning", "FailedBinding", message)
             raise
 
-    def _seen(self, pod: Stored) -> None:
+    def _enqueue_pod(self, pod: Stored) -> None:
         if any(volume.ephemeral is not None for volume in pod.view(Pod).spec.volumes):
             self.enqueue(pod)
 
-    def _claim_gone(self, claim: Stored) -> None:
+    def _claim_deleted(self, claim: Stored) -> None:
         owner = claim.metadata.controller
         if owner is not None and owner.kind == PODS.kind:
             pod = self._pods.get(f"{claim.namespace}/{owner.name}")
             if pod is not None and pod.uid == owner.uid:
-                self._seen(pod)
+                self._enqueue_pod(pod)

@@ -1,8 +1,9 @@
-"""Hands claims that request more than their volume's capacity to the CSI driver's resizer.
+"""The expand controller: hands a PVC that requests more than its capacity over to the CSI driver's resizer.
 
-It writes the driver's name into an annotation of the claim, and records an event. Other kinds of volumes are not
-expanded.
-Upstream: pkg/controller/volume/expand. Left out: plugins inside the controller manager.
+It writes the driver's name into an annotation of the PVC, and records an Event. Only CSI volumes are expanded.
+
+Left out: in-tree volume plugins.
+Upstream: pkg/controller/volume/expand.
 """
 
 from __future__ import annotations
@@ -14,11 +15,11 @@ from kubesim.api.volume_match import size, wanted_size
 from kubesim.controllers.controller import Controller, ControllerContext
 
 RESIZER = "volume.kubernetes.io/storage-resizer"
-WAITS = "waiting for an external controller to expand this PVC"
+EXTERNAL_EXPANDING_MESSAGE = "waiting for an external controller to expand this PVC"
 
 
 class ExpandController(Controller):
-    """The queue holds keys of claims."""
+    """Reconciles PVCs that need to be expanded."""
 
     name = "persistentvolume-expander-controller"
     service_account = "expand-controller"
@@ -28,10 +29,10 @@ class ExpandController(Controller):
         super().__init__(context)
         self._claims = self.informers.of(PERSISTENT_VOLUME_CLAIMS)
         self._volumes = self.informers.of(PERSISTENT_VOLUMES)
-        self._claims.add_handler(on_add=self._seen, on_update=lambda _, new: self._seen(new))
+        self._claims.add_handler(on_add=self._claim_changed, on_update=lambda _, new: self._claim_changed(new))
 
     async def reconcile(self, key: str) -> None:
-        """Writes the annotation for the resizer."""
+        """Annotates a PVC with the name of its resizer."""
         claim = self._claims.get(key)
         if claim is None or not is_growing(claim):
             return
@@ -39,16 +40,16 @@ class ExpandController(Controller):
         source = volume.view(PersistentVolume).spec.csi if volume else None
         if source is None:
             return
-        self.recorder.event(claim, "Normal", "ExternalExpanding", WAITS)
+        self.recorder.event(claim, "Normal", "ExternalExpanding", EXTERNAL_EXPANDING_MESSAGE)
         patch = {"metadata": {"annotations": {RESIZER: source.driver}}}
         await self.client.patch(PERSISTENT_VOLUME_CLAIMS, claim.name, patch, claim.namespace, subresource="status")
 
-    def _seen(self, claim: Stored) -> None:
+    def _claim_changed(self, claim: Stored) -> None:
         if is_growing(claim) and RESIZER not in claim.metadata.annotations:
             self.enqueue(claim)
 
 
 def is_growing(claim: Stored) -> bool:
-    """Whether a bound claim requests more than its capacity."""
+    """Whether a bound PVC requests more than its capacity."""
     status = claim.view(PersistentVolumeClaim).status
     return status.phase == "Bound" and wanted_size(claim.object) > size(status.capacity)

@@ -1,11 +1,14 @@
-"""Binds claims to volumes, and reclaims volumes whose claim was deleted.
+"""The PersistentVolume controller: binds PVCs to PVs, and reclaims a PV when its PVC is deleted.
 
-A binding is two references, written one after the other: the volume names the claim (spec.claimRef), the claim the
-volume (spec.volumeName). If a write fails, the next sync continues from there. A claim with a storage class waits for
-the provisioner, or with WaitForFirstConsumer for a Pod. A volume whose claim was deleted is Released: with Retain it
-stays so, with Delete it is deleted.
-Upstream: pkg/controller/volume/persistentvolume/pv_controller.go. Left out: provisioners in the controller manager
-(all are external), the policy Recycle, and deleters other than that of hostPath.
+A binding consists of two references: the PV's `spec.claimRef` and the PVC's `spec.volumeName`. They cannot be written
+atomically, so if a write fails, the next sync continues from the partial state. A PVC that no PV matches waits for the
+provisioner of its StorageClass. With WaitForFirstConsumer, it first waits for a Pod to be scheduled.
+
+When its PVC is deleted, a PV becomes Released. The Retain policy keeps it, and the Delete policy deletes it.
+
+Left out: in-tree provisioners (all provisioners are external), the Recycle policy, and in-tree deleters other than
+hostPath.
+Upstream: pkg/controller/volume/persistentvolume/pv_controller.go.
 """
 
 from __future__ import annotations
@@ -30,12 +33,12 @@ PROVISIONER = "volume.kubernetes.io/storage-provisioner"
 PROVISIONER_BETA = "volume.beta.kubernetes.io/storage-provisioner"
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 RESYNC_SECONDS = 15
-TEMPORARY = re.compile("/tmp/.+")
+DELETABLE_HOST_PATH = re.compile("/tmp/.+")
 YES = "yes"
 
-NOTHING_FITS = "no persistent volumes available for this claim and no storage class is set"
-WAITS = "waiting for first consumer to be created before binding"
-WAITS_FOR_PODS = "waiting for {} {} to be scheduled"
+NO_VOLUMES_MESSAGE = "no persistent volumes available for this claim and no storage class is set"
+WAIT_FOR_CONSUMER_MESSAGE = "waiting for first consumer to be created before binding"
+WAIT_FOR_PODS_MESSAGE = "waiting for {} {} to be scheduled"
 EXTERNAL = (
     "Waiting for a volume to be created either by the external provisioner '{}' or manually by the system "
     "administrator. If volume creation is delayed, please verify that the provisioner is running and correctly "
@@ -47,7 +50,10 @@ MISBOUND = "Two claims are bound to the same volume, this one is bound incorrect
 
 
 class PersistentVolumeBinder(Controller):
-    """Keys are "claim/NAMESPACE/NAME" and "volume/NAME", in one queue, so that their syncs do not overlap."""
+    """Reconciles PVCs and PVs with a single worker, so that two PVCs cannot race for the same PV.
+
+    The queue keys are "claim/NAMESPACE/NAME" and "volume/NAME".
+    """
 
     name = "persistent-volume-binder"
     event_source = "persistentvolume-controller"
@@ -59,153 +65,160 @@ class PersistentVolumeBinder(Controller):
         self.classes = self.informers.of(STORAGE_CLASSES)
         self.pods = pods_by_claim(self.informers)
         self.claims.add_handler(
-            on_add=self._claim_seen, on_update=lambda _, new: self._claim_seen(new), on_delete=self._claim_gone
+            on_add=self._enqueue_claim, on_update=lambda _, new: self._enqueue_claim(new), on_delete=self._delete_claim
         )
         self.volumes.add_handler(
-            on_add=self._volume_seen, on_update=lambda _, new: self._volume_seen(new), on_delete=self._volume_gone
+            on_add=self._enqueue_volume,
+            on_update=lambda _, new: self._enqueue_volume(new),
+            on_delete=self._delete_volume,
         )
 
     def background(self, tasks: Tasks) -> None:
-        """Starts the loop that syncs unbound claims every 15 s."""
+        """Starts the loop that resyncs unbound PVCs every 15 s."""
         tasks.spawn(self._resync(), "resync")
 
     async def reconcile(self, key: str) -> None:
-        """Takes the next step for one claim or one volume."""
+        """Syncs one PVC or one PV."""
         kind, name = key.split("/", 1)
-        stored = (self.claims if kind == "claim" else self.volumes).get(name)
+        informer = self.claims if kind == "claim" else self.volumes
+        stored = informer.get(name)
         if stored is None:
             return
         if kind == "volume":
             await self._sync_volume(stored)
         elif BIND_COMPLETED in stored.metadata.annotations:
-            await self._sync_bound(stored)
+            await self._sync_bound_claim(stored)
         else:
-            await self._sync_unbound(stored)
+            await self._sync_unbound_claim(stored)
 
     # -- claims ---------------------------------------------------------------------------------------
 
-    async def _sync_unbound(self, claim: Stored) -> None:
+    async def _sync_unbound_claim(self, claim: Stored) -> None:
         name = claim.view(PersistentVolumeClaim).spec.volume_name
         if name:
-            await self._sync_named(claim, name)
+            await self._sync_prebound_claim(claim, name)
             return
-        waits = self._waits(claim)
+        delay_binding = self._should_delay_binding(claim)
         has_no_class = claim.view(PersistentVolumeClaim).spec.storage_class_name is None
-        if volumes := matches(claim.object, self.volumes.open_to(claim), only_named=waits):
+        if volumes := matches(claim.object, self.volumes.open_to(claim), only_named=delay_binding):
             await self._bind(volumes[0], claim)
         elif has_no_class and (default := self._default_class()) is not None:
             fields = {"storageClassName": default.name}
             await self.client.update(PERSISTENT_VOLUME_CLAIMS, with_fields(claim.object, fields, "spec"))
-        elif waits:
-            self._record_waiting(claim)
+        elif delay_binding:
+            self._emit_event_for_unbound_delay_binding_claim(claim)
         elif class_of(claim.object):
-            await self._provision(claim)
+            await self._provision_claim(claim)
         else:
-            self.recorder.event(claim, "Normal", "FailedBinding", NOTHING_FITS)
+            self.recorder.event(claim, "Normal", "FailedBinding", NO_VOLUMES_MESSAGE)
 
-    async def _sync_named(self, claim: Stored, name: str) -> None:
-        """Binds a claim that names a volume, which the user or an earlier sync has set."""
+    async def _sync_prebound_claim(self, claim: Stored, name: str) -> None:
+        """Binds a PVC whose `spec.volumeName` was set by the user or by an earlier sync."""
         volume = self.volumes.get(name)
         if volume is None:
             return
         if not volume.view(PersistentVolume).spec.claim_ref:
-            if why := mismatch(volume.object, claim.object):
-                words = f'Cannot bind to requested volume "{name}": {why}'
-                self.recorder.event(claim, "Warning", "VolumeMismatch", words)
+            if problem := mismatch(volume.object, claim.object):
+                message = f'Cannot bind to requested volume "{name}": {problem}'
+                self.recorder.event(claim, "Warning", "VolumeMismatch", message)
             else:
                 await self._bind(volume, claim)
         elif is_for(volume.object, claim.object):
             await self._bind(volume, claim)
         elif BOUND_BY_CONTROLLER not in claim.metadata.annotations:
-            words = f'volume "{name}" already bound to a different claim.'
-            self.recorder.event(claim, "Warning", "FailedBinding", words)
+            message = f'volume "{name}" already bound to a different claim.'
+            self.recorder.event(claim, "Warning", "FailedBinding", message)
 
-    async def _sync_bound(self, claim: Stored) -> None:
+    async def _sync_bound_claim(self, claim: Stored) -> None:
         name = claim.view(PersistentVolumeClaim).spec.volume_name
         volume = self.volumes.get(name) if name else None
         if volume is None:
-            await self._lose(claim, "ClaimLost", LOST_VOLUME if name else LOST_REFERENCE)
+            await self._mark_claim_lost(claim, "ClaimLost", LOST_VOLUME if name else LOST_REFERENCE)
         elif not volume.view(PersistentVolume).spec.claim_ref or is_for(volume.object, claim.object):
             await self._bind(volume, claim)
         else:
-            await self._lose(claim, "ClaimMisbound", MISBOUND)
+            await self._mark_claim_lost(claim, "ClaimMisbound", MISBOUND)
 
-    async def _lose(self, claim: Stored, reason: str, words: str) -> None:
+    async def _mark_claim_lost(self, claim: Stored, reason: str, message: str) -> None:
         if claim.view(PersistentVolumeClaim).status.phase != "Lost":
             await self.client.update_status(
                 PERSISTENT_VOLUME_CLAIMS, with_fields(claim.object, {"status": {"phase": "Lost"}})
             )
-            self.recorder.event(claim, "Warning", reason, words)
+            self.recorder.event(claim, "Warning", reason, message)
 
-    async def _provision(self, claim: Stored) -> None:
-        """Requests a volume from the external provisioner of the storage class."""
+    async def _provision_claim(self, claim: Stored) -> None:
+        """Requests a PV from the external provisioner of the PVC's StorageClass."""
         name = class_of(claim.object)
         class_ = self.classes.get(name)
         if class_ is None:
-            words = f'storageclass.storage.k8s.io "{name}" not found'
-            self.recorder.event(claim, "Warning", "ProvisioningFailed", words)
+            message = f'storageclass.storage.k8s.io "{name}" not found'
+            self.recorder.event(claim, "Warning", "ProvisioningFailed", message)
             return
         provisioner = class_.view(StorageClass).provisioner
         if provisioner == NO_PROVISIONER:
-            words = f"no volume plugin matched name: {NO_PROVISIONER}"
-            self.recorder.event(claim, "Warning", "ProvisioningFailed", words)
+            message = f"no volume plugin matched name: {NO_PROVISIONER}"
+            self.recorder.event(claim, "Warning", "ProvisioningFailed", message)
             return
         annotations = claim.metadata.annotations
-        asked = {PROVISIONER_BETA: provisioner, PROVISIONER: provisioner}
-        if not asked.items() <= annotations.items():
-            changed = with_fields(claim.object, {"annotations": {**annotations, **asked}}, "metadata")
+        provisioner_annotations = {PROVISIONER_BETA: provisioner, PROVISIONER: provisioner}
+        if not provisioner_annotations.items() <= annotations.items():
+            changed = with_fields(claim.object, {"annotations": {**annotations, **provisioner_annotations}}, "metadata")
             await self.client.update(PERSISTENT_VOLUME_CLAIMS, changed)
         self.recorder.event(claim, "Normal", "ExternalProvisioning", EXTERNAL.format(provisioner))
 
-    def _waits(self, claim: Stored) -> bool:
-        """Whether the scheduler has to select a node first."""
+    def _should_delay_binding(self, claim: Stored) -> bool:
+        """Whether binding has to wait until the scheduler has selected a node."""
         if SELECTED_NODE in claim.metadata.annotations:
             return False
         class_ = self.classes.get(class_of(claim.object))
         return class_ is not None and class_.view(StorageClass).volume_binding_mode == "WaitForFirstConsumer"
 
-    def _record_waiting(self, claim: Stored) -> None:
+    def _emit_event_for_unbound_delay_binding_claim(self, claim: Stored) -> None:
         pods = self.pods.by_index(CLAIM_INDEX, claim.key)
-        using = sorted(pod.name for pod in pods if uses(pod.view(Pod), claim.name))
-        if using:
-            words = WAITS_FOR_PODS.format("pod" if len(using) == 1 else "pods", ",".join(using))
-            self.recorder.event(claim, "Normal", "WaitForPodScheduled", words)
+        consumers = sorted(pod.name for pod in pods if is_unscheduled_consumer(pod.view(Pod), claim.name))
+        if consumers:
+            message = WAIT_FOR_PODS_MESSAGE.format("pod" if len(consumers) == 1 else "pods", ",".join(consumers))
+            self.recorder.event(claim, "Normal", "WaitForPodScheduled", message)
         else:
-            self.recorder.event(claim, "Normal", "WaitForFirstConsumer", WAITS)
+            self.recorder.event(claim, "Normal", "WaitForFirstConsumer", WAIT_FOR_CONSUMER_MESSAGE)
 
     def _default_class(self) -> Stored | None:
-        """The newest default class, then the first by name."""
+        """Returns the newest default StorageClass. Ties are broken by name."""
         defaults = [one for one in self.classes.list() if one.metadata.annotations.get(DEFAULT_CLASS) == "true"]
         by_name = sorted(defaults, key=lambda one: one.name)
         return max(by_name, key=lambda one: one.metadata.creation_timestamp, default=None)
 
-    # -- binding: up to four writes, without those that are done already ----------------------------------
+    # -- binding: up to four writes, each skipped if it is already done -------------------------------
 
     async def _bind(self, volume: Stored, claim: Stored) -> None:
-        volume = await self._bind_volume(volume, claim)
-        await self._set_phase(volume, "Bound")
-        claim = await self._bind_claim(claim, volume)
+        volume = await self._bind_volume_to_claim(volume, claim)
+        await self._update_volume_phase(volume, "Bound")
+        claim = await self._bind_claim_to_volume(claim, volume)
         spec = volume.view(PersistentVolume).spec
         status: Object = {"phase": "Bound", "accessModes": list(spec.access_modes), "capacity": spec.capacity}
         old = claim.object.get("status") or {}
         if any(old.get(name) != value for name, value in status.items()):
             await self.client.update_status(PERSISTENT_VOLUME_CLAIMS, with_fields(claim.object, status, "status"))
 
-    async def _bind_volume(self, volume: Stored, claim: Stored) -> Stored:
+    async def _bind_volume_to_claim(self, volume: Stored, claim: Stored) -> Stored:
         reference = volume.view(PersistentVolume).spec.claim_ref
         if reference and reference.uid == claim.uid:
             return volume
-        changed = volume.object if reference else annotated(volume.object)
-        wanted = {
-            "kind": "PersistentVolumeClaim", "namespace": claim.namespace, "name": claim.name, "uid": claim.uid,
-            "apiVersion": "v1", "resourceVersion": claim.metadata.resource_version,
-        }  # fmt: skip
-        return await self.client.update(PERSISTENT_VOLUMES, with_fields(changed, {"claimRef": wanted}, "spec"))
+        changed = volume.object if reference else with_bound_by_controller(volume.object)
+        claim_ref = {
+            "kind": "PersistentVolumeClaim",
+            "namespace": claim.namespace,
+            "name": claim.name,
+            "uid": claim.uid,
+            "apiVersion": "v1",
+            "resourceVersion": claim.metadata.resource_version,
+        }
+        return await self.client.update(PERSISTENT_VOLUMES, with_fields(changed, {"claimRef": claim_ref}, "spec"))
 
-    async def _bind_claim(self, claim: Stored, volume: Stored) -> Stored:
+    async def _bind_claim_to_volume(self, claim: Stored, volume: Stored) -> Stored:
         changed = claim.object
         if claim.view(PersistentVolumeClaim).spec.volume_name != volume.name:
-            changed = annotated(with_fields(changed, {"volumeName": volume.name}, "spec"))
+            changed = with_bound_by_controller(with_fields(changed, {"volumeName": volume.name}, "spec"))
         if BIND_COMPLETED not in annotations_of(changed):
             annotations = {**annotations_of(changed), BIND_COMPLETED: YES}
             changed = with_fields(changed, {"annotations": annotations}, "metadata")
@@ -216,7 +229,7 @@ class PersistentVolumeBinder(Controller):
     async def _sync_volume(self, volume: Stored) -> None:
         reference = volume.view(PersistentVolume).spec.claim_ref
         if not reference or not reference.uid:
-            await self._set_phase(volume, "Available")
+            await self._update_volume_phase(volume, "Available")
             return
         claim = self.claims.get(f"{reference.namespace}/{reference.name}")
         if claim is None or claim.uid != reference.uid:
@@ -226,17 +239,17 @@ class PersistentVolumeBinder(Controller):
             claim = await get_live_object(self.client, PERSISTENT_VOLUME_CLAIMS, namespace, name, uid)
         if claim is None:
             if volume.view(PersistentVolume).status.phase not in ("Released", "Failed"):
-                volume = await self._set_phase(volume, "Released")
-            await self._reclaim(volume)
+                volume = await self._update_volume_phase(volume, "Released")
+            await self._reclaim_volume(volume)
         elif not claim.view(PersistentVolumeClaim).spec.volume_name:
             self.queue.add(f"claim/{claim.key}")
         elif claim.view(PersistentVolumeClaim).spec.volume_name == volume.name:
-            await self._set_phase(volume, "Bound")
+            await self._update_volume_phase(volume, "Bound")
         else:
-            await self._unbind(volume)
+            await self._unbind_volume(volume)
 
-    async def _unbind(self, volume: Stored) -> None:
-        """Removes the reference to a claim that is bound elsewhere; one that a user wrote only loses its uid."""
+    async def _unbind_volume(self, volume: Stored) -> None:
+        """Unbinds a PV whose PVC is bound to another PV. If a user set the claimRef, only its UID is removed."""
         annotations = volume.metadata.annotations
         fields: dict[str, Any] = {"claimRef": None}
         changed = volume.object
@@ -247,17 +260,19 @@ class PersistentVolumeBinder(Controller):
             reference = changed["spec"]["claimRef"]
             fields = {"claimRef": {name: value for name, value in reference.items() if name != "uid"}}
         fresh = await self.client.update(PERSISTENT_VOLUMES, with_fields(changed, fields, "spec"))
-        await self._set_phase(fresh, "Available")
+        await self._update_volume_phase(fresh, "Available")
 
-    async def _reclaim(self, volume: Stored) -> None:
+    async def _reclaim_volume(self, volume: Stored) -> None:
         spec = volume.view(PersistentVolume).spec
         is_external = PROVISIONED_BY in volume.metadata.annotations or spec.csi
         if spec.persistent_volume_reclaim_policy != "Delete" or is_external or volume.metadata.deletion_timestamp:
             return
         if spec.host_path is None:
-            why = f'error getting deleter volume plugin for volume "{volume.name}": no deletable volume plugin matched'
-        elif not TEMPORARY.fullmatch(spec.host_path.path):
-            why = f"host_path deleter only supports /tmp/.+ but received provided {spec.host_path.path}"
+            problem = (
+                f'error getting deleter volume plugin for volume "{volume.name}": no deletable volume plugin matched'
+            )
+        elif not DELETABLE_HOST_PATH.fullmatch(spec.host_path.path):
+            problem = f"host_path deleter only supports /tmp/.+ but received provided {spec.host_path.path}"
         else:
             try:
                 await self.client.delete(PERSISTENT_VOLUMES, volume.name)
@@ -265,10 +280,10 @@ class PersistentVolumeBinder(Controller):
                 return
             return
         if volume.view(PersistentVolume).status.phase != "Failed":
-            await self._set_phase(volume, "Failed", why)
-            self.recorder.event(volume, "Warning", "VolumeFailedDelete", why)
+            await self._update_volume_phase(volume, "Failed", problem)
+            self.recorder.event(volume, "Warning", "VolumeFailedDelete", problem)
 
-    async def _set_phase(self, volume: Stored, phase: str, message: str = "") -> Stored:
+    async def _update_volume_phase(self, volume: Stored, phase: str, message: str = "") -> Stored:
         if volume.view(PersistentVolume).status.phase == phase:
             return volume
         status: Object = {"phase": phase, "lastPhaseTransitionTime": self.sim.clock.timestamp()}
@@ -278,17 +293,17 @@ class PersistentVolumeBinder(Controller):
 
     # -- informer handlers ----------------------------------------------------------------------------
 
-    def _claim_seen(self, claim: Stored) -> None:
+    def _enqueue_claim(self, claim: Stored) -> None:
         self.queue.add(f"claim/{claim.key}")
 
-    def _claim_gone(self, claim: Stored) -> None:
+    def _delete_claim(self, claim: Stored) -> None:
         if name := claim.view(PersistentVolumeClaim).spec.volume_name:
             self.queue.add(f"volume/{name}")
 
-    def _volume_seen(self, volume: Stored) -> None:
+    def _enqueue_volume(self, volume: Stored) -> None:
         self.queue.add(f"volume/{volume.name}")
 
-    def _volume_gone(self, volume: Stored) -> None:
+    def _delete_volume(self, volume: Stored) -> None:
         if reference := volume.view(PersistentVolume).spec.claim_ref:
             self.queue.add(f"claim/{reference.namespace}/{reference.name}")
 
@@ -297,15 +312,15 @@ class PersistentVolumeBinder(Controller):
             await asyncio.sleep(RESYNC_SECONDS)
             for claim in self.claims.list():
                 if claim.view(PersistentVolumeClaim).status.phase != "Bound":
-                    self._claim_seen(claim)
+                    self._enqueue_claim(claim)
 
 
-def annotated(obj: Object) -> Object:
-    """The object with the annotation that the controller, not the user, has bound it."""
+def with_bound_by_controller(obj: Object) -> Object:
+    """Returns the object with the annotation that it was bound by the controller and not by a user."""
     return with_fields(obj, {"annotations": {**annotations_of(obj), BOUND_BY_CONTROLLER: YES}}, "metadata")
 
 
-def uses(pod: Pod, claim: str) -> bool:
-    """Whether a Pod without a node mounts the claim."""
+def is_unscheduled_consumer(pod: Pod, claim: str) -> bool:
+    """Whether a Pod is unscheduled and uses the PVC."""
     sources = [volume.persistent_volume_claim for volume in pod.spec.volumes]
     return not pod.spec.node_name and any(source.claim_name == claim for source in sources if source)

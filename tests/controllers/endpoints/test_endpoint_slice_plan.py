@@ -9,7 +9,7 @@ from kubesim.api.stored import Stored
 from kubesim.controllers.endpoints.endpoint_slice_plan import (
     ENDPOINTS_PER_SLICE_MAX,
     Endpoints,
-    KnownSlice,
+    ExistingSlice,
     SlicePlan,
     new_slice,
     plan_slices,
@@ -39,21 +39,21 @@ def wanted(*numbers: int, ready: bool = True) -> Endpoints:
     }
 
 
-def existing(name: str, endpoints: Endpoints, group: Group = HTTP, of: Stored = SERVICE) -> KnownSlice:
+def existing(name: str, endpoints: Endpoints, group: Group = HTTP, of: Stored = SERVICE) -> ExistingSlice:
     obj = new_slice(of, group, list(endpoints.values()))
-    return KnownSlice(Stored(1, obj | {"metadata": obj["metadata"] | {"name": name, "resourceVersion": "1"}}))
+    return ExistingSlice(Stored(1, obj | {"metadata": obj["metadata"] | {"name": name, "resourceVersion": "1"}}))
 
 
-def apply(plan: SlicePlan, slices: list[KnownSlice]) -> list[KnownSlice]:
+def apply(plan: SlicePlan, slices: list[ExistingSlice]) -> list[ExistingSlice]:
     """The slices after the plan was carried out."""
     by_name = {known.name: known for known in slices}
     for doomed in plan.delete:
         del by_name[doomed.name]
     for obj in plan.update:
-        by_name[obj["metadata"]["name"]] = KnownSlice(Stored(1, obj))
+        by_name[obj["metadata"]["name"]] = ExistingSlice(Stored(1, obj))
     for obj in plan.create:
         name = f"new-{len(by_name)}"
-        by_name[name] = KnownSlice(Stored(1, obj | {"metadata": obj["metadata"] | {"name": name}}))
+        by_name[name] = ExistingSlice(Stored(1, obj | {"metadata": obj["metadata"] | {"name": name}}))
     return list(by_name.values())
 
 
@@ -190,7 +190,7 @@ SETS = st.sets(st.integers(0, 230), max_size=230)
 @given(st.lists(SETS, min_size=1, max_size=4))
 def test_whatever_happens_the_slices_hold_exactly_what_is_wanted(steps: list[set[int]]) -> None:
     """Teaches: each wanted endpoint in one slice, no slice too full, and a second look finds nothing to do."""
-    slices: list[KnownSlice] = []
+    slices: list[ExistingSlice] = []
     before: set[int] = set()
     for step in steps:
         now = {HTTP: wanted(*sorted(step))} if step else {}

@@ -7,7 +7,8 @@ from typing import Any
 from kubesim.api.resources import ENDPOINT_SLICES, ENDPOINTS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.controllers.endpoints.endpoint_slice_mirroring_controller import EndpointSliceMirroringController
-from kubesim.controllers.endpoints.endpoints_controller import Address, EndpointsController, repack, truncated
+from kubesim.controllers.endpoints.endpoints_controller import EndpointsController
+from kubesim.controllers.endpoints.endpoints_plan import Address, repack_subsets, truncate_endpoints
 from kubesim.sim import Simulation
 
 CONTROLLERS = (EndpointsController, EndpointSliceMirroringController)
@@ -106,17 +107,17 @@ def test_ports_of_the_same_addresses_share_a_subset() -> None:
     both = [address("10.0.0.2"), address("10.0.0.1", ready=False)]
     one = [address("10.0.0.1")]
     http, https, extra = ("http", 80, "TCP", ""), ("https", 443, "TCP", ""), ("x", 1, "TCP", "")
-    packed = repack({http: both, https: both, extra: one})
+    packed = repack_subsets({http: both, https: both, extra: one})
     assert sorted(len(subset["ports"]) for subset in packed) == [1, 2]
     wide = next(subset for subset in packed if len(subset["ports"]) == 2)
     assert (wide["addresses"], wide["notReadyAddresses"]) == ([{"ip": "10.0.0.2"}], [{"ip": "10.0.0.1"}])
-    assert repack({extra: one, https: list(reversed(both)), http: both}) == packed
+    assert repack_subsets({extra: one, https: list(reversed(both)), http: both}) == packed
 
 
 def test_a_thousand_addresses_are_the_most() -> None:
     """Teaches: unready addresses make room for ready ones; every subset gives in proportion."""
     many = [{"ip": str(number)} for number in range(900)]
-    kept = truncated([{"addresses": many, "notReadyAddresses": many}])
+    kept = truncate_endpoints([{"addresses": many, "notReadyAddresses": many}])
     assert [(len(subset["addresses"]), len(subset["notReadyAddresses"])) for subset in kept] == [(900, 100)]
-    kept = truncated([{"addresses": many}, {"addresses": many, "notReadyAddresses": many}])
+    kept = truncate_endpoints([{"addresses": many}, {"addresses": many, "notReadyAddresses": many}])
     assert [(len(subset["addresses"]), "notReadyAddresses" in subset) for subset in kept] == [(500, False)] * 2

@@ -7,7 +7,14 @@ import msgspec
 from kubesim.api.stored import Stored
 from kubesim.api.views import Pod, Service
 from kubesim.api.views.discovery import EndpointPort
-from kubesim.controllers.endpoints.pod_endpoint import address_types, belongs, is_change, place, port_key, port_objects
+from kubesim.controllers.endpoints.pod_endpoint import (
+    address_types,
+    pod_endpoints_changed,
+    pod_to_endpoints,
+    port_key,
+    port_objects,
+    should_pod_be_in_endpoints,
+)
 
 
 def service(**spec: Any) -> Service:
@@ -28,7 +35,7 @@ def pod(*, ready: str = "True", ips: tuple[str, ...] = ("10.0.0.1",), phase: str
 
 
 def only(stored: Stored, of: Service, zone: str = "") -> dict[str, Any]:
-    (placed,) = place(stored.view(Pod), of, zone)
+    (placed,) = pod_to_endpoints(stored.view(Pod), of, zone)
     return placed.endpoint
 
 
@@ -67,20 +74,20 @@ def test_a_pod_of_the_services_subdomain_has_a_host_name() -> None:
 
 def test_a_pod_that_ended_or_has_no_address_has_no_endpoint() -> None:
     """Teaches: terminated is not terminating."""
-    assert belongs(pod().view(Pod))
-    assert not belongs(pod(phase="Succeeded").view(Pod))
-    assert not belongs(pod(ips=()).view(Pod))
+    assert should_pod_be_in_endpoints(pod().view(Pod))
+    assert not should_pod_be_in_endpoints(pod(phase="Succeeded").view(Pod))
+    assert not should_pod_be_in_endpoints(pod(ips=()).view(Pod))
 
 
 def test_each_kind_of_address_has_slices_of_its_own() -> None:
     """Teaches: dual stack means two slices."""
     dual = service(ipFamilies=["IPv4", "IPv6"])
-    placed = place(pod(ips=("10.0.0.1", "fd00::1")).view(Pod), dual, "")
+    placed = pod_to_endpoints(pod(ips=("10.0.0.1", "fd00::1")).view(Pod), dual, "")
     assert [(p.group.address_type, p.key.addresses) for p in placed] == [
         ("IPv4", ("10.0.0.1",)),
         ("IPv6", ("fd00::1",)),
     ]
-    assert place(pod().view(Pod), service(ipFamilies=["IPv6"]), "") == []
+    assert pod_to_endpoints(pod().view(Pod), service(ipFamilies=["IPv6"]), "") == []
 
 
 def test_the_families_of_a_service_that_does_not_say_follow_from_its_address() -> None:
@@ -98,12 +105,12 @@ def test_a_target_port_is_a_number_or_a_name_that_the_pod_gives() -> None:
         {"name": "missing", "port": 91, "protocol": "TCP", "targetPort": "nobody"},
     ]
     containers = [{"name": "c", "ports": [{"name": "metrics", "containerPort": 9090, "protocol": "TCP"}]}]
-    (placed,) = place(pod(containers=containers).view(Pod), service(ports=ports), "")
+    (placed,) = pod_to_endpoints(pod(containers=containers).view(Pod), service(ports=ports), "")
     assert placed.group.ports == (("http", "TCP", 8080, ""), ("metrics", "TCP", 9090, "http"))
     sidecar = [
         {"name": "s", "restartPolicy": "Always", "ports": [{"name": "metrics", "containerPort": 7, "protocol": "TCP"}]}
     ]
-    (placed,) = place(pod(initContainers=sidecar).view(Pod), service(ports=ports), "")
+    (placed,) = pod_to_endpoints(pod(initContainers=sidecar).view(Pod), service(ports=ports), "")
     assert placed.group.ports[1][2] == 7
 
 
@@ -117,9 +124,9 @@ def test_ports_written_and_read_are_the_same_key() -> None:
 
 def test_only_what_an_endpoint_shows_is_a_change() -> None:
     """Teaches: most of what a kubelet writes about a Pod does not concern its Services."""
-    assert not is_change(pod(), pod(restartPolicy="Always"))
-    assert is_change(pod(), pod(ready="False"))
-    assert is_change(pod(), pod(ips=("10.0.0.2",)))
-    assert is_change(pod(), pod(phase="Failed"))
-    assert is_change(pod(), pod(deletionTimestamp="2024-01-13T09:00:00Z"))
-    assert is_change(pod(), pod(nodeName="node-2"))
+    assert not pod_endpoints_changed(pod(), pod(restartPolicy="Always"))
+    assert pod_endpoints_changed(pod(), pod(ready="False"))
+    assert pod_endpoints_changed(pod(), pod(ips=("10.0.0.2",)))
+    assert pod_endpoints_changed(pod(), pod(phase="Failed"))
+    assert pod_endpoints_changed(pod(), pod(deletionTimestamp="2024-01-13T09:00:00Z"))
+    assert pod_endpoints_changed(pod(), pod(nodeName="node-2"))

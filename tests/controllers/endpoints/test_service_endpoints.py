@@ -3,7 +3,7 @@
 from typing import Any
 
 from kubesim.api.stored import Stored
-from kubesim.controllers.endpoints.endpoint_slice_controller import Changes, ServiceEndpoints
+from kubesim.controllers.endpoints.service_endpoints import Changes, ServiceEndpoints
 
 CREATED = "2024-01-13T09:00:00Z"
 
@@ -51,11 +51,11 @@ class World:
         """A sync that then writes everything."""
         self.looked_at = []
         changes = self.state.update(self.service, self.pods.values, self._get, self._zone_of)
-        self.state.is_rechecking = False
+        self.state.needs_full_comparison = False
         return changes
 
     def names(self) -> list[str]:
-        return [key.name for endpoints in self.state.wanted.values() for key in endpoints]
+        return [key.name for endpoints in self.state.desired.values() for key in endpoints]
 
     def _get(self, key: str) -> Stored | None:
         self.looked_at.append(key)
@@ -95,7 +95,7 @@ def test_a_pod_that_is_gone_or_lost_its_label_has_no_endpoint() -> None:
     assert world.names() == ["c"]
     world.remove("default/c")
     world.update()
-    assert world.state.wanted == {}
+    assert world.state.desired == {}
 
 
 def test_a_changed_service_looks_at_everything_again() -> None:
@@ -110,12 +110,12 @@ def test_a_changed_service_looks_at_everything_again() -> None:
 def test_a_pod_on_a_node_that_is_not_known_waits() -> None:
     """Teaches: its zone is unknown, and the node may never come; unless the Service wants every address."""
     world = World(pod("a", node="node-9"), pod("b", node="node-2"))
-    assert world.update().unplaced == ["default/a"]
+    assert world.update().pods_without_node == ["default/a"]
     assert world.names() == ["b"]
-    (endpoint,) = [entry for endpoints in world.state.wanted.values() for entry in endpoints.values()]
+    (endpoint,) = [entry for endpoints in world.state.desired.values() for entry in endpoints.values()]
     assert endpoint["zone"] == "eu-2"
     eager = World(pod("a", node="node-9"), publishNotReadyAddresses=True)
-    assert eager.update().unplaced == []
+    assert eager.update().pods_without_node == []
     assert eager.names() == ["a"]
 
 
@@ -136,5 +136,5 @@ def test_until_everything_is_written_all_slices_are_compared() -> None:
     """Teaches: after a failed write it is unknown which part of it arrived."""
     world = World(pod("a"))
     world.update()
-    world.state.is_rechecking = True
+    world.state.needs_full_comparison = True
     assert world.update().touched is None

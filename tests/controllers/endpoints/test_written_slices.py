@@ -6,8 +6,8 @@ from kubesim.api.resources import ENDPOINT_SLICES
 from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED, DELETED, MODIFIED, WatchEvent
 from kubesim.client.informer import Informer
-from kubesim.controllers.endpoints.endpoint_slice_controller import WrittenSlices
-from kubesim.controllers.endpoints.endpoint_slice_plan import KnownSlice
+from kubesim.controllers.endpoints.endpoint_slice_plan import ExistingSlice
+from kubesim.controllers.endpoints.endpoint_slice_tracker import EndpointSliceTracker
 
 SERVICE = "default/web"
 
@@ -22,7 +22,7 @@ class World:
 
     def __init__(self) -> None:
         self.informer = Informer(ENDPOINT_SLICES)
-        self.written = WrittenSlices(self.informer)
+        self.written = EndpointSliceTracker(self.informer)
         self.foreign: list[int] = []
         self.informer.add_handler(on_add=self._saw, on_update=lambda _old, new: self._saw(new), on_delete=self._gone)
 
@@ -30,34 +30,34 @@ class World:
         self.informer.apply([WatchEvent(kind, stored)])
 
     def revisions(self) -> list[int]:
-        present = self.written.present(SERVICE, self.informer.list())
+        present = self.written.current_slices(SERVICE, self.informer.list())
         return [known.stored.revision for known in present]
 
     def _saw(self, stored: Stored) -> None:
-        if self.written.saw(SERVICE, stored):
+        if self.written.observe_update(SERVICE, stored):
             self.foreign.append(stored.revision)
 
     def _gone(self, stored: Stored) -> None:
-        if self.written.saw_deleted(SERVICE, stored):
+        if self.written.observe_deletion(SERVICE, stored):
             self.foreign.append(stored.revision)
 
 
 async def test_what_was_written_counts_before_the_cache_shows_it() -> None:
     """Teaches: a sync right after a write must not work from what was before."""
     world = World()
-    world.written.wrote_at(SERVICE, endpoint_slice(5))
+    world.written.record_write(SERVICE, endpoint_slice(5))
     assert world.revisions() == [5]
     world.event(ADDED, endpoint_slice(5))
     assert world.revisions() == [5]
     assert world.foreign == []
-    assert not world.written.was_disturbed(SERVICE)
+    assert not world.written.had_external_changes(SERVICE)
 
 
 async def test_a_late_event_of_an_earlier_write_does_not_bring_the_old_slice_back() -> None:
     """Teaches: events of two writes may both be on their way."""
     world = World()
-    world.written.wrote_at(SERVICE, endpoint_slice(5))
-    world.written.wrote_at(SERVICE, endpoint_slice(6))
+    world.written.record_write(SERVICE, endpoint_slice(5))
+    world.written.record_write(SERVICE, endpoint_slice(6))
     world.event(ADDED, endpoint_slice(5))
     assert world.revisions() == [6]
     world.event(MODIFIED, endpoint_slice(6))
@@ -70,34 +70,34 @@ async def test_an_event_may_be_faster_than_the_answer() -> None:
     world = World()
     world.event(ADDED, endpoint_slice(5))
     assert world.foreign == [5]
-    world.written.wrote_at(SERVICE, endpoint_slice(5))
-    assert not world.written.was_disturbed(SERVICE)
+    world.written.record_write(SERVICE, endpoint_slice(5))
+    assert not world.written.had_external_changes(SERVICE)
 
 
 async def test_a_write_of_somebody_else_disturbs() -> None:
     """Teaches: a slice that is edited by hand is restored."""
     world = World()
-    world.written.wrote_at(SERVICE, endpoint_slice(5))
+    world.written.record_write(SERVICE, endpoint_slice(5))
     world.event(ADDED, endpoint_slice(5))
     world.event(MODIFIED, endpoint_slice(9))
     assert world.foreign == [9]
-    assert world.written.was_disturbed(SERVICE)
-    assert not world.written.was_disturbed(SERVICE)  # Only the first call returns it.
+    assert world.written.had_external_changes(SERVICE)
+    assert not world.written.had_external_changes(SERVICE)  # Only the first call returns it.
 
 
 async def test_a_deleted_slice_is_gone_before_the_cache_knows() -> None:
     """Teaches: a deletion by another client causes a sync, the controller's own does not."""
     world = World()
-    world.written.wrote_at(SERVICE, endpoint_slice(5))
+    world.written.record_write(SERVICE, endpoint_slice(5))
     world.event(ADDED, endpoint_slice(5))
-    world.written.deleted(SERVICE, KnownSlice(endpoint_slice(5)))
+    world.written.record_deletion(SERVICE, ExistingSlice(endpoint_slice(5)))
     assert world.revisions() == []
     world.event(DELETED, endpoint_slice(6))
-    assert not world.written.was_disturbed(SERVICE)
+    assert not world.written.had_external_changes(SERVICE)
     world.event(ADDED, endpoint_slice(7, "web-b"))
-    world.written.was_disturbed(SERVICE)
+    world.written.had_external_changes(SERVICE)
     world.event(DELETED, endpoint_slice(8, "web-b"))
-    assert world.written.was_disturbed(SERVICE)
+    assert world.written.had_external_changes(SERVICE)
 
 
 async def test_a_slice_on_its_way_out_is_not_counted() -> None:

@@ -19,15 +19,13 @@ from kubesim.controllers.horizontal_pod_autoscaler.limits import (
     TOO_FAST_UP,
     TOO_FEW,
     TOO_MANY,
-    History,
+    ScalingHistory,
 )
+from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import MetricsError, PodMetric, usages_of
 from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import (
-    MetricsError,
-    PodMetric,
     Tolerances,
-    by_average,
-    by_utilization,
-    usages_of,
+    calc_plain_metric_replicas,
+    get_resource_replicas,
 )
 
 LONG_AGO = "1970-01-01T00:00:00Z"
@@ -47,7 +45,7 @@ def pod(name: str, *, phase: str = "Running", ready: str = "True", cpu: str = "1
 def wanted(pods: list[Stored], usage: dict[str, int], target: int = 50, current: int | None = None) -> int:
     metrics = {name: PodMetric(value, NOW) for name, value in usage.items()}
     count = len(pods) if current is None else current
-    return by_utilization(pods, metrics, target, "cpu", "", count, Tolerances(), NOW).replicas
+    return get_resource_replicas(pods, metrics, target, "cpu", "", count, Tolerances(), NOW).replicas
 
 
 @pytest.mark.parametrize(
@@ -82,7 +80,7 @@ def test_pods_that_cannot_tell_are_left_out() -> None:
 
 def test_an_average_needs_no_requests() -> None:
     """Teaches: averageValue counts what is used, whatever was asked for."""
-    found = by_average([pod("a", cpu="")], {"a": PodMetric(250, NOW)}, 100, "cpu", 1, Tolerances(), NOW)
+    found = calc_plain_metric_replicas([pod("a", cpu="")], {"a": PodMetric(250, NOW)}, 100, "cpu", 1, Tolerances(), NOW)
     assert (found.replicas, found.usage.average, found.usage.percent) == (3, 250, None)
 
 
@@ -98,36 +96,42 @@ RULED = replace(SPEC, behavior=Behavior(scale_up=UP, scale_down=DOWN))
 
 def test_without_rules_it_doubles_at_most_and_remembers_for_five_minutes() -> None:
     """Teaches: up at once but not too fast, down only once nothing higher was recommended for 300 s."""
-    history = History(5, 0.0)
-    up = history.limit(SPEC, 5, 30, 0.0)
+    history = ScalingHistory(5, 0.0)
+    up = history.normalize_desired_replicas(SPEC, 5, 30, 0.0)
     assert (up.replicas, up.limited) == (10, ("True", *TOO_FAST_UP))
-    held = history.limit(SPEC, 10, 3, 100.0)
+    held = history.normalize_desired_replicas(SPEC, 10, 3, 100.0)
     assert (held.replicas, held.able.reason) == (20, "ScaleDownStabilized")
-    later = history.limit(SPEC, 10, 3, 500.0)
+    later = history.normalize_desired_replicas(SPEC, 10, 3, 500.0)
     assert (later.replicas, later.able.reason, later.limited) == (3, "ReadyForNewScale", ("False", *IN_RANGE))
-    assert history.limit(replace(SPEC, min_replicas=4), 10, 3, 1000.0).limited == ("True", *TOO_FEW)
-    assert history.limit(replace(SPEC, max_replicas=8), 7, 9, 2000.0).limited == ("True", *TOO_MANY)
+    assert history.normalize_desired_replicas(replace(SPEC, min_replicas=4), 10, 3, 1000.0).limited == (
+        "True",
+        *TOO_FEW,
+    )
+    assert history.normalize_desired_replicas(replace(SPEC, max_replicas=8), 7, 9, 2000.0).limited == (
+        "True",
+        *TOO_MANY,
+    )
 
 
 def test_rules_count_what_was_done_within_their_period() -> None:
     """Teaches: two Pods a minute up, half of them a minute down."""
-    history = History(5, 0.0)
-    assert history.limit(RULED, 5, 9, 10.0)[::2] == (7, ("True", *TOO_FAST_UP))
-    history.note_scale(RULED.behavior, 5, 7, 10.0)
-    assert history.limit(RULED, 7, 9, 40.0).replicas == 7
-    assert history.limit(RULED, 7, 9, 80.0).replicas == 9
-    assert history.limit(RULED, 8, 1, 200.0)[::2] == (4, ("True", *TOO_FAST_DOWN))
+    history = ScalingHistory(5, 0.0)
+    assert history.normalize_desired_replicas(RULED, 5, 9, 10.0)[::2] == (7, ("True", *TOO_FAST_UP))
+    history.store_scale_event(RULED.behavior, 5, 7, 10.0)
+    assert history.normalize_desired_replicas(RULED, 7, 9, 40.0).replicas == 7
+    assert history.normalize_desired_replicas(RULED, 7, 9, 80.0).replicas == 9
+    assert history.normalize_desired_replicas(RULED, 8, 1, 200.0)[::2] == (4, ("True", *TOO_FAST_DOWN))
 
 
 def test_rules_may_forbid_a_direction_and_hold_back() -> None:
     """Teaches: selectPolicy Disabled, and a window that applies the lowest of the recent recommendations."""
     slow, never = replace(UP, stabilization_window_seconds=60), replace(DOWN, select_policy="Disabled")
     spec = replace(SPEC, behavior=Behavior(scale_up=slow, scale_down=never))
-    history = History(4, 0.0)
-    held = history.limit(spec, 4, 6, 30.0)
+    history = ScalingHistory(4, 0.0)
+    held = history.normalize_desired_replicas(spec, 4, 6, 30.0)
     assert (held.replicas, held.able.reason) == (4, "ScaleUpStabilized")
-    assert history.limit(spec, 4, 6, 61.0).replicas == 6
-    assert history.limit(spec, 6, 1, 200.0).replicas == 6
+    assert history.normalize_desired_replicas(spec, 4, 6, 61.0).replicas == 6
+    assert history.normalize_desired_replicas(spec, 6, 1, 200.0).replicas == 6
 
 
 def test_a_pod_without_the_container_of_a_metric_has_no_usage_and_no_request() -> None:
@@ -135,4 +139,4 @@ def test_a_pod_without_the_container_of_a_metric_has_no_usage_and_no_request() -
     measured = Stored(1, {"metadata": {"name": "old"}, "containers": [{"name": "c", "usage": {"cpu": "1"}}]})
     assert usages_of(measured.view(PodMetrics), "cpu", "sidecar") == []
     with pytest.raises(MetricsError, match="container sidecar not found in Pod old"):
-        by_utilization([pod("old")], {"old": PodMetric(1, NOW)}, 50, "cpu", "sidecar", 1, Tolerances(), NOW)
+        get_resource_replicas([pod("old")], {"old": PodMetric(1, NOW)}, 50, "cpu", "sidecar", 1, Tolerances(), NOW)

@@ -1,0 +1,179 @@
+"""The client for the three metrics APIs, which are aggregated behind the API server.
+
+- metrics.k8s.io has the CPU and memory usage of Pods, and is served by metrics-server.
+- custom.metrics.k8s.io has metrics of Kubernetes objects. A metric is a subresource of its object; for Pods, the
+  request has the name `*` and a selector.
+- external.metrics.k8s.io has metrics from outside the cluster.
+
+If nothing serves an API, the errors have the same text as in client-go.
+Upstream: pkg/controller/podautoscaler/metrics/client.go, and k8s.io/metrics.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import msgspec
+
+from kubesim.api.cron import CronError, duration_seconds
+from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.extension import CUSTOM_METRICS_GROUP, POD_METRICS, custom_metric_of, external_metric
+from kubesim.api.quantity import milli
+from kubesim.api.resources import BY_KIND
+from kubesim.api.stored import Object
+from kubesim.api.views import (
+    CrossVersionObjectReference,
+    PodMetrics,
+)
+from kubesim.api.wire import Options, Request
+from kubesim.client.client import Client
+from kubesim.sim import parse_timestamp
+
+NO_EXTERNAL_METRICS = (
+    "unable to fetch metrics from external metrics API: the server could not find the requested resource "
+    "(get {}.external.metrics.k8s.io)"
+)
+
+
+class MetricsError(Exception):
+    """A metric is unavailable or unusable. The message appears in Events and conditions."""
+
+
+class PodMetric(msgspec.Struct, frozen=True):
+    """A Pod's metric value in milli-units, measured over the `window_seconds` before the Unix time `time`."""
+
+    value: int
+    time: float = 0.0
+    window_seconds: float = 60.0
+
+
+async def get_resource_metric(
+    client: Client, namespace: str, selector: str, resource: str, container: str = ""
+) -> dict[str, PodMetric]:
+    """Returns the usage of `resource` by Pod name, for all containers or only for `container`."""
+    try:
+        found = await client.list(POD_METRICS, namespace, Options(label_selector=selector))
+    except NotFoundError as error:
+        message = f"unable to fetch metrics from resource metrics API: {error} (get {POD_METRICS.qualified})"
+        raise MetricsError(message) from error
+    except (ApiError, TransportError) as error:
+        raise MetricsError(f"unable to fetch metrics from resource metrics API: {error}") from error
+    if not found.items:
+        raise MetricsError("no metrics returned from resource metrics API")
+    metrics: dict[str, PodMetric] = {}
+    for item in found.items:
+        view = item.view(PodMetrics)
+        usages = usages_of(view, resource, container)
+        if usages and None not in usages:
+            metrics[item.name] = PodMetric(
+                sum(usage for usage in usages if usage is not None),
+                parse_timestamp(view.timestamp),
+                _parse_window(view.window),
+            )
+    return metrics
+
+
+def usages_of(metrics: PodMetrics, resource: str, container: str) -> Sequence[int | None]:
+    """Returns the usage of each container, or only of `container`. A missing value is None."""
+    containers = metrics.containers
+    if container:
+        containers = tuple(each for each in containers if each.name == container)
+    usages = [each.usage.get(resource) for each in containers]
+    return [None if usage is None else milli(usage) for usage in usages]
+
+
+def _parse_window(window: str) -> float:
+    """Parses a Go duration such as "30s". Defaults to one minute if it is invalid."""
+    try:
+        return float(duration_seconds(window))
+    except CronError:
+        return 60.0
+
+
+CUSTOM = "custom metrics API"
+EXTERNAL = "external metrics API"
+NOT_REGISTERED = f"no {CUSTOM} ({CUSTOM_METRICS_GROUP}) registered"
+UNKNOWN_RESOURCE = "the server could not find the requested resource"
+
+
+async def get_raw_metric(client: Client, namespace: str, selector: str, name: str) -> dict[str, PodMetric]:
+    """Returns a custom metric for each Pod that matches the selector."""
+    items = await _request_custom_metrics(
+        client,
+        Request(
+            "get",
+            custom_metric_of(BY_KIND["v1", "Pod"]),
+            namespace,
+            "*",
+            name,
+            options=Options(label_selector=selector),
+        ),
+    )
+    found: dict[str, PodMetric] = {}
+    for item in items:
+        window = float(item.get("windowSeconds") or 60)
+        found[item["describedObject"]["name"]] = PodMetric(
+            milli(item["value"]), parse_timestamp(item["timestamp"]), window
+        )
+    return found
+
+
+async def get_object_metric(client: Client, namespace: str, described: CrossVersionObjectReference, name: str) -> int:
+    """Returns a custom metric of one object, in milli-units."""
+    resource = BY_KIND.get((described.api_version or "v1", described.kind))
+    if resource is None:
+        group = described.api_version.rpartition("/")[0]
+        raise MetricsError(f'no matches for kind "{described.kind}" in group "{group}"')
+    where = namespace if resource.namespaced else ""
+    items = await _request_custom_metrics(
+        client, Request("get", custom_metric_of(resource), where, described.name, name)
+    )
+    return milli(items[0]["value"])
+
+
+async def _request_custom_metrics(client: Client, request: Request) -> list[Object]:
+    """Returns the items of a MetricValueList."""
+    try:
+        items = await _request_metrics(client, request)
+    except NotFoundError as error:
+        reason = NOT_REGISTERED if UNKNOWN_RESOURCE in str(error) else str(error)
+        raise MetricsError(f"unable to fetch metrics from {CUSTOM}: {reason}") from error
+    except (ApiError, TransportError) as error:
+        raise MetricsError(f"unable to fetch metrics from {CUSTOM}: {error}") from error
+    if not items:
+        raise MetricsError(f"no metrics returned from {CUSTOM}")
+    return items
+
+
+async def get_external_metric(client: Client, namespace: str, name: str, selector: str) -> list[int]:
+    """Returns the values of an external metric, in milli-units."""
+    options = Options(label_selector=selector)
+    try:
+        items = await _request_metrics(client, Request("list", external_metric(name), namespace, options=options))
+    except NotFoundError as error:
+        is_unknown = UNKNOWN_RESOURCE in str(error)
+        message = (
+            NO_EXTERNAL_METRICS.format(name) if is_unknown else f"unable to fetch metrics from {EXTERNAL}: {error}"
+        )
+        raise MetricsError(message) from error
+    except (ApiError, TransportError) as error:
+        raise MetricsError(f"unable to fetch metrics from {EXTERNAL}: {error}") from error
+    if not items:
+        raise MetricsError(f"no metrics returned from {EXTERNAL}")
+    return [milli(item["value"]) for item in items]
+
+
+async def _request_metrics(client: Client, request: Request) -> list[Object]:
+    """Sends a metrics request with the client's credentials, and returns the items."""
+    authenticated = Request(
+        request.verb,
+        request.resource,
+        request.namespace,
+        request.name,
+        request.subresource,
+        options=request.options,
+        credential=client.credential,
+        user_agent=client.name,
+    )
+    response = await client.transport.request(authenticated)
+    return [item.object for item in response.items]

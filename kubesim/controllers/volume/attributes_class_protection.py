@@ -1,0 +1,74 @@
+"""Keeps a deleted VolumeAttributesClass until no PVC or PV uses it, and then removes its finalizer.
+
+An admission plugin adds the finalizer. A PVC uses the class in its spec, the current class of its volume, and the class
+that its volume is being modified to. A PV uses the class in its spec.
+
+Left out: adding the finalizer to classes that were created without it.
+Upstream: pkg/controller/volume/vacprotection.
+"""
+
+from __future__ import annotations
+
+from kubesim.api.resources import (
+    PERSISTENT_VOLUME_CLAIMS,
+    PERSISTENT_VOLUMES,
+    VOLUME_ATTRIBUTES_CLASSES,
+)
+from kubesim.api.stored import Stored
+from kubesim.api.views import PersistentVolume, PersistentVolumeClaim
+from kubesim.controllers.controller import Controller, ControllerContext
+from kubesim.controllers.volume.protection_controllers import is_deletion_candidate, remove_finalizer
+
+CLASS_FINALIZER = "kubernetes.io/vac-protection"
+CLASS_INDEX = "attributes class"
+
+
+class AttributesClassProtectionController(Controller):
+    """Reconciles VolumeAttributesClasses that are being deleted."""
+
+    name = "volumeattributesclass-protection-controller"
+
+    def __init__(self, context: ControllerContext) -> None:
+        super().__init__(context)
+        self._classes = self.informers.of(VOLUME_ATTRIBUTES_CLASSES)
+        self._users = (self.informers.of(PERSISTENT_VOLUME_CLAIMS), self.informers.of(PERSISTENT_VOLUMES))
+        self._classes.add_handler(
+            on_add=self._enqueue_if_deleting, on_update=lambda _old, new: self._enqueue_if_deleting(new)
+        )
+        for users, classes_of in zip(self._users, (classes_of_claim, classes_of_volume), strict=True):
+            users.add_index(CLASS_INDEX, classes_of)
+            users.add_handler(
+                on_update=lambda _old, _new: self._user_changed(), on_delete=lambda _: self._user_changed()
+            )
+
+    async def reconcile(self, key: str) -> None:
+        """Removes the finalizer if the class is not in use."""
+        attributes_class = self._classes.get(key)
+        if attributes_class is None or not is_deletion_candidate(attributes_class, CLASS_FINALIZER):
+            return
+        if not any(users.by_index(CLASS_INDEX, key) for users in self._users):
+            await remove_finalizer(self.client, VOLUME_ATTRIBUTES_CLASSES, attributes_class, CLASS_FINALIZER)
+
+    def _enqueue_if_deleting(self, attributes_class: Stored) -> None:
+        if is_deletion_candidate(attributes_class, CLASS_FINALIZER):
+            self.enqueue(attributes_class)
+
+    def _user_changed(self) -> None:
+        """Enqueues all classes that are being deleted. There are few, and any of them may now be unused."""
+        for attributes_class in self._classes.list():
+            self._enqueue_if_deleting(attributes_class)
+
+
+def classes_of_claim(claim: Stored) -> tuple[str, ...]:
+    """Returns the names of the classes that a PVC uses."""
+    view = claim.view(PersistentVolumeClaim)
+    target = view.status.modify_volume_status
+    names = [view.spec.volume_attributes_class_name, view.status.current_volume_attributes_class_name]
+    names += [target.target_volume_attributes_class_name] if target else []
+    return tuple(dict.fromkeys(filter(None, names)))
+
+
+def classes_of_volume(volume: Stored) -> tuple[str, ...]:
+    """Returns the name of the class that a PV uses, if any."""
+    name = volume.view(PersistentVolume).spec.volume_attributes_class_name
+    return (name,) if name else ()
