@@ -23,11 +23,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.views import ReplicaSet, ReplicaSetSpec, deref
 from kubesim.controllers.controller import ControllerContext
 from kubesim.controllers.oversized import creations_allowed, wait_if_oversized
-from kubesim.controllers.ownership import (
-    ORPHANS,
-    ControllerRefManager,
-    plan_claims,
-)
+from kubesim.controllers.ownership import ORPHANS, ControllerRefManager, plan_claims
 from kubesim.controllers.pod_control import PodControl, get_pod_from_template
 from kubesim.controllers.pod_owner import PodOwnerController
 from kubesim.controllers.pod_ranking import get_pods_to_delete
@@ -66,8 +62,8 @@ class ReplicaSetController(PodOwnerController):
             self._selectors.remove(key)
             return  # The ReplicaSet was deleted. The garbage collector deletes its Pods.
         self.consistency.ensure_ready(key)
-        # Check the expectations before listing the Pods. In the other order, a Pod that arrives in between would
-        # fulfil them without being counted, and would be created twice.
+        # While earlier creations or deletions are missing from the cache, the Pod count is wrong. Acting on it would
+        # create or delete too many Pods, so such a sync only updates the status.
         needs_sync = self.expectations.satisfied_expectations(key)
         active, terminating = await self._claim_pods(owner)
         error = None
@@ -120,8 +116,7 @@ class ReplicaSetController(PodOwnerController):
         self, owner: Stored, active: Sequence[Stored], terminating: int, error: Exception | None
     ) -> None:
         spec = self.spec_of(owner)
-        # Read the raw dict, not the view: it keeps its identity across status updates, so `Replica` can cache the
-        # match.
+        # The raw dict, unlike the view, survives status updates, so `Replica` can cache its match against it.
         template_labels = field(owner.object, "spec.template.metadata.labels") or {}
         now = self.sim.clock.unix_seconds()
         counts = count_replicas(active, terminating, template_labels, spec.min_ready_seconds, now)

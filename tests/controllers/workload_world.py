@@ -20,7 +20,8 @@ from kubesim.client.in_process import InProcessTransport
 from kubesim.client.informer import Informers
 from kubesim.controllers import Controller, ControllerManager
 from kubesim.controllers.deployment.controller import DeploymentController
-from kubesim.controllers.replica_set import ReplicaSetController, ReplicationControllerController
+from kubesim.controllers.replica_set import ReplicaSetController
+from kubesim.controllers.replication_controller import ReplicationControllerController
 from kubesim.etcd import Member
 from kubesim.sim import Simulation, Tasks
 

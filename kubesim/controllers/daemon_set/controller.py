@@ -27,11 +27,7 @@ from kubesim.controllers.daemon_set.nodes import (
     new_daemon_pod,
     node_should_run_daemon_pod,
 )
-from kubesim.controllers.ownership import (
-    ORPHANS,
-    ControllerRefManager,
-    plan_claims,
-)
+from kubesim.controllers.ownership import ORPHANS, ControllerRefManager, plan_claims
 from kubesim.controllers.pod_control import PodControl
 from kubesim.controllers.pod_owner import PodOwnerController
 from kubesim.controllers.pods import NODE_INDEX, pods_by_node

@@ -211,8 +211,15 @@ def _find_updated_pods_on_node(
 
 def daemon_status(daemon: Daemon, nodes: Mapping[str, NodeEligibility], pods: PodsOfNodes) -> Object:
     """Returns the counts of the status, including those that are 0."""
-    names = ("currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady",
-             "updatedNumberScheduled", "numberAvailable", "numberUnavailable")  # fmt: skip
+    names = (
+        "currentNumberScheduled",
+        "numberMisscheduled",
+        "desiredNumberScheduled",
+        "numberReady",
+        "updatedNumberScheduled",
+        "numberAvailable",
+        "numberUnavailable",
+    )
     status: Object = dict.fromkeys(names, 0)
     for node, eligibility in nodes.items():
         node_pods = pods.get(node)

@@ -15,11 +15,7 @@ from typing import ClassVar
 from kubesim.api.resources import DEPLOYMENTS, PODS, REPLICA_SETS
 from kubesim.api.selectors import Selector, label_selector
 from kubesim.api.stored import Stored
-from kubesim.api.views import (
-    Deployment,
-    Pod,
-    ReplicaSet,
-)
+from kubesim.api.views import Deployment, Pod, ReplicaSet
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.deployment import plan
 from kubesim.controllers.deployment import status as progress

@@ -14,10 +14,7 @@ from kubesim.api.views import ReplicaSet
 from kubesim.controllers.deployment import plan, revision
 from kubesim.controllers.deployment import status as progress
 from kubesim.controllers.deployment.rollout import Rollout
-from kubesim.controllers.ownership import (
-    is_controlled_by,
-    is_namespace_terminating,
-)
+from kubesim.controllers.ownership import is_controlled_by, is_namespace_terminating
 
 
 async def sync_new_replica_set(rollout: Rollout, *, create: bool) -> None:

@@ -14,14 +14,7 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import DEPLOYMENTS, REPLICA_SETS
 from kubesim.api.services import DEPLOYMENT_REVISION
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import (
-    Deployment,
-    DeploymentSpec,
-    DeploymentStatus,
-    ReplicaSet,
-    RollingUpdateDeployment,
-    deref,
-)
+from kubesim.api.views import Deployment, DeploymentSpec, DeploymentStatus, ReplicaSet, RollingUpdateDeployment, deref
 from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
 from kubesim.controllers.deployment import plan, revision

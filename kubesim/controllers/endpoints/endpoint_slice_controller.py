@@ -27,10 +27,7 @@ from kubesim.controllers.endpoints.endpoint_slice_plan import (
     service_of_managed_slice,
 )
 from kubesim.controllers.endpoints.endpoint_slice_tracker import EndpointSliceTracker
-from kubesim.controllers.endpoints.pod_endpoint import (
-    address_types,
-    zone_of,
-)
+from kubesim.controllers.endpoints.pod_endpoint import address_types, zone_of
 from kubesim.controllers.endpoints.service_endpoints import ServiceEndpoints
 from kubesim.controllers.endpoints.service_pods import ServicePodsController
 from kubesim.controllers.ownership import is_namespace_terminating
@@ -53,9 +50,10 @@ class EndpointSliceController(ServicePodsController):
         self._slices.add_index(SERVICE_INDEX, service_keys)
         self._tracker = EndpointSliceTracker(self._slices)
         self._slices.add_handler(
-            on_add=self._slice_changed, on_update=lambda _old, new: self._slice_changed(new),
+            on_add=self._slice_changed,
+            on_update=lambda _old, new: self._slice_changed(new),
             on_delete=self._slice_deleted,
-        )  # fmt: skip
+        )
 
     async def reconcile(self, key: str) -> None:
         """Compares the EndpointSlices of a Service with its Pods, and writes the difference."""

@@ -69,9 +69,12 @@ def plan_slices(
 
 
 def plan_address_type(
-    service: Stored, address_type: str, slices: Sequence[ExistingSlice], desired: Mapping[Group, Endpoints],
+    service: Stored,
+    address_type: str,
+    slices: Sequence[ExistingSlice],
+    desired: Mapping[Group, Endpoints],
     touched: Collection[EndpointKey] | None,
-) -> SlicePlan:  # fmt: skip
+) -> SlicePlan:
     """Plans the slices of one address type."""
     plan = SlicePlan([], [], [])
     by_group: dict[Group, list[ExistingSlice]] = {}
@@ -96,9 +99,12 @@ def plan_address_type(
 
 
 def plan_group(
-    service: Stored, group: Group, slices: Sequence[ExistingSlice], desired: Endpoints,
+    service: Stored,
+    group: Group,
+    slices: Sequence[ExistingSlice],
+    desired: Endpoints,
     touched: Collection[EndpointKey] | None,
-) -> SlicePlan:  # fmt: skip
+) -> SlicePlan:
     """Plans the slices that have one address type and list of ports."""
     plan = SlicePlan([], [], [])
     unassigned = dict(desired) if touched is None else {key: desired[key] for key in touched if key in desired}

@@ -14,9 +14,7 @@ import msgspec
 
 from kubesim.api.stored import Stored
 from kubesim.client.informer import Informer
-from kubesim.controllers.endpoints.endpoint_slice_plan import (
-    ExistingSlice,
-)
+from kubesim.controllers.endpoints.endpoint_slice_plan import ExistingSlice
 
 
 class TrackedSlices(msgspec.Struct, frozen=True):

@@ -15,9 +15,7 @@ import msgspec
 
 from kubesim.api.stored import Stored
 from kubesim.api.views import Pod, Service
-from kubesim.controllers.endpoints.endpoint_slice_plan import (
-    Endpoints,
-)
+from kubesim.controllers.endpoints.endpoint_slice_plan import Endpoints
 from kubesim.controllers.endpoints.pod_endpoint import (
     EndpointKey,
     Group,

@@ -21,10 +21,7 @@ from kubesim.api.extension import CUSTOM_METRICS_GROUP, POD_METRICS, custom_metr
 from kubesim.api.quantity import milli
 from kubesim.api.resources import BY_KIND
 from kubesim.api.stored import Object
-from kubesim.api.views import (
-    CrossVersionObjectReference,
-    PodMetrics,
-)
+from kubesim.api.views import CrossVersionObjectReference, PodMetrics
 from kubesim.api.wire import Options, Request
 from kubesim.client.client import Client
 from kubesim.sim import parse_timestamp

@@ -13,20 +13,12 @@ import msgspec
 
 from kubesim.api.quantity import format_quantity, milli
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import (
-    HorizontalPodAutoscaler,
-    HorizontalPodAutoscalerBehavior,
-    MetricSpec,
-    MetricTarget,
-)
+from kubesim.api.views import HorizontalPodAutoscaler, HorizontalPodAutoscalerBehavior, MetricSpec, MetricTarget
 from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
 from kubesim.controllers.horizontal_pod_autoscaler.custom_metrics import CustomMetricsReader
 from kubesim.controllers.horizontal_pod_autoscaler.limits import ConditionValue, rules_of
-from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import (
-    MetricsError,
-    get_resource_metric,
-)
+from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import MetricsError, get_resource_metric
 from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import (
     TOLERANCE,
     Proposal,

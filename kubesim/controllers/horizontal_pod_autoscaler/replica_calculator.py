@@ -96,9 +96,14 @@ def get_resource_replicas(
 
 
 def calc_plain_metric_replicas(
-    pods: Sequence[Stored], metrics: Mapping[str, PodMetric], target: int, resource: str, current: int,
-    tolerances: Tolerances, now: float,
-) -> Proposal:  # fmt: skip
+    pods: Sequence[Stored],
+    metrics: Mapping[str, PodMetric],
+    target: int,
+    resource: str,
+    current: int,
+    tolerances: Tolerances,
+    now: float,
+) -> Proposal:
     """Calculates the replicas for a target average value, in milli-units."""
 
     def measure(values: Mapping[str, int]) -> Usage:
@@ -109,9 +114,15 @@ def calc_plain_metric_replicas(
 
 
 def calculate_replicas(
-    pods: Sequence[Stored], metrics: Mapping[str, PodMetric], resource: str, measure: Measure,
-    fallback_usage: Callable[[str], int], current: int, tolerances: Tolerances, now: float,
-) -> Proposal:  # fmt: skip
+    pods: Sequence[Stored],
+    metrics: Mapping[str, PodMetric],
+    resource: str,
+    measure: Measure,
+    fallback_usage: Callable[[str], int],
+    current: int,
+    tolerances: Tolerances,
+    now: float,
+) -> Proposal:
     """Returns the replica count that brings the usage ratio to 1."""
     if not pods:
         raise MetricsError("no pods returned by selector while calculating replica count")

@@ -21,9 +21,7 @@ from kubesim.controllers.expectations import Expectations
 from kubesim.controllers.job.indexes import indexed_pod
 from kubesim.controllers.job.plan import get_new_index_failure_counts
 from kubesim.controllers.job.state import FINALIZER, JobState
-from kubesim.controllers.ownership import (
-    is_namespace_terminating,
-)
+from kubesim.controllers.ownership import is_namespace_terminating
 from kubesim.controllers.pod_control import PodControl, get_pod_from_template, slow_start_batches
 from kubesim.controllers.pods import is_pod_ready
 

@@ -26,15 +26,9 @@ from kubesim.controllers.controller import Controller, ControllerContext, RetryL
 from kubesim.controllers.node_lifecycle.health import NodeHealth, new_node_health, plan_node_health
 from kubesim.controllers.node_lifecycle.tainter import NoExecuteTainter
 from kubesim.controllers.node_lifecycle.writer import NodeWriter
-from kubesim.controllers.node_lifecycle.zones import (
-    ZoneCount,
-    ZoneState,
-    plan_disruption,
-)
+from kubesim.controllers.node_lifecycle.zones import ZoneCount, ZoneState, plan_disruption
 from kubesim.controllers.pods import NODE_INDEX, node_name, pods_by_node
-from kubesim.controllers.taints import (
-    plan_no_schedule_taints,
-)
+from kubesim.controllers.taints import plan_no_schedule_taints
 from kubesim.sim import Tasks, because
 
 MONITOR_PERIOD_SECONDS = 5.0  # --node-monitor-period
@@ -93,10 +87,9 @@ class NodeLifecycleController(Controller):
         now_ns = self.sim.loop.now_ns
         if self._membership_changed:
             await self._classify_nodes()
-        get_lease = self._leases.get
         for health in list(self._health.values()):
             # Skip the full check for healthy nodes: a cluster can have thousands of them.
-            if not health.is_still_healthy(get_lease(health.lease_key), now_ns):
+            if not health.is_still_healthy(self._leases.get(health.lease_key), now_ns):
                 await self._check_node(health)
         if self._zones_changed:
             self._zones_changed = False
@@ -106,9 +99,9 @@ class NodeLifecycleController(Controller):
         """Starts tracking new nodes, and stops tracking deleted ones."""
         self._membership_changed = False
         self._zones_changed = True
-        present = {node.name: node for node in self._nodes.list()}
+        nodes = {node.name: node for node in self._nodes.list()}
         offset_ns = self.sim.clock.unix_ns() - self.sim.loop.now_ns
-        for name, node in present.items():
+        for name, node in nodes.items():
             if name not in self._health:
                 self._writer.record_node_event(
                     node, "RegisteredNode", f"Node {name} event: Registered Node {name} in Controller"
@@ -116,7 +109,7 @@ class NodeLifecycleController(Controller):
                 health = new_node_health(node, self.sim.loop.now_ns, offset_ns)
                 self._health[name] = health
                 await self._mark_node_as_reachable(health)  # Removes any NoExecute taint that a previous leader added.
-        for name in [name for name in self._health if name not in present]:
+        for name in [name for name in self._health if name not in nodes]:
             node = self._health.pop(name).node
             self._writer.record_node_event(
                 node, "RemovingNode", f"Node {name} event: Removing Node {name} from Controller"

@@ -13,10 +13,7 @@ from __future__ import annotations
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Node
-from kubesim.controllers.node_lifecycle.zones import (
-    EXCLUDED_LABEL,
-    get_zone_key,
-)
+from kubesim.controllers.node_lifecycle.zones import EXCLUDED_LABEL, get_zone_key
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import parse_timestamp_ns
 

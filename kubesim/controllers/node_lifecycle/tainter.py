@@ -17,12 +17,7 @@ from kubesim.controllers.consistency import newest_version
 from kubesim.controllers.node_lifecycle.rate_limited_queue import RateLimitedQueue
 from kubesim.controllers.node_lifecycle.writer import NodeWriter
 from kubesim.controllers.node_lifecycle.zones import EVICTION_QPS
-from kubesim.controllers.taints import (
-    NOT_READY_NO_EXECUTE,
-    UNREACHABLE_NO_EXECUTE,
-    TaintKey,
-    TaintPlan,
-)
+from kubesim.controllers.taints import NOT_READY_NO_EXECUTE, UNREACHABLE_NO_EXECUTE, TaintKey, TaintPlan
 from kubesim.sim import Simulation, because
 
 PASS_PERIOD_NS = 100_000_000

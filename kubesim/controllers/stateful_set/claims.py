@@ -17,12 +17,7 @@ from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
 from kubesim.client.informer import Informer
 from kubesim.controllers.controller import RetryLaterError
-from kubesim.controllers.stateful_set.pods import (
-    claim_names,
-    get_ordinal,
-    new_claim,
-    ordinals,
-)
+from kubesim.controllers.stateful_set.pods import claim_names, get_ordinal, new_claim, ordinals
 
 DELETE = "Delete"
 

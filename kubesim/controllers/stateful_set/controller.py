@@ -18,10 +18,7 @@ from kubesim.controllers.oversized import wait_if_oversized
 from kubesim.controllers.ownership import ORPHANS, ControllerRefManager, plan_claims
 from kubesim.controllers.pod_owner import PodOwnerController
 from kubesim.controllers.stateful_set.claims import ClaimControl
-from kubesim.controllers.stateful_set.pods import (
-    get_pod_revision,
-    is_member_of,
-)
+from kubesim.controllers.stateful_set.pods import get_pod_revision, is_member_of
 from kubesim.controllers.stateful_set.status import Revisions, complete_rolling_update, inconsistent_status, omit_empty
 from kubesim.controllers.stateful_set.sync import StatefulSetSync
 

@@ -15,13 +15,7 @@ Upstream: pkg/controller/volume/attachdetach.
 from __future__ import annotations
 
 from kubesim.api.errors import AlreadyExistsError, NotFoundError
-from kubesim.api.resources import (
-    CSI_DRIVERS,
-    NODES,
-    PERSISTENT_VOLUME_CLAIMS,
-    PERSISTENT_VOLUMES,
-    VOLUME_ATTACHMENTS,
-)
+from kubesim.api.resources import CSI_DRIVERS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_ATTACHMENTS
 from kubesim.api.stored import Stored
 from kubesim.api.views import CSIDriver, Node, PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttachment
 from kubesim.controllers.controller import Controller, ControllerContext

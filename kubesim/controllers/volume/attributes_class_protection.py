@@ -9,11 +9,7 @@ Upstream: pkg/controller/volume/vacprotection.
 
 from __future__ import annotations
 
-from kubesim.api.resources import (
-    PERSISTENT_VOLUME_CLAIMS,
-    PERSISTENT_VOLUMES,
-    VOLUME_ATTRIBUTES_CLASSES,
-)
+from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_ATTRIBUTES_CLASSES
 from kubesim.api.stored import Stored
 from kubesim.api.views import PersistentVolume, PersistentVolumeClaim
 from kubesim.controllers.controller import Controller, ControllerContext

@@ -9,12 +9,7 @@ from __future__ import annotations
 
 from kubesim.api.errors import NotFoundError
 from kubesim.api.meta import with_fields
-from kubesim.api.resources import (
-    PERSISTENT_VOLUME_CLAIMS,
-    PERSISTENT_VOLUMES,
-    PODS,
-    Resource,
-)
+from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, Resource
 from kubesim.api.stored import Stored
 from kubesim.api.views import PersistentVolume, Pod
 from kubesim.client.client import Client
