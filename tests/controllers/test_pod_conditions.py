@@ -1,4 +1,4 @@
-"""Tests of kubesim.controllers.pods."""
+"""Tests of kubesim.controllers.pod_conditions."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Tests of kubesim.controllers.endpoints.endpoint_slice_controller."""
+"""Tests of kubesim.controllers.endpoints.service_endpoints."""
 
 from typing import Any
 

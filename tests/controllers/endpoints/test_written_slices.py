@@ -1,4 +1,4 @@
-"""Tests of kubesim.controllers.endpoints.endpoint_slice_controller."""
+"""Tests of kubesim.controllers.endpoints.endpoint_slice_tracker."""
 
 from typing import Any
 

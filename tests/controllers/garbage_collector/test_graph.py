@@ -1,4 +1,4 @@
-"""Tests of kubesim.controllers.garbage_collector."""
+"""Tests of kubesim.controllers.owner_graph."""
 
 from typing import Any
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
+from kubesim.api.extension import POD_METRICS
 from kubesim.api.resources import DEPLOYMENTS, HORIZONTAL_POD_AUTOSCALERS, PODS
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response
 from kubesim.controllers.deployment.controller import DeploymentController
 from kubesim.controllers.horizontal_pod_autoscaler.controller import HorizontalPodAutoscalerController
-from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import POD_METRICS
 from kubesim.controllers.replica_set import ReplicaSetController
 from kubesim.sim import Simulation
 

@@ -98,16 +98,20 @@ def test_without_rules_it_doubles_at_most_and_remembers_for_five_minutes() -> No
     """Teaches: up at once but not too fast, down only once nothing higher was recommended for 300 s."""
     history = ScalingHistory(5, 0.0)
     up = history.normalize_desired_replicas(SPEC, 5, 30, 0.0)
-    assert (up.replicas, up.limited) == (10, ("True", *TOO_FAST_UP))
+    assert (up.replicas, up.scaling_limited) == (10, ("True", *TOO_FAST_UP))
     held = history.normalize_desired_replicas(SPEC, 10, 3, 100.0)
-    assert (held.replicas, held.able.reason) == (20, "ScaleDownStabilized")
+    assert (held.replicas, held.able_to_scale.reason) == (20, "ScaleDownStabilized")
     later = history.normalize_desired_replicas(SPEC, 10, 3, 500.0)
-    assert (later.replicas, later.able.reason, later.limited) == (3, "ReadyForNewScale", ("False", *IN_RANGE))
-    assert history.normalize_desired_replicas(replace(SPEC, min_replicas=4), 10, 3, 1000.0).limited == (
+    assert (later.replicas, later.able_to_scale.reason, later.scaling_limited) == (
+        3,
+        "ReadyForNewScale",
+        ("False", *IN_RANGE),
+    )
+    assert history.normalize_desired_replicas(replace(SPEC, min_replicas=4), 10, 3, 1000.0).scaling_limited == (
         "True",
         *TOO_FEW,
     )
-    assert history.normalize_desired_replicas(replace(SPEC, max_replicas=8), 7, 9, 2000.0).limited == (
+    assert history.normalize_desired_replicas(replace(SPEC, max_replicas=8), 7, 9, 2000.0).scaling_limited == (
         "True",
         *TOO_MANY,
     )
@@ -129,7 +133,7 @@ def test_rules_may_forbid_a_direction_and_hold_back() -> None:
     spec = replace(SPEC, behavior=Behavior(scale_up=slow, scale_down=never))
     history = ScalingHistory(4, 0.0)
     held = history.normalize_desired_replicas(spec, 4, 6, 30.0)
-    assert (held.replicas, held.able.reason) == (4, "ScaleUpStabilized")
+    assert (held.replicas, held.able_to_scale.reason) == (4, "ScaleUpStabilized")
     assert history.normalize_desired_replicas(spec, 4, 6, 61.0).replicas == 6
     assert history.normalize_desired_replicas(spec, 6, 1, 200.0).replicas == 6
 

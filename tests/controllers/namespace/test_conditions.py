@@ -1,4 +1,4 @@
-"""Tests of kubesim.controllers.namespace."""
+"""Tests of kubesim.controllers.namespace_conditions."""
 
 from kubesim.controllers.namespace_conditions import RemainingContent, with_conditions
 

@@ -1,4 +1,4 @@
-"""Tests of kubesim.controllers.node_lifecycle.controller."""
+"""Tests of kubesim.controllers.node_lifecycle.rate_limited_queue."""
 
 import asyncio
 
