@@ -12,10 +12,10 @@ from benchmarks.measure import Figure
 from benchmarks.user import DEPLOYMENTS, ROOT, User, deployment, new_user
 from kubesim.cluster import SimCluster
 from kubesim.history.why import ClusterHistory
-from kubesim.serve.service.control.watch import Telling
-from kubesim.serve.service.control.why import answered
+from kubesim.serve.service.control.watch import NarrationStream
+from kubesim.serve.service.control.why import answer_as_data
 from kubesim.serve.service.dashboard_feed import Feed
-from kubesim.serve.service.history_limit import keep_history_short
+from kubesim.serve.service.history_limit import enforce_history_limit
 from kubesim.sim import Tasks, run
 
 
@@ -25,7 +25,7 @@ def explaining(rounds: int = 700) -> list[Figure]:
     async def main() -> list[Figure]:
         figures = []
         async with SimCluster(4) as cluster, Tasks("limit") as tasks:
-            tasks.spawn(keep_history_short(cluster, 256_000_000), "history")
+            tasks.spawn(enforce_history_limit(cluster, 256_000_000), "history")
             await cluster.kubectl.run("create deployment web --image=nginx:1.27 --replicas=4")
             await cluster.kubectl.run("create cronjob tick --image=busybox --schedule='* * * * *' -- date")
             for number in range(1, rounds + 1):
@@ -83,10 +83,10 @@ async def asked(cluster: SimCluster, size: str) -> list[Figure]:
         began = process_time()
         past = ClusterHistory(cluster)
         on_loop.append(process_time() - began)
-        answered(past, wanted, "default")
+        answer_as_data(past, wanted, "default")
         seconds[f"why {wanted}"] = process_time() - began
     began = process_time()
-    Telling(cluster, "story").stop()
+    NarrationStream(cluster, "story").stop()
     seconds["watch"] = process_time() - began
     began = process_time()
     feed = Feed(cluster, lambda: None)

@@ -9,7 +9,7 @@ import click
 from kubesim.cli.completion_items import names_in
 from kubesim.cli.service_options import output_option, print_json, profile_options
 from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing
+from kubesim.serve.service.profile import existing_profile
 
 
 @click.group(short_help="List, enable and disable addons.", context_settings={"help_option_names": ["-h", "--help"]})
@@ -35,7 +35,7 @@ def list_(profile_name: str, home: Path, output: str) -> None:
     Example:
       kubesim addons list --output json
     """
-    found = ask(existing(home, profile_name), "GET", "addons")["addons"]
+    found = ask(existing_profile(home, profile_name), "GET", "addons")["addons"]
     if output == "json":
         print_json(found)
         return
@@ -55,7 +55,7 @@ def enable(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim addons enable metrics-server
     """
-    ask(existing(home, profile_name), "POST", f"addons/{name}/enable")
+    ask(existing_profile(home, profile_name), "POST", f"addons/{name}/enable")
     click.echo(f"addon {name} is enabled")
 
 
@@ -69,5 +69,5 @@ def disable(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim addons disable metrics-server
     """
-    ask(existing(home, profile_name), "POST", f"addons/{name}/disable")
+    ask(existing_profile(home, profile_name), "POST", f"addons/{name}/disable")
     click.echo(f"addon {name} is disabled")

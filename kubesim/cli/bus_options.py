@@ -26,15 +26,15 @@ def broker(url: str) -> BrokerAddress:
     return address
 
 
-def joined(url: str | None, student: str | None) -> dict[str, str]:
+def classroom_settings(url: str | None, student: str | None) -> dict[str, str]:
     """The settings with which a student joins a classroom, or with "" leaves it. Warns if no teacher is there."""
     if url is None:
         if student:
             raise click.UsageError("--student needs a classroom; add --classroom URL")
         return {}
     if url and (address := broker(url)).is_teacher:
-        from kubesim.serve.bridge.posting import refusal
+        from kubesim.serve.bridge.posting import try_post
 
-        if why := refusal(address):
+        if why := try_post(address):
             click.echo(visible(f"Warning: cannot reach the classroom {address} ({why}); retrying."), err=True)
     return {"mqtt": url, "student": student or f"{getpass.getuser()}@{platform.node().partition('.')[0]}"}

@@ -57,10 +57,10 @@ def classroom(url: str, once: bool, page: bool, port: int, remove_gone: bool, ou
     address = broker(url)
     roster = Roster(address.prefix)
     if address.is_teacher:
-        check_own(address)
+        check_can_listen(address)
     with asyncio.Runner() as runner:
         if remove_gone:
-            runner.run(tidy(address, roster))
+            runner.run(remove_offline_clusters(address, roster))
         if page:
             runner.run(show_page(address, roster, port))
         elif once or output == "json" or not sys.stdout.isatty():
@@ -71,7 +71,7 @@ def classroom(url: str, once: bool, page: bool, port: int, remove_gone: bool, ou
             runner.run(show_table(address, roster))
 
 
-def check_own(address: BrokerAddress) -> None:
+def check_can_listen(address: BrokerAddress) -> None:
     """A ClickException if this machine cannot listen there."""
     try:
         family = socket.AF_INET6 if ":" in address.host else socket.AF_INET
@@ -81,7 +81,7 @@ def check_own(address: BrokerAddress) -> None:
         raise click.UsageError(f"cannot listen at {address} ({error}); {advice}") from None
 
 
-async def tidy(address: BrokerAddress, roster: Roster) -> None:
+async def remove_offline_clusters(address: BrokerAddress, roster: Roster) -> None:
     """Removes the clusters that are off."""
     from kubesim.serve.bridge.classroom_listener import remove_gone
 

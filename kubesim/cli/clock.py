@@ -9,7 +9,7 @@ import click
 
 from kubesim.cli.service_options import SPEED, Number, output_option, print_json, profile_options
 from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import STEP_SECONDS_MAX, existing
+from kubesim.serve.service.profile import STEP_SECONDS_MAX, existing_profile
 
 
 @click.command(short_help="Pause a cluster's clock.")
@@ -26,7 +26,7 @@ def pause(profile_name: str, home: Path) -> None:
       kubectl create deployment web --image=nginx
       kubesim step --event
     """
-    print_clock(ask(existing(home, profile_name), "POST", "pause"))
+    print_clock(ask(existing_profile(home, profile_name), "POST", "pause"))
 
 
 @click.command(short_help="Resume a paused cluster.")
@@ -38,7 +38,7 @@ def resume(profile_name: str, home: Path) -> None:
     Example:
       kubesim resume
     """
-    print_clock(ask(existing(home, profile_name), "POST", "resume"))
+    print_clock(ask(existing_profile(home, profile_name), "POST", "resume"))
 
 
 @click.command(short_help="Advance a paused cluster by one step.")
@@ -59,7 +59,7 @@ def step(seconds: float | None, profile_name: str, home: Path, *, event: bool) -
     if event and seconds is not None:
         raise click.UsageError("specify either N or --event")
     body: dict[str, object] = {"event": True} if event else {"seconds": seconds or 1.0}
-    now = ask(existing(home, profile_name), "POST", "step", body, patient=True)
+    now = ask(existing_profile(home, profile_name), "POST", "step", body, patient=True)
     if event:
         click.echo(f"{now['date']}  {now['written']}")
     else:
@@ -80,7 +80,7 @@ def speed(speed: float, profile_name: str, home: Path) -> None:
     Example:
       kubesim speed 60
     """
-    print_clock(ask(existing(home, profile_name), "POST", "speed", {"speed": speed}))
+    print_clock(ask(existing_profile(home, profile_name), "POST", "speed", {"speed": speed}))
 
 
 @click.command(short_help="Show a cluster's clock.")
@@ -93,7 +93,7 @@ def clock(profile_name: str, home: Path, output: str) -> None:
     Example:
       kubesim clock
     """
-    now = ask(existing(home, profile_name), "GET", "clock")
+    now = ask(existing_profile(home, profile_name), "GET", "clock")
     if output == "json":
         print_json(now)
     else:

@@ -55,11 +55,11 @@ def names_in(path: str) -> Callable[[Any, Any, str], list[str]]:
         from kubesim.serve.service import ServiceError
         from kubesim.serve.service.control.client import ask
         from kubesim.serve.service.home import home_folder
-        from kubesim.serve.service.profile import DEFAULT_NAME, existing
+        from kubesim.serve.service.profile import DEFAULT_NAME, existing_profile
 
         home, name = home_folder(context.params.get("data_dir")), context.params.get("profile_name")
         try:
-            listed = ask(existing(home, name or DEFAULT_NAME), "GET", path)
+            listed = ask(existing_profile(home, name or DEFAULT_NAME), "GET", path)
         except ServiceError:
             return []
         found = [each.get("name") or each["metadata"]["name"] for each in listed.get(path) or listed["items"]]

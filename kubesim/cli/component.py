@@ -81,7 +81,7 @@ def scheduler(access: Access, any_version: bool, leader_elect: bool, config: Pat
     """
     from kubesim.interop.realcluster import components
 
-    configuration = read(config) if config is not None else None
+    configuration = read_scheduler_configuration(config) if config is not None else None
 
     def install(sim: Simulation, host: Host, transport: Transport, _: Tell) -> None:
         make = components.scheduler(sim, transport, configuration, leader_elect=leader_elect, host=socket.gethostname())
@@ -120,7 +120,7 @@ def controller_manager(
     """
     from kubesim.interop.realcluster import components
 
-    authority = access.authority if authority_file is None else content(authority_file)
+    authority = access.authority if authority_file is None else read_bytes(authority_file)
     chosen = components.chosen_controllers(
         controllers, signs_tokens=key_file is not None, knows_authority=bool(authority), allocates=allocates
     )
@@ -241,7 +241,7 @@ def run(name: str, access: Access, install: Install, *, any_version: bool, look:
     return INTERRUPTED if ended_by == signal.SIGINT else 0
 
 
-def read(config: Path) -> SchedulerConfiguration:
+def read_scheduler_configuration(config: Path) -> SchedulerConfiguration:
     """The scheduler's configuration; what is wrong with it is said before anything starts."""
     from kubesim.scheduler import ConfigurationError
     from kubesim.scheduler.config.file import read_configuration
@@ -266,7 +266,7 @@ def trust_of(key_file: Path | None, authority: bytes) -> Trust:
         raise click.ClickException(str(error)) from None
 
 
-def content(file: Path) -> bytes:
+def read_bytes(file: Path) -> bytes:
     """What is in a file."""
     try:
         return read_file(file)
@@ -280,22 +280,22 @@ def configuration_of(name: str, node: dict[str, str]) -> NodeConfig:
     from kubesim.kubelet import NodeConfig
 
     changes: dict[str, Any] = {"address": node["node_ip"], "pod_cidr": node["pod_cidr"]}
-    changes["labels"] = pairs(node["node_labels"], "--node-labels")
-    changes["taints"] = tuple(taint_of(text) for text in words(node["taints"]))
-    if capacity := pairs(node["capacity"], "--capacity"):
+    changes["labels"] = parse_key_values(node["node_labels"], "--node-labels")
+    changes["taints"] = tuple(taint_of(text) for text in split_commas(node["taints"]))
+    if capacity := parse_key_values(node["capacity"], "--capacity"):
         changes["capacity"] = {**NodeConfig(name).capacity, **capacity}
     return NodeConfig(name, **changes)
 
 
-def pairs(text: str, option: str) -> dict[str, str]:
+def parse_key_values(text: str, option: str) -> dict[str, str]:
     """`a=1,b=2`."""
-    found = [word.partition("=") for word in words(text)]
+    found = [word.partition("=") for word in split_commas(text)]
     for key, sign, _ in found:
         if not key or not sign:
             raise click.UsageError(f'{option}: "{key}" has no value; write KEY=VALUE')
     return {key: value for key, _, value in found}
 
 
-def words(text: str) -> list[str]:
+def split_commas(text: str) -> list[str]:
     """Words with commas between them."""
     return [word.strip() for word in text.split(",") if word.strip()]

@@ -11,7 +11,7 @@ import click
 
 from kubesim.cli.service_options import profile_options
 from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import Profile, existing
+from kubesim.serve.service.profile import Profile, existing_profile
 
 NAMES = ("scheduler", "controller-manager", "apiserver", "etcd", "kubelet", "kube-proxy", "container-runtime")
 WITHOUT = {
@@ -45,7 +45,7 @@ def stop(name: str, node: str, profile_name: str, home: Path) -> None:
       kubesim component stop scheduler
       kubesim component stop kubelet node-2
     """
-    profile = existing(home, profile_name)
+    profile = existing_profile(home, profile_name)
     ask(profile, "POST", f"components/{name}/stop", {"node": node})
     if name == "apiserver":
         wait_for_port(profile, is_open=False)
@@ -61,7 +61,7 @@ def start(name: str, node: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim component start scheduler
     """
-    profile = existing(home, profile_name)
+    profile = existing_profile(home, profile_name)
     ask(profile, "POST", f"components/{name}/start", {"node": node})
     if name == "apiserver":
         wait_for_port(profile, is_open=True)

@@ -56,7 +56,7 @@ def convert(files: tuple[Path, ...], env_files: tuple[Path, ...], chosen: tuple[
     Example:
       kubesim compose convert docker-compose.yml > app.yaml
     """
-    found = converted(files, env_files, chosen)
+    found = convert_files(files, env_files, chosen)
     click.echo(found.text(), nl=False)
     print_notes(found)
 
@@ -77,7 +77,7 @@ def up(
     """
     from kubesim.cli.compose_up import run
 
-    found = converted(files, env_files, chosen)
+    found = convert_files(files, env_files, chosen)
     print_notes(found)
     profile = Profile(home, profile_name)
     if profile.pid() is None:
@@ -87,7 +87,7 @@ def up(
     return run(profile, found)
 
 
-def converted(files: tuple[Path, ...], env_files: tuple[Path, ...], chosen: tuple[str, ...]) -> Conversion:
+def convert_files(files: tuple[Path, ...], env_files: tuple[Path, ...], chosen: tuple[str, ...]) -> Conversion:
     """The objects of the files, or of the Compose file in this folder."""
     from kubesim.interop.compose import ComposeError, convert, default_files, load_project
 

@@ -50,7 +50,7 @@ async def bring_up(client: Client, conversion: Conversion) -> int:
         click.echo(await kubectl.apply(each))
     waiting = [each for each in conversion.objects if each["kind"] in WORKLOADS]
     for _ in range(round(WAIT_SECONDS_MAX / POLL_SECONDS)):
-        waiting = [each for each in waiting if not await works(client, each)]
+        waiting = [each for each in waiting if not await report_readiness(client, each)]
         if not waiting:
             break
         await asyncio.sleep(POLL_SECONDS)
@@ -62,7 +62,7 @@ async def bring_up(client: Client, conversion: Conversion) -> int:
     return FAILED if waiting else 0
 
 
-async def works(client: Client, workload: Object) -> bool:
+async def report_readiness(client: Client, workload: Object) -> bool:
     """Whether a workload is ready; prints a line about it."""
     name = workload["metadata"]["name"]
     if not is_ready((await client.get(resource_of(workload), name, NAMESPACE)).object):

@@ -13,11 +13,11 @@ from kubesim.cli.completion_items import course_names
 from kubesim.cli.library_list import step_line
 from kubesim.cli.service_options import classroom_options, data_dir_option, output_option, print_json, print_table
 from kubesim.serve.service import ServiceError
-from kubesim.serve.service.home import tick
+from kubesim.serve.service.home import mark_step_done
 from kubesim.serve.service.profile import Profile
 
 if TYPE_CHECKING:
-    from kubesim.lessons.exercise.course import Learned
+    from kubesim.lessons.exercise.course import CourseProgress
 
 
 class ShowsByDefault(click.Group):
@@ -57,10 +57,10 @@ def show(name: str, home: Path, output: str) -> None:
       kubesim course show ckad
     """
     from kubesim.lessons.exercise.course import overview
-    from kubesim.serve.service.course import learned_in
+    from kubesim.serve.service.course import load_progress
 
-    learned = learned_in(home)
-    first_open = moved(learned, name).at if name else ""
+    learned = load_progress(home)
+    first_open = move_to_step(learned, name).at if name else ""
     courses = {each["name"]: each for each in overview(learned)["courses"]}
     if output == "json":
         print_json(courses[name] if name else list(courses.values()))
@@ -96,13 +96,13 @@ def start(
       kubesim course start first-class
       kubesim course start cka 3
     """
-    from kubesim.cli.bus_options import joined
-    from kubesim.serve.service.course import learned_in
+    from kubesim.cli.bus_options import classroom_settings
+    from kubesim.serve.service.course import load_progress
 
-    learned = moved(learned_in(home), name, step)
+    learned = move_to_step(load_progress(home), name, step)
     if mqtt and learned.at.startswith("lesson/"):
         raise click.UsageError(f"{learned.at} has no cluster that could join a classroom; specify an exercise as STEP")
-    enter(Profile(home, profile_name), learned, replace=replace, **joined(mqtt, student))
+    start_step(Profile(home, profile_name), learned, replace=replace, **classroom_settings(mqtt, student))
 
 
 @course.command("next")
@@ -118,29 +118,29 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
       kubesim course next --skip
     """
     from kubesim.lessons.exercise.course import read_course
-    from kubesim.serve.service.course import learned_in, loaded_step
+    from kubesim.serve.service.course import load_progress, loaded_step
 
-    profile, learned = Profile(home, profile_name), learned_in(home)
+    profile, learned = Profile(home, profile_name), load_progress(home)
     if not learned.course:
         raise ServiceError("no course was started; `kubesim course` lists the courses")
-    moved(learned, learned.course)
+    move_to_step(learned, learned.course)
     loaded, steps = loaded_step(profile), read_course(learned.course).steps
     if not skip and loaded == learned.at and profile.pid() and profile.settings().exercise:
         if not finish(profile, seconds):
             return 1
     elif not skip and learned.at not in learned.done:  # It was interrupted, or its cluster is gone.
-        enter(profile, moved(learned, "", learned.at), replace=False)
+        start_step(profile, move_to_step(learned, "", learned.at), replace=False)
         return 0
     if step := learned.next_step():
-        enter(profile, learned.going("", step), replace=loaded in steps)
+        start_step(profile, learned.going("", step), replace=loaded in steps)
         return 0
-    left = len(set(steps) - set(learned_in(home).done))
+    left = len(set(steps) - set(load_progress(home).done))
     back = f" Steps left: {left}; `kubesim course start {learned.course}` opens the first one." if left else ""
     click.echo(f"\nThat was the last step of {learned.course}.{back or ' You have completed all steps.'}")
     return 0
 
 
-def moved(learned: Learned, name: str, step: str = "") -> Learned:
+def move_to_step(learned: CourseProgress, name: str, step: str = "") -> CourseProgress:
     """The student at another step; ServiceError if there is no such course or step."""
     from kubesim.lessons.scenario import ScenarioError
 
@@ -150,12 +150,12 @@ def moved(learned: Learned, name: str, step: str = "") -> Learned:
         raise ServiceError(str(error)) from None
 
 
-def enter(profile: Profile, learned: Learned, *, replace: bool, **classroom: str) -> None:
+def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **classroom: str) -> None:
     """Plays a lesson, or starts the cluster of an exercise."""
     from kubesim.cli.exercise_texts import print_prose
     from kubesim.cli.run import run
     from kubesim.lessons.exercise.course import file_of, read_course
-    from kubesim.serve.service.course import keep_place
+    from kubesim.serve.service.course import save_position
 
     for number, chapter in enumerate(read_course(learned.course).chapters, 1):
         if learned.at in chapter.steps:
@@ -166,17 +166,17 @@ def enter(profile: Profile, learned: Learned, *, replace: bool, **classroom: str
             click.echo()
     kind, _, name = learned.at.partition("/")
     if kind == "lesson":
-        keep_place(profile.home, learned)
+        save_position(profile.home, learned)
         click.get_current_context().invoke(run, scenario=name)
-        tick(profile.home, learned.at)
-        exercise.tell(profile, "\n`kubesim course next` continues.")
+        mark_step_done(profile.home, learned.at)
+        exercise.print_for_profile(profile, "\n`kubesim course next` continues.")
         return
-    exercise.open_exercise(profile, exercise.named(str(file_of(learned.at))), replace=replace, **classroom)
-    keep_place(profile.home, learned)
-    exercise.tell(
+    exercise.open_exercise(profile, exercise.exercise_named(str(file_of(learned.at))), replace=replace, **classroom)
+    save_position(profile.home, learned)
+    exercise.print_for_profile(
         profile, "\n`kubesim course next` checks your work and continues; `kubesim exercise hint` gives a hint."
     )
-    exercise.tell(profile, "`kubesim dashboard` shows these instructions next to the cluster.")
+    exercise.print_for_profile(profile, "`kubesim dashboard` shows these instructions next to the cluster.")
 
 
 def finish(profile: Profile, seconds: float) -> bool:
@@ -185,11 +185,11 @@ def finish(profile: Profile, seconds: float) -> bool:
     from kubesim.cli.timeline import Quiz, Timeline
     from kubesim.lessons.exercise import load_exercise
 
-    goals, solved = exercise.judged(profile, seconds)
+    goals, solved = exercise.check_goals(profile, seconds)
     exercise.print_goals(goals)
     if not solved:
         way = "reset` restarts the exercise" if any(goal["lost"] for goal in goals) else "hint` gives a hint"
-        exercise.tell(profile, f"Not yet. `kubesim exercise {way}; `kubesim course next --skip` skips it.")
+        exercise.print_for_profile(profile, f"Not yet. `kubesim exercise {way}; `kubesim course next --skip` skips it.")
         return False
     spec = load_exercise(Path(profile.settings().exercise)).spec
     click.echo()

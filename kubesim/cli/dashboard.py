@@ -25,9 +25,9 @@ def dashboard(profile_name: str, home: Path, *, only_url: bool) -> None:
     import webbrowser
 
     from kubesim.serve.service.control.client import ask
-    from kubesim.serve.service.profile import existing
+    from kubesim.serve.service.profile import existing_profile
 
-    url = ask(existing(home, profile_name), "POST", "dashboard")["url"]
+    url = ask(existing_profile(home, profile_name), "POST", "dashboard")["url"]
     if only_url:
         click.echo(url)
     elif webbrowser.open(url):

@@ -14,7 +14,7 @@ from kubesim.cli.etcd_options import check_packages
 from kubesim.cli.main import FAILED, INTERRUPTED
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
 from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing
+from kubesim.serve.service.profile import existing_profile
 
 # -- etcd snapshot -------------------------------------------------------------------------------------
 # `kubesim etcd snapshot`: the state of an etcd in a file that a real etcd takes, too.
@@ -230,7 +230,7 @@ def get(key: str, output: str, profile_name: str, home: Path, **wanted: Any) -> 
       kubesim etcd get /registry/ --prefix --keys-only
       kubesim etcd get /registry/namespaces/default
     """
-    found = ask(existing(home, profile_name), "POST", "etcd/get", {"key": key, **wanted})
+    found = ask(existing_profile(home, profile_name), "POST", "etcd/get", {"key": key, **wanted})
     if output == "json":
         print_json(found)
     elif not found["kvs"]:
@@ -240,11 +240,11 @@ def get(key: str, output: str, profile_name: str, home: Path, **wanted: Any) -> 
         for kv in found["kvs"]:
             click.echo(printable(kv["key"]))
             if not wanted["keys_only"]:
-                click.echo(readable(kv["value"]))
+                click.echo(format_value(kv["value"]))
     return 0 if found["kvs"] else FAILED
 
 
-def readable(value: str) -> str:
+def format_value(value: str) -> str:
     """A value, laid out if it is JSON, as the apiserver's are."""
     try:
         return printable(json.dumps(json.loads(value), indent=2, ensure_ascii=False))

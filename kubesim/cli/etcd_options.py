@@ -21,7 +21,7 @@ def check_packages() -> None:
         raise click.ClickException(f"cannot import {' and '.join(missing)}: gRPC needs {install_advice('etcd')}")
 
 
-def served_etcd(_: click.Context, __: click.Parameter, port: int | None) -> int | None:
+def check_etcd_port(_: click.Context, __: click.Parameter, port: int | None) -> int | None:
     """A port needs the packages for gRPC."""
     if port:
         check_packages()
@@ -31,6 +31,6 @@ def served_etcd(_: click.Context, __: click.Parameter, port: int | None) -> int 
 etcd_port_option = click.option(
     "--etcd-port",
     type=click.IntRange(0, 65535),
-    callback=served_etcd,
+    callback=check_etcd_port,
     help="Serve the cluster's etcd on this port, and other members on the next ports; 0 disables it (default).",
 )

@@ -36,7 +36,7 @@ def is_address(url: str) -> bool:
         return False
 
 
-def absolute(_: click.Context, __: click.Parameter, file: Path | None) -> str | None:
+def absolute_path(_: click.Context, __: click.Parameter, file: Path | None) -> str | None:
     """A file, wherever the service runs."""
     return None if file is None else str(file.absolute())
 
@@ -54,7 +54,7 @@ def etcd_servers_options(command: Command) -> Command:
         strict=True,
     ):
         flag = f"--{name.replace('_', '-')}"
-        command = click.option(flag, type=readable, metavar="FILE", callback=absolute, help=help_text)(command)
+        command = click.option(flag, type=readable, metavar="FILE", callback=absolute_path, help=help_text)(command)
     help_text = 'Store a new cluster\'s objects in an external etcd: http://HOST:2379,…; "" for the built-in one.'
     return click.option("--etcd-servers", metavar="URLS", callback=urls, help=help_text)(command)
 

@@ -16,7 +16,7 @@ from kubesim.cli.library_list import list_options, print_library
 from kubesim.cli.service_options import Number, classroom_options, data_dir_option, output_option, print_json
 from kubesim.cli.visible import visible
 from kubesim.serve.service import ServiceError
-from kubesim.serve.service.hints import PROFILE, addressed, forget_hints, give_hint
+from kubesim.serve.service.hints import PROFILE, forget_hints, give_hint, with_profile_flag
 from kubesim.serve.service.profile import Profile, Settings
 
 if TYPE_CHECKING:
@@ -95,24 +95,24 @@ def start(
       kubesim exercise start pending-for-lack-of-memory
       kubesim exercise start killercoda/canary-rollout/
     """
-    from kubesim.cli.bus_options import joined
-    from kubesim.cli.exercise_cluster import allowed
+    from kubesim.cli.bus_options import classroom_settings
+    from kubesim.cli.exercise_cluster import confirm_scripts
     from kubesim.lessons.exercise import Task
 
     profile = Profile(home, profile_name)
     refuse_other_clusters(profile)
-    found = named(name)
+    found = exercise_named(name)
     if isinstance(found, Task) and not allow_scripts:
         scripts = [str(script.relative_to(found.folder)) for script in found.scripts()]
-        allowed(f"The exercise in {found.folder} runs scripts", scripts)
-    open_exercise(profile, found, replace=replace, **joined(mqtt, student))
-    tell(profile, "\n`kubesim exercise check` shows your progress; `kubesim exercise hint` gives a hint.")
+        confirm_scripts(f"The exercise in {found.folder} runs scripts", scripts)
+    open_exercise(profile, found, replace=replace, **classroom_settings(mqtt, student))
+    print_for_profile(profile, "\n`kubesim exercise check` shows your progress; `kubesim exercise hint` gives a hint.")
 
 
 def open_exercise(profile: Profile, found: Exercise | Task, *, replace: bool, **classroom: str) -> None:
     """Gives the profile the cluster of an exercise, and the student its question and files."""
     from kubesim.cli.exercise_cluster import ask_before_replacing, begin
-    from kubesim.cli.exercise_texts import places
+    from kubesim.cli.exercise_texts import location_notes
     from kubesim.serve.service.task_run import PLACE
 
     refuse_other_clusters(profile)
@@ -121,13 +121,13 @@ def open_exercise(profile: Profile, found: Exercise | Task, *, replace: bool, **
     begin(profile, found, Path.cwd(), **classroom)
     forget_hints(profile)
     print_question(profile, 0)
-    for line in places(found, Path.cwd(), profile.folder / PLACE):
+    for line in location_notes(found, Path.cwd(), profile.folder / PLACE):
         click.echo(f"\n{visible(line)}")
 
 
-def tell(profile: Profile, text: str) -> None:
+def print_for_profile(profile: Profile, text: str) -> None:
     """Prints a sentence whose commands are for this profile."""
-    click.echo(addressed(text, profile.name))
+    click.echo(with_profile_flag(text, profile.name))
 
 
 wait_option = click.option(
@@ -154,7 +154,7 @@ def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
     """
     profile = Profile(home, profile_name)
     step = step_of(profile)
-    goals, solved = judged(profile, seconds)
+    goals, solved = check_goals(profile, seconds)
     if output == "json":
         print_json({"solved": solved, "goals": goals})
         return 0 if solved else 1
@@ -164,13 +164,13 @@ def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
         print_question(profile, step + 1)
         click.echo()
     if solved:
-        tell(profile, "Solved. `kubesim exercise solution` explains the cause.")
+        print_for_profile(profile, "Solved. `kubesim exercise solution` explains the cause.")
     elif any(goal["lost"] for goal in goals):
-        tell(profile, "A goal can no longer be reached: `kubesim exercise reset` restarts the exercise.")
+        print_for_profile(profile, "A goal can no longer be reached: `kubesim exercise reset` restarts the exercise.")
     elif any(goal.get("temporary") for goal in goals):
         click.echo("Not yet: the fix must also work for new Pods. The check did not change your cluster.")
     elif step_of(profile) == step:
-        tell(profile, "Not yet. `kubesim exercise hint` gives a hint.")
+        print_for_profile(profile, "Not yet. `kubesim exercise hint` gives a hint.")
     return 0 if solved else 1
 
 
@@ -188,7 +188,7 @@ def print_goals(goals: list[dict[str, Any]]) -> None:
         click.echo(f"{reached} of {sum(goal['points'] for goal in goals)} points")
 
 
-def judged(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]], bool]:
+def check_goals(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]], bool]:
     """The goals, and whether all hold; asks again for so many seconds while some could still come to hold."""
     from kubesim.serve.service.control.client import ask
 
@@ -247,7 +247,7 @@ def hint(profile_name: str, home: Path) -> None:
     if not given:
         click.echo("This exercise has no hints.")
     elif given == len(texts.hints):
-        tell(profile, "That was the last hint; `kubesim exercise solution` shows the solution.")
+        print_for_profile(profile, "That was the last hint; `kubesim exercise solution` shows the solution.")
 
 
 @exercise.command()
@@ -276,7 +276,7 @@ def reset(profile_name: str, home: Path) -> None:
     settings = exercise_settings(profile)
     from kubesim.serve.service import daemon
 
-    if not settings.exercise_scripts and daemon.begin_anew(profile):
+    if not settings.exercise_scripts and daemon.reset_exercise_cluster(profile):
         from kubesim.cli.start import write_kubeconfig
 
         write_kubeconfig(profile, settings.port, Path(settings.kubeconfig))
@@ -284,7 +284,7 @@ def reset(profile_name: str, home: Path) -> None:
         return
     from kubesim.cli.exercise_cluster import begin
 
-    begin(profile, current(profile), Path(settings.exercise_files))
+    begin(profile, current_exercise(profile), Path(settings.exercise_files))
 
 
 @exercise.command("test")
@@ -308,12 +308,12 @@ def test_(name: str) -> int:
         path = find_exercise(name)
         if read_task(path) is not None:
             raise ScenarioError(f"{path}: only an exercise.yaml has a solution that can be tested")
-        return 0 if is_sound(load_exercise(path, consent_for(path))) else 1
+        return 0 if try_solutions(load_exercise(path, consent_for(path))) else 1
     except (NotReachedError, ScenarioError) as error:
         raise click.ClickException(str(error)) from None
 
 
-def is_sound(found: Exercise) -> bool:
+def try_solutions(found: Exercise) -> bool:
     """Plays the solution and every repair, and prints what comes of each."""
     from kubesim.lessons.exercise import Result
     from kubesim.lessons.exercise.progress import points_of
@@ -350,14 +350,14 @@ def exercise_settings(profile: Profile) -> Settings:
     return profile.settings()
 
 
-def current(profile: Profile) -> Exercise | Task:
+def current_exercise(profile: Profile) -> Exercise | Task:
     """The exercise of a profile; ServiceError if there is none."""
     from kubesim.serve.service.exercise import read_exercise
 
     return read_exercise(Path(exercise_settings(profile).exercise))
 
 
-def named(name: str) -> Exercise | Task:
+def exercise_named(name: str) -> Exercise | Task:
     """The exercise of that name or path; ServiceError if there is none."""
     from kubesim.cli.trust import consent_for
     from kubesim.lessons.exercise import find_exercise
@@ -381,16 +381,16 @@ def step_of(profile: Profile) -> int:
     """How many steps of a task the student has done."""
     if not exercise_settings(profile).exercise_scripts:
         return 0
-    from kubesim.serve.service.task_run import Standing
+    from kubesim.serve.service.task_run import TaskProgress
 
-    return Standing.of(profile).step
+    return TaskProgress.of(profile).step
 
 
 def current_texts(profile: Profile) -> Texts:
     """The texts of the step that the student is at."""
     from kubesim.cli.exercise_texts import texts_of
 
-    return texts_of(current(profile), step_of(profile), profile.name)
+    return texts_of(current_exercise(profile), step_of(profile), profile.name)
 
 
 def print_question(profile: Profile, step: int) -> None:
@@ -398,4 +398,4 @@ def print_question(profile: Profile, step: int) -> None:
     from kubesim.cli.exercise_texts import texts_of
 
     click.echo()
-    texts_of(current(profile), step, profile.name).print_question()
+    texts_of(current_exercise(profile), step, profile.name).print_question()

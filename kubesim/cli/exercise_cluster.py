@@ -11,7 +11,7 @@ import msgspec
 from kubesim.cli.start import chosen_port, hide_progress, show_progress, write_kubeconfig
 from kubesim.cli.visible import visible
 from kubesim.lessons.exercise import Exercise, Task
-from kubesim.lessons.exercise.files import give
+from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.scenario.library import NUMBER
 from kubesim.serve.service import ServiceError, kubeconfig
 from kubesim.serve.service.control.client import ask
@@ -30,7 +30,7 @@ def begin(profile: Profile, exercise: Exercise | Task, files: Path, **classroom:
     kubeconfig.check(path, profile.name)
     settings = msgspec.structs.replace(settings_of(exercise, files), kubeconfig=str(path))
     try:
-        for name in give(exercise.spec.gives, files) if isinstance(exercise, Exercise) else ():
+        for name in write_given_files(exercise.spec.gives, files) if isinstance(exercise, Exercise) else ():
             click.echo(
                 f"{name} already exists and was kept. To get the exercise's version, move it away and start again.",
                 err=True,
@@ -50,7 +50,7 @@ def begin(profile: Profile, exercise: Exercise | Task, files: Path, **classroom:
     click.echo(f'"{exercise.name}" is ready: kubectl uses context "{profile.name}" in {path}')
 
 
-def allowed(told: str, scripts: list[str]) -> None:
+def confirm_scripts(told: str, scripts: list[str]) -> None:
     """Asks whether the task's scripts may run; ServiceError if not, or if there is no terminal."""
     if not scripts:
         return

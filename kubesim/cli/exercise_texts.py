@@ -14,9 +14,9 @@ import click
 from kubesim.cli.visible import visible
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.schema import SHELL_BLOCK, Value
-from kubesim.lessons.exercise.script import Place
+from kubesim.lessons.exercise.script import ScriptEnvironment
 from kubesim.lessons.exercise.task import CONTEXT
-from kubesim.serve.service.hints import addressed
+from kubesim.serve.service.hints import with_profile_flag
 
 
 class Texts(NamedTuple):
@@ -66,7 +66,7 @@ def texts_of(found: Exercise | Task, step: int, profile: str) -> Texts:
         folder = [f"cd {found.start.folder}"] if any(" -f " in line for line in spec.solution) else []
         written = (write_command(name, parts) for name, parts in spec.files.items())
         commands = (*folder, *(f"kubectl {line}" for line in spec.solution), *written, *map(str.strip, spec.scripts))
-        own = partial(addressed, profile=profile)
+        own = partial(with_profile_flag, profile=profile)
         return Texts(own(spec.question), tuple(map(own, spec.hints)), tuple(map(own, commands)), spec.because)
     steps = found.open_steps(step) or found.steps
     solutions = [f"## {each.title}\n\n{each.solution}" for each in steps if each.solution]
@@ -74,7 +74,7 @@ def texts_of(found: Exercise | Task, step: int, profile: str) -> Texts:
     return Texts(found.question(step), hints, (), "\n\n".join(solutions), is_markdown=True)
 
 
-def places(found: Exercise | Task, files: Path, folder: Path) -> Iterator[str]:
+def location_notes(found: Exercise | Task, files: Path, folder: Path) -> Iterator[str]:
     """Sentences on where the student's files, home and kubeconfig are. `folder` is that of the task's scripts."""
     if isinstance(found, Exercise):
         asks_for_files, contexts, has_files = any(goal.file for goal in found.spec.expect), [], False
@@ -89,11 +89,10 @@ def places(found: Exercise | Task, files: Path, folder: Path) -> Iterator[str]:
     if asks_for_files:
         yield f"Save your files in {files}."
     if has_files:
-        yield f"The provided files are in {Place(folder).home}, which takes the place of ~ and /root."
+        yield f"The provided files are in {ScriptEnvironment(folder).home}, which takes the place of ~ and /root."
     if contexts:
-        yield (
-            f"The task uses the context {contexts[0]}: run `export KUBECONFIG={Place(folder).kubeconfig}` to get it."
-        )
+        kubeconfig = ScriptEnvironment(folder).kubeconfig
+        yield (f"The task uses the context {contexts[0]}: run `export KUBECONFIG={kubeconfig}` to get it.")
 
 
 def write_command(name: str, parts: list[str | Value]) -> str:

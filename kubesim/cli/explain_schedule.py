@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from kubesim.cli.completion_items import scenario_names
-from kubesim.cli.recording_file import played, read
+from kubesim.cli.recording_file import read, record_scenario
 from kubesim.cli.service_options import output_option, print_json, profile_options
 from kubesim.serve.service import ServiceError
 
@@ -61,7 +61,7 @@ def explain_schedule(
     if trace_file is None and scenario is None:
         answer = _of_cluster(home, profile_name, namespace or "default", pod, attempt)
     else:
-        lines = read(trace_file) if trace_file is not None else played(str(scenario), seed, overrides)
+        lines = read(trace_file) if trace_file is not None else record_scenario(str(scenario), seed, overrides)
         answer = _of_lines(lines, str(trace_file or scenario), namespace or "default", pod, attempt)
     if pod is None and namespace is not None:
         answer = {"pods": [one for one in answer["pods"] if one["pod"].startswith(f"{namespace}/")]}
@@ -79,9 +79,9 @@ def explain_schedule(
 
 def _of_cluster(home: Path, profile_name: str, namespace: str, pod: str | None, attempt: int | None) -> Fields:
     from kubesim.serve.service.control.client import ask
-    from kubesim.serve.service.profile import existing
+    from kubesim.serve.service.profile import existing_profile
 
-    profile = existing(home, profile_name)
+    profile = existing_profile(home, profile_name)
     if pod is None:
         return ask(profile, "GET", "attempts")
     body: dict[str, object] = {"namespace": namespace, "pod": pod}

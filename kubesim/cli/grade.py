@@ -21,7 +21,7 @@ from kubesim.serve.service import ServiceError
 
 if TYPE_CHECKING:
     from kubesim.lessons.exercise import Exercise, Task
-    from kubesim.serve.service.grading import Grade, Try
+    from kubesim.serve.service.grading import Grade, GradingAttempt
     from kubesim.serve.service.profile import Profile
 
 STUDENT_SECONDS, AGENT_SECONDS = 60, 600
@@ -31,7 +31,7 @@ PARALLEL_MAX = 64
 class Job(NamedTuple):
     """One cell of the table of grades. `scripts` are the student's, which the teacher must allow."""
 
-    attempt: Try
+    attempt: GradingAttempt
     grade: Callable[[Profile], Grade]
     scripts: Sequence[str] = ()
 
@@ -126,18 +126,18 @@ def grade(
 
 def exercises_named(names: Sequence[str]) -> list[Exercise | Task]:
     """The exercises, practices and courses with these names or paths, each exercise once."""
-    from kubesim.cli.exercise import named
+    from kubesim.cli.exercise import exercise_named
     from kubesim.lessons.exercise.course import courses, files, read_course
 
     library = files()
     found = []
     for name in names:
         if Path(name).exists() or f"exercise/{name}" in library:
-            found.append(named(name))
+            found.append(exercise_named(name))
             continue
         steps = read_course(name).steps if name in courses() else [name, f"practice/{name}"]
         paths = [str(library[step]) for step in steps if step in library and not step.startswith("lesson/")]
-        found += map(named, paths or [name])
+        found += map(exercise_named, paths or [name])
     return list({path_of(each): each for each in found}.values())
 
 
@@ -153,7 +153,7 @@ def agent_jobs(exercises: Sequence[Exercise | Task], agents: Sequence[str], time
     from kubesim.serve.service import grading
 
     tries = [
-        grading.Try(command, exercise, None, command, number, limit)
+        grading.GradingAttempt(command, exercise, None, command, number, limit)
         for command in agents
         for exercise in exercises
         for number in range(1, times + 1)
@@ -163,7 +163,7 @@ def agent_jobs(exercises: Sequence[Exercise | Task], agents: Sequence[str], time
 
 def student_jobs(exercises: Sequence[Exercise | Task], path: Path, scratch: Path, limit: float | None) -> list[Job]:
     """A job for each student and exercise. Reports the files that belong to no student."""
-    from kubesim.serve.service.grading import Try
+    from kubesim.serve.service.grading import GradingAttempt
     from kubesim.serve.submissions.grading import grade_submission, read_submissions
 
     submissions, ignored = read_submissions(path, exercises, scratch)
@@ -172,19 +172,19 @@ def student_jobs(exercises: Sequence[Exercise | Task], path: Path, scratch: Path
     if not submissions:
         raise ServiceError(f"{path} has no directories, zip archives or downloads; expected one per student")
     return [
-        Job(Try(each.student, each.exercise), partial(grade_submission, each, limit), each.script_origins)
+        Job(GradingAttempt(each.student, each.exercise), partial(grade_submission, each, limit), each.script_origins)
         for each in submissions
     ]
 
 
 def ask_before_scripts(exercises: Sequence[Exercise | Task], jobs: Sequence[Job]) -> None:
     """Asks before scripts run that others have written: those of tasks, and those that students have handed in."""
-    from kubesim.cli.exercise_cluster import allowed
+    from kubesim.cli.exercise_cluster import confirm_scripts
     from kubesim.lessons.exercise import Task
 
     scripts = [script for job in jobs for script in job.scripts]
     scripts += [str(script) for each in exercises if isinstance(each, Task) for script in each.scripts()]
-    allowed("This runs scripts", scripts)
+    confirm_scripts("This runs scripts", scripts)
 
 
 def run(jobs: Sequence[Job], parallel: int, output: str) -> list[Grade]:

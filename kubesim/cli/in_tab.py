@@ -69,10 +69,10 @@ def attempt(
             Path(root + path).write_text(text, "utf-8")
         (context := copy_context()).run(IN_PROCESS.set, ask)
         with chdir(root + folder):
-            return context.run(invoked, words, {"KUBESIM_HOME": root, "COLUMNS": str(columns)})
+            return context.run(invoke_command, words, {"KUBESIM_HOME": root, "COLUMNS": str(columns)})
 
 
-def invoked(words: Sequence[str], environment: Mapping[str, str]) -> Attempt:
+def invoke_command(words: Sequence[str], environment: Mapping[str, str]) -> Attempt:
     """What a command prints, or what it asks."""
     out, err = (TextIOWrapper(BytesIO(), "utf-8") for _ in range(2))
     before = dict(os.environ)

@@ -12,7 +12,7 @@ import click
 
 from kubesim.cli.service_options import profile_options
 from kubesim.serve.service import ServiceError
-from kubesim.serve.service.profile import Profile, existing
+from kubesim.serve.service.profile import Profile, existing_profile
 
 KUBECTL_CONFIG = "kubectl.config"
 
@@ -34,8 +34,8 @@ def kubectl(arguments: tuple[str, ...], builtin: bool, profile_name: str, home: 
       kubesim kubectl get pods -A
       kubesim kubectl -p lesson --builtin -- get nodes
     """
-    profile = existing(home, profile_name)
-    environment = pointed_at(profile)
+    profile = existing_profile(home, profile_name)
+    environment = kubectl_environment(profile)
     if not builtin and shutil.which("kubectl") is not None:
         sys.stdout.flush()
         return os.execvpe("kubectl", ["kubectl", *arguments], environment)
@@ -50,7 +50,7 @@ def kubectl(arguments: tuple[str, ...], builtin: bool, profile_name: str, home: 
     return main(arguments, environment)
 
 
-def pointed_at(profile: Profile) -> dict[str, str]:
+def kubectl_environment(profile: Profile) -> dict[str, str]:
     """The environment in which kubectl talks to a profile that runs; ServiceError if it does not run.
 
     Its kubeconfig is written only when it no longer fits, so that what `kubectl config` changes in it stays.

@@ -1,4 +1,4 @@
-"""The lists of lessons and of exercises: by topic, the easy ones first, with what is done ticked."""
+"""Lists lessons and exercises by topic and level, and marks the completed ones."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from kubesim.serve.service.home import steps_done
 
 def list_options(command: Command) -> Command:
     """Adds --topic, --search, --data-dir and --output."""
-    topic = click.option("--topic", metavar="TOPIC", default="", help="Only this topic, such as storage.")
+    topic = click.option("--topic", metavar="TOPIC", default="", help="List only this topic, such as storage.")
     search = click.option(
-        "--search", metavar="WORDS", default="", help="Only those with these words in their tags, title or name."
+        "--search", metavar="WORDS", default="", help="Search the tags, titles and names for these words."
     )
     return topic(search(data_dir_option(output_option(command))))
 
@@ -32,12 +32,12 @@ def print_library(
 ) -> None:
     """Lists the steps of one kind. In JSON they keep the order of their numbers, and have `more` fields.
 
-    `told`: the one of these that stands in place of the title.
+    `told`: the field that is shown instead of the title.
     """
     from kubesim.kubectl.command import unknown
-    from kubesim.lessons.exercise.course import Learned, files, matches_search, overview
+    from kubesim.lessons.exercise.course import CourseProgress, files, matches_search, overview
 
-    topics = {each["name"]: each for each in overview(Learned(steps_done(home)))["topics"]}
+    topics = {each["name"]: each for each in overview(CourseProgress(steps_done(home)))["topics"]}
     if topic and topic not in topics:
         raise click.UsageError(unknown(f'topic "{topic}"', topic, list(topics)))
     chosen = [topic] if topic else list(topics)
@@ -60,7 +60,7 @@ def print_library(
         if lines := [step_line(item, f"{item['name']:<{width}}") for item in items.values() if item["topic"] == name]:
             click.echo("\n".join([f"{click.style(topics[name]['title'], bold=True)} ({name})", *lines, ""]))
     done = sum(item["done"] for item in items.values())
-    click.echo(f"{done} of {len(items)} done. `kubesim course` leads through them.")
+    click.echo(f"{done} of {len(items)} done. `kubesim course` lists the guided courses.")
 
 
 def step_line(item: Mapping[str, Any], name: str, *, is_at: bool = False) -> str:

@@ -9,7 +9,7 @@ import click
 
 from kubesim.cli.service_options import profile_options
 from kubesim.serve.service.daemon import last_lines
-from kubesim.serve.service.profile import existing
+from kubesim.serve.service.profile import existing_profile
 
 POLL_SECONDS = 0.25
 
@@ -27,7 +27,7 @@ def logs(profile_name: str, home: Path, follow: bool, lines: int) -> None:
     Example:
       kubesim logs -f
     """
-    path = existing(home, profile_name).log_file
+    path = existing_profile(home, profile_name).log_file
     if not path.exists():
         return
     position = path.stat().st_size

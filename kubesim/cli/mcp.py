@@ -13,7 +13,7 @@ import click
 
 from kubesim.cli.service_options import profile_options
 from kubesim.serve.service import ServiceError
-from kubesim.serve.service.profile import existing
+from kubesim.serve.service.profile import existing_profile
 
 
 @click.command(short_help="Serve a cluster to an AI agent over MCP.")
@@ -31,10 +31,10 @@ def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
     Example:
       kubesim mcp --config --tools kubectl,why
     """
-    from kubesim.serve.service.agent_tools import TOOLS, AgentTools, chosen, client_settings, need_mcp
+    from kubesim.serve.service.agent_tools import TOOLS, AgentTools, client_settings, need_mcp, parse_tools
 
     need_mcp()
-    profile, names = existing(home, profile_name), chosen(tools) if tools is not None else TOOLS
+    profile, names = existing_profile(home, profile_name), parse_tools(tools) if tools is not None else TOOLS
     if config:
         click.echo(client_settings(profile, names))
         return
@@ -42,12 +42,12 @@ def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
 
     server, offered = MCPServer("kubesim", log_level="WARNING"), AgentTools(profile)
     for tool in (getattr(offered, name) for name in names):
-        server.add_tool(telling_errors(tool), description=inspect.getdoc(tool))
+        server.add_tool(with_tool_errors(tool), description=inspect.getdoc(tool))
     gc.enable()  # It lives long.
     server.run()
 
 
-def telling_errors(tool: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:
+def with_tool_errors(tool: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:
     """The SDK hides the words of every error but its own; ours say what to do."""
     from mcp.server.mcpserver.exceptions import ToolError
 

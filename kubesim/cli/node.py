@@ -10,7 +10,7 @@ from kubesim.cli.completion_items import names_in
 from kubesim.cli.service_options import output_option, print_json, profile_options
 from kubesim.cli.status import show_nodes
 from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing
+from kubesim.serve.service.profile import existing_profile
 
 
 @click.group(
@@ -36,7 +36,7 @@ def list_(profile_name: str, home: Path, output: str) -> None:
     Example:
       kubesim node list --output json
     """
-    nodes = ask(existing(home, profile_name), "GET", "nodes")["nodes"]
+    nodes = ask(existing_profile(home, profile_name), "GET", "nodes")["nodes"]
     if output == "json":
         print_json(nodes)
     elif nodes:
@@ -55,7 +55,7 @@ def add(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim node add
     """
-    added = ask(existing(home, profile_name), "POST", "nodes", {"name": name})
+    added = ask(existing_profile(home, profile_name), "POST", "nodes", {"name": name})
     click.echo(f"node {added['name']} is added")
 
 
@@ -69,7 +69,7 @@ def stop(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim node stop node-2
     """
-    ask(existing(home, profile_name), "POST", f"nodes/{name}/stop")
+    ask(existing_profile(home, profile_name), "POST", f"nodes/{name}/stop")
     click.echo(f"node {name} is stopped")
 
 
@@ -83,7 +83,7 @@ def start(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim node start node-2
     """
-    ask(existing(home, profile_name), "POST", f"nodes/{name}/start")
+    ask(existing_profile(home, profile_name), "POST", f"nodes/{name}/start")
     click.echo(f"node {name} is started")
 
 
@@ -97,7 +97,7 @@ def crash_runtime(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim node crash-runtime node-2
     """
-    ask(existing(home, profile_name), "POST", f"nodes/{name}/crash-runtime")
+    ask(existing_profile(home, profile_name), "POST", f"nodes/{name}/crash-runtime")
     click.echo(f"the container runtime of node {name} has crashed")
 
 
@@ -111,7 +111,7 @@ def start_runtime(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim node start-runtime node-2
     """
-    ask(existing(home, profile_name), "POST", f"nodes/{name}/start-runtime")
+    ask(existing_profile(home, profile_name), "POST", f"nodes/{name}/start-runtime")
     click.echo(f"the container runtime of node {name} is running")
 
 
@@ -125,7 +125,7 @@ def delete(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim node delete node-3
     """
-    ask(existing(home, profile_name), "DELETE", f"nodes/{name}")
+    ask(existing_profile(home, profile_name), "DELETE", f"nodes/{name}")
     click.echo(f"node {name} is deleted")
 
 
@@ -146,4 +146,4 @@ def join(name: str, port: int | None, profile_name: str, home: Path) -> None:
     """
     from kubesim.serve.service.join import write_files
 
-    click.echo(write_files(existing(home, profile_name), name, port))
+    click.echo(write_files(existing_profile(home, profile_name), name, port))

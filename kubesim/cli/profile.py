@@ -13,7 +13,7 @@ from kubesim.cli.output import is_minikube, minikube_output_option, print_json
 from kubesim.cli.service_options import data_dir_option, print_table, profile_options
 from kubesim.serve.service import ServiceError
 from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import DEFAULT_NAME, Profile, all_profiles, existing
+from kubesim.serve.service.profile import DEFAULT_NAME, Profile, all_profiles, existing_profile
 
 
 @click.group(
@@ -49,7 +49,9 @@ def ip(node: str | None, profile_name: str, home: Path) -> None:
     Example:
       kubectl exec web-0 -- curl http://$(kubesim ip):30080
     """
-    addresses = {one["name"]: one["address"] for one in ask(existing(home, profile_name), "GET", "nodes")["nodes"]}
+    addresses = {
+        one["name"]: one["address"] for one in ask(existing_profile(home, profile_name), "GET", "nodes")["nodes"]
+    }
     if not addresses or (node is not None and node not in addresses):
         what = "there are no nodes" if node is None else f'there is no node "{node}"'
         raise ServiceError(f"{what}; `kubesim node list` lists the nodes")

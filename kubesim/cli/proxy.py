@@ -8,7 +8,7 @@ import click
 
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
 from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing
+from kubesim.serve.service.profile import existing_profile
 
 MODES = ("iptables", "ipvs", "nftables")
 
@@ -41,7 +41,9 @@ def rules(node: str, mode: str | None, service: str, profile_name: str, home: Pa
       kubesim proxy rules node-1
       kubesim proxy rules node-2 --mode nftables --service shop/web
     """
-    answer = ask(existing(home, profile_name), "POST", "proxy/rules", {"node": node, "mode": mode, "service": service})
+    answer = ask(
+        existing_profile(home, profile_name), "POST", "proxy/rules", {"node": node, "mode": mode, "service": service}
+    )
     if output == "json":
         print_json(answer)
         return
@@ -63,7 +65,7 @@ def services(node: str, profile_name: str, home: Path, output: str) -> None:
     Example:
       kubesim proxy services node-1
     """
-    answer = ask(existing(home, profile_name), "POST", "proxy/rules", {"node": node})
+    answer = ask(existing_profile(home, profile_name), "POST", "proxy/rules", {"node": node})
     if output == "json":
         print_json(answer["services"])
         return

@@ -21,7 +21,7 @@ def read(path: Path) -> list[dict[str, Any]]:
         raise ServiceError(str(error)) from None
 
 
-def played(scenario: str, seed: int | None = None, overrides: tuple[str, ...] = ()) -> list[dict[str, Any]]:
+def record_scenario(scenario: str, seed: int | None = None, overrides: tuple[str, ...] = ()) -> list[dict[str, Any]]:
     """Plays a scenario without narration; returns the lines of its recording."""
     from kubesim.cli.trust import load_with_consent
     from kubesim.cluster import NotReachedError

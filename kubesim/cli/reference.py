@@ -39,11 +39,11 @@ def reference() -> str:
     for name in COMMANDS:
         command = kubesim.get_command(context, name)
         assert command is not None, "it is in the table"
-        lines += described(command, click.Context(command, context, name), "- ")
+        lines += command_entries(command, click.Context(command, context, name), "- ")
     return "\n".join(lines) + "\n"
 
 
-def described(command: click.Command, context: click.Context, indent: str) -> Iterator[str]:
+def command_entries(command: click.Command, context: click.Context, indent: str) -> Iterator[str]:
     """A command and those below it, an entry each."""
     usage = " ".join(piece for piece in command.collect_usage_pieces(context) if not piece.startswith("[OPTIONS]"))
     if isinstance(command, click.Group):
@@ -51,7 +51,7 @@ def described(command: click.Command, context: click.Context, indent: str) -> It
     yield f"{indent}`{f'{context.command_path} {usage}'.strip()}`: {help_of(command)[0]}"
     if isinstance(command, click.Group):
         for name, below in command.commands.items():
-            yield from described(below, click.Context(below, context, name), f"  {indent}")
+            yield from command_entries(below, click.Context(below, context, name), f"  {indent}")
 
 
 def help_of(command: click.Command) -> tuple[str, str]:

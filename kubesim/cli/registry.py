@@ -11,7 +11,7 @@ import msgspec
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
 from kubesim.serve.service import ServiceError
 from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing
+from kubesim.serve.service.profile import existing_profile
 
 
 @click.group(
@@ -41,7 +41,7 @@ def list_changes(profile_name: str, home: Path, output: str) -> None:
     Example:
       kubesim registry list
     """
-    rows = ask(existing(home, profile_name), "GET", "registry")["changes"]
+    rows = ask(existing_profile(home, profile_name), "GET", "registry")["changes"]
     if output == "json":
         print_json([dict(zip(("name", "state", "details"), row, strict=True)) for row in rows])
     elif rows:
@@ -52,7 +52,7 @@ def list_changes(profile_name: str, home: Path, output: str) -> None:
 
 def change_registry(home: Path, profile_name: str, change: dict[str, Any]) -> None:
     """Changes a registry and prints what was done."""
-    click.echo(ask(existing(home, profile_name), "POST", "registry", change)["done"])
+    click.echo(ask(existing_profile(home, profile_name), "POST", "registry", change)["done"])
 
 
 @registry.command()
@@ -209,7 +209,7 @@ def ls(profile_name: str, home: Path, output: str) -> None:
     Example:
       kubesim image ls --output json
     """
-    images = ask(existing(home, profile_name), "GET", "images")["images"]
+    images = ask(existing_profile(home, profile_name), "GET", "images")["images"]
     if output == "json":
         print_json(images)
         return
@@ -230,5 +230,5 @@ def load(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim image load shop:dev
     """
-    loaded = ask(existing(home, profile_name), "POST", "images", {"name": name})
+    loaded = ask(existing_profile(home, profile_name), "POST", "images", {"name": name})
     click.echo(f"{loaded['name']} is on {', '.join(loaded['nodes']) or 'no node, because the cluster has none'}")

@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from kubesim.cli.recording_file import played, seconds_of
+from kubesim.cli.recording_file import record_scenario, seconds_of
 
 FORMS = {".svg": "svg", ".md": "markdown", ".markdown": "markdown"}
 
@@ -68,7 +68,7 @@ def rows_of(run: Path) -> list[dict[str, Any]]:
     from kubesim.history.compare.recorded_run import RecordingError, checked_lines
 
     if run.is_dir() or not (run.suffix or run.exists()):
-        return played(str(run))
+        return record_scenario(str(run))
     try:
         return list(checked_lines(run))
     except RecordingError as error:

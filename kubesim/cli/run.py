@@ -32,7 +32,7 @@ from kubesim.lessons.scenario import (
 from kubesim.lessons.scenario.chapters import QUICK_SECONDS, Chapters
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.runner import StepTimeoutError
-from kubesim.serve.service.home import home_of_environment, tick
+from kubesim.serve.service.home import home_of_environment, mark_step_done
 from kubesim.sim import Mode, SimLoop, SimulationError
 from kubesim.sim import run as run_on_virtual_time
 from kubesim.sim.clock import wall_seconds
@@ -144,12 +144,12 @@ def run(
             raise click.UsageError("a browser download is replayed unchanged; only --quiet and --shared are allowed")
         return run_journal(Path(scenario), shared, quiet=quiet)
     loaded = load(scenario, overrides, untrusted=untrusted)
-    files = Files(trace_file, report_file)
+    files = OutputFiles(trace_file, report_file)
     files.check()
     seed = loaded.scenario.spec.seed if seed is None else seed
     options = RunOptions(seed, speed, "everything" if everything else tell, log)
-    telling = Telling(loaded, options, quiet=quiet, asks=not no_ask)
-    outlets = Outlets(io.BytesIO() if any(files) else None, bus_for(mqtt, loaded.scenario.metadata.name))
+    telling = RunPrinter(loaded, options, quiet=quiet, asks=not no_ask)
+    outlets = RecordingSinks(io.BytesIO() if any(files) else None, bus_for(mqtt, loaded.scenario.metadata.name))
     try:
         result, error = play(loaded, telling, options, outlets)
     finally:
@@ -160,7 +160,7 @@ def run(
         telling.sum_up(result, has_report=report_file is not None)
     if result is not None and result.ok and not error:
         if scenario in library():
-            tick(home_of_environment(), f"lesson/{scenario}")
+            mark_step_done(home_of_environment(), f"lesson/{scenario}")
         return 0
     sys.stdout.flush()
     click.echo(f"{error}To reproduce it: {command_line(scenario, seed, overrides)}", err=True)
@@ -199,7 +199,7 @@ class RunOptions(NamedTuple):
     log: str | None
 
 
-class Telling:
+class RunPrinter:
     """Prints a run: its title, its lines or chapters, its questions and its results."""
 
     def __init__(self, loaded: Loaded, options: RunOptions, *, quiet: bool, asks: bool) -> None:
@@ -258,7 +258,7 @@ class Telling:
             loop.pace(self._speed)
 
 
-class Files(NamedTuple):
+class OutputFiles(NamedTuple):
     """The files that a run writes."""
 
     trace: Path | None
@@ -286,7 +286,7 @@ class Files(NamedTuple):
             write_report(self.report, decode_lines(recording.getvalue().splitlines()))
 
 
-class Outlets(NamedTuple):
+class RecordingSinks(NamedTuple):
     """The destinations of a run's recording, other than the screen."""
 
     recording: io.BytesIO | None
@@ -313,7 +313,9 @@ def bus_for(url: str | None, name: str) -> RunBus | None:
     return RunBus(address, name)
 
 
-def play(loaded: Loaded, telling: Telling, options: RunOptions, outlets: Outlets) -> tuple[RunResult | None, str]:
+def play(
+    loaded: Loaded, telling: RunPrinter, options: RunOptions, outlets: RecordingSinks
+) -> tuple[RunResult | None, str]:
     """Runs it as fast as the machine goes, or paced. Returns its verdicts, and a line if an error ended it."""
 
     def begin(cluster: SimCluster) -> None:

@@ -98,11 +98,11 @@ def save(folder: Path, profile_name: str, home: Path) -> None:
     """
     from kubesim.history.scenario_writer import write_files
     from kubesim.serve.service.control.client import ask
-    from kubesim.serve.service.profile import existing
+    from kubesim.serve.service.profile import existing_profile
 
     if folder.is_dir() and any(folder.iterdir()):
         raise click.ClickException(f"{folder} is not empty; choose a new directory")
-    files: dict[str, str] = ask(existing(home, profile_name), "POST", "scenario")["files"]
+    files: dict[str, str] = ask(existing_profile(home, profile_name), "POST", "scenario")["files"]
     try:
         write_files(files, folder)
     except OSError as error:

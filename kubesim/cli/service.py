@@ -11,7 +11,7 @@ from kubesim.cli.completion_items import names_in
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
 from kubesim.serve.service import ServiceError
 from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing
+from kubesim.serve.service.profile import existing_profile
 
 
 @click.command(short_help="Open a Service, or list all Services.")
@@ -31,7 +31,7 @@ def service(name: str, namespace: str | None, profile_name: str, home: Path, out
       kubesim service web --url
       kubesim service list
     """
-    profile = existing(home, profile_name)
+    profile = existing_profile(home, profile_name)
     if name == "list":
         show(services(ask(profile, "GET", "/api/v1/services")["items"], namespace), output)
         return

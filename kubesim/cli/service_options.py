@@ -19,7 +19,7 @@ from kubesim.cli.visible import visible
 from kubesim.serve.service import ServiceError
 from kubesim.serve.service.errors import NoProfileError, StoppedError
 from kubesim.serve.service.home import home_folder
-from kubesim.serve.service.profile import DEFAULT_NAME, SPEED_MAX, SPEED_MIN, all_profiles, existing
+from kubesim.serve.service.profile import DEFAULT_NAME, SPEED_MAX, SPEED_MIN, all_profiles, existing_profile
 
 Command = Callable[..., Any]
 MINIKUBE_CODES: dict[type, int] = {NoProfileError: 85, StoppedError: 83}
@@ -86,7 +86,7 @@ def each_profile(command: Command, *, may_be_missing: bool = False) -> Command:
             raise click.UsageError("specify either -p PROFILE or --all")
         failures: list[str] = []
         try:
-            profiles = all_profiles(home) if everything else [existing(home, profile_name)]
+            profiles = all_profiles(home) if everything else [existing_profile(home, profile_name)]
         except NoProfileError as error:
             if not may_be_missing:
                 raise

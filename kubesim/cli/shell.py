@@ -19,9 +19,9 @@ import click
 
 from kubesim.api.session import STDERR, STDIN, Frame, session_pair
 from kubesim.cli.service_options import profile_options
-from kubesim.cli.ssh import typed_into
+from kubesim.cli.ssh import forward_stdin
 from kubesim.serve.service import ServiceError
-from kubesim.serve.service.profile import Profile, existing, write_atomically
+from kubesim.serve.service.profile import Profile, existing_profile, write_atomically
 
 if TYPE_CHECKING:
     from kubesim.kubectl.shell import StudentShell
@@ -49,19 +49,19 @@ def shell(script: str | None, folder: Path | None, profile_name: str, home: Path
       kubesim shell -c 'kubectl get pods -w | head -3'
     """
     with asyncio.Runner() as runner:
-        return runner.run(sit_down(existing(home, profile_name), script, folder))
+        return runner.run(run_shell(existing_profile(home, profile_name), script, folder))
 
 
-async def sit_down(profile: Profile, script: str | None, folder: Path | None) -> int:
+async def run_shell(profile: Profile, script: str | None, folder: Path | None) -> int:
     """Opens what was kept, serves the terminal, and keeps what has changed."""
-    from kubesim.serve.service.desk import COMMANDS, Desk
+    from kubesim.serve.service.desk import COMMANDS, ProfileShell
 
     is_terminal, path = sys.stdin.isatty() and sys.stdout.isatty(), profile.folder / SAVED
     editor = partial(edit, termios.tcgetattr(sys.stdin)) if is_terminal else None
-    desk = Desk(profile, ["ssh", "exercise check", "exercise hint", *COMMANDS], editor)
+    desk = ProfileShell(profile, ["ssh", "exercise check", "exercise hint", *COMMANDS], editor)
     student = desk.shell
     try:
-        student.restore(before := kept(path))
+        student.restore(before := load_saved_home(path))
     except ValueError:
         raise ServiceError(f"{path} is damaged; move it away to start with an empty home directory") from None
     try:
@@ -75,15 +75,15 @@ async def sit_down(profile: Profile, script: str | None, folder: Path | None) ->
             "closes it."
         )
     try:
-        return await talk(student, script, is_terminal=is_terminal)
+        return await relay_terminal(student, script, is_terminal=is_terminal)
     finally:
         if profile.exists():
-            write_atomically(path, json.dumps(joined(before, student.save(), kept(path))).encode())
+            write_atomically(path, json.dumps(merge_homes(before, student.save(), load_saved_home(path))).encode())
         with suppress(ServiceError):  # The cluster may have stopped.
             desk.hand_in()
 
 
-async def talk(student: StudentShell, script: str | None, *, is_terminal: bool) -> int:
+async def relay_terminal(student: StudentShell, script: str | None, *, is_terminal: bool) -> int:
     """Carries keys and output until the shell ends, or its window is closed."""
     from kubesim.kubectl.process import raw_terminal
 
@@ -102,7 +102,7 @@ async def talk(student: StudentShell, script: str | None, *, is_terminal: bool) 
     ours.incoming.listen(show)
     for number in (signal.SIGHUP, signal.SIGTERM):
         asyncio.get_running_loop().add_signal_handler(number, hang_up)
-    with raw_terminal(is_terminal=is_terminal), typed_into(ours):
+    with raw_terminal(is_terminal=is_terminal), forward_stdin(ours):
         return await student.attach(theirs, script, tty=is_terminal)
 
 
@@ -133,12 +133,12 @@ def files_in(folder: Path) -> Iterator[tuple[str, bytes]]:
             yield name, path.read_bytes()
 
 
-def kept(path: Path) -> Any:
+def load_saved_home(path: Path) -> Any:
     """What earlier shells have left."""
     return json.loads(path.read_bytes()) if path.exists() else {"files": {}, "history": []}
 
 
-def joined(before: dict[str, Any], after: dict[str, Any], meanwhile: dict[str, Any]) -> dict[str, Any]:
+def merge_homes(before: dict[str, Any], after: dict[str, Any], meanwhile: dict[str, Any]) -> dict[str, Any]:
     """What this shell has changed, over what a shell in another window has saved meanwhile."""
     old, new = before["files"], after["files"]
     theirs = {name: file for name, file in meanwhile["files"].items() if name in new or file != old.get(name)}

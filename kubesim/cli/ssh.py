@@ -18,7 +18,7 @@ from kubesim.cli.completion_items import names_in
 from kubesim.cli.output import is_minikube
 from kubesim.cli.service_options import profile_options
 from kubesim.serve.service.control.client import PREFIX, admin_context, ask
-from kubesim.serve.service.profile import Profile, existing
+from kubesim.serve.service.profile import Profile, existing_profile
 
 READ_BYTES = 64 << 10
 PAUSED = "The clock is paused: a command that takes time waits until you run `kubesim step` or `kubesim resume`."
@@ -51,7 +51,7 @@ def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Pat
       kubesim ssh -n node-2 -- crictl ps -a
       kubesim ssh node-2 'journalctl -u kubelet | tail -5'
     """
-    profile = existing(home, profile_name)
+    profile = existing_profile(home, profile_name)
     if node is None and command and not is_minikube():
         node, command = command[0], command[1:]
     command = command[command[:1] == ("--",) :]
@@ -70,10 +70,10 @@ def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Pat
     from kubesim.kubectl.process import raw_terminal
 
     with asyncio.Runner() as runner, raw_terminal(is_terminal=is_terminal):
-        return runner.run(talk(profile, address))
+        return runner.run(relay_session(profile, address))
 
 
-async def talk(profile: Profile, address: str) -> int:
+async def relay_session(profile: Profile, address: str) -> int:
     """Carries what is typed and printed until the shell ends; returns its exit code."""
     import aiohttp
 
@@ -87,7 +87,7 @@ async def talk(profile: Profile, address: str) -> int:
             ours, theirs = session_pair()
             tasks = [asyncio.create_task(work(socket, theirs)) for work in (receive_output, send_input)]
             try:
-                with typed_into(ours):
+                with forward_stdin(ours):
                     while (frame := await ours.receive()) is not None:
                         if frame.channel == ERROR:
                             return exit_code(json.loads(frame.data))
@@ -101,7 +101,7 @@ async def talk(profile: Profile, address: str) -> int:
 
 
 @contextmanager
-def typed_into(session: Session) -> Iterator[None]:
+def forward_stdin(session: Session) -> Iterator[None]:
     """Sends standard input as it comes. What a file has is sent at once: a loop cannot wait for it."""
     loop, number = asyncio.get_running_loop(), sys.stdin.fileno()
 

@@ -74,7 +74,7 @@ def addon_names(ctx: click.Context, param: click.Parameter, value: tuple[str, ..
     return names or None
 
 
-def without_effect(name: str, why: str) -> Callable[[Command], Command]:
+def ignored_option(name: str, why: str) -> Callable[[Command], Command]:
     """An option that is taken, and says that it changes nothing. A switch may have a value too: `--force=true`."""
     option = f"--{name.removesuffix('=')}"
 
@@ -97,7 +97,7 @@ def minikube_options(command: Command) -> Command:
     silent: dict[str, Any] = {"expose_value": False, "is_eager": False}
     options: tuple[Callable[[Command], Command], ...] = (
         click.option("--kubernetes-version", metavar="V", callback=note_version, help="Has no effect.", **silent),
-        *(without_effect(name, why) for why, names in WITHOUT_EFFECT.items() for name in names.split()),
+        *(ignored_option(name, why) for why, names in WITHOUT_EFFECT.items() for name in names.split()),
         click.option("--memory", type=MemoryType(), help="Memory of each node (default 4Gi)."),
         click.option("--cpus", type=click.IntRange(1, 1024), help="CPUs of each node (default 2)."),
         click.option("--addons", metavar="NAMES", multiple=True, callback=addon_names, help="Enable these addons."),
@@ -147,7 +147,7 @@ class SizeType(click.ParamType[int]):
         return size
 
 
-def odd(_: click.Context, __: click.Parameter, members: int | None) -> int | None:
+def require_odd(_: click.Context, __: click.Parameter, members: int | None) -> int | None:
     """Refuses an even number of members, which tolerates no more failures than one less."""
     if members is not None and members % 2 == 0:
         raise click.BadParameter(f"{members} members tolerate no more failures than {members - 1}; use 1, 3 or 5")
@@ -214,7 +214,7 @@ def odd(_: click.Context, __: click.Parameter, members: int | None) -> int | Non
 @click.option(
     "--etcd-members",
     type=click.IntRange(1, 5),
-    callback=odd,
+    callback=require_odd,
     help="The number of etcd members of a new cluster: 1 (default), 3 or 5.",
 )
 @click.option(
@@ -270,9 +270,9 @@ def start(
         return already_running(profile, pid, kubeconfig_file)
     check_etcd_servers(profile, changes)
     if changes["mqtt"]:
-        from kubesim.cli.bus_options import joined
+        from kubesim.cli.bus_options import classroom_settings
 
-        joined(changes["mqtt"], profile.name)  # Says what is wrong with it before anything starts.
+        classroom_settings(changes["mqtt"], profile.name)  # Says what is wrong with it before anything starts.
     if changes["scenario"]:
         changes |= scenario_settings(profile, changes)
     elif scenario := profile.settings().scenario:

@@ -12,7 +12,7 @@ from kubesim.cli.main import FAILED
 from kubesim.cli.output import is_minikube, minikube_output_option, print_json
 from kubesim.cli.service_options import print_table, profile_options
 from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing
+from kubesim.serve.service.profile import existing_profile
 
 PARTS = ("Host", "Kubelet", "APIServer", "Kubeconfig")
 HOST_DOWN, CLUSTER_DOWN, KUBECONFIG_WRONG = 1, 2, 4  # minikube's exit code is the sum of what is the matter.
@@ -35,14 +35,14 @@ def status(profile_name: str, home: Path, output: str, template: str | None) -> 
     Example:
       kubesim status --output json
     """
-    profile = existing(home, profile_name)
+    profile = existing_profile(home, profile_name)
     pid = profile.pid()
     shown: dict[str, Any] = {"profile": profile.name, "status": "Stopped" if pid is None else "Running"}
     if pid is not None:
         shown |= {"pid": pid, "server": f"https://127.0.0.1:{profile.settings().port}"}
         shown |= ask(profile, "GET", "status")
     if template is not None or is_minikube():
-        return show_as_minikube(machines(shown, profile.readable_settings().nodes), output, template)
+        return show_as_minikube(minikube_statuses(shown, profile.readable_settings().nodes), output, template)
     if output == "json":
         print_json(shown)
     else:
@@ -50,7 +50,7 @@ def status(profile_name: str, home: Path, output: str, template: str | None) -> 
     return FAILED if pid is None else 0
 
 
-def machines(state: dict[str, Any], names: tuple[str, ...]) -> list[dict[str, Any]]:
+def minikube_statuses(state: dict[str, Any], names: tuple[str, ...]) -> list[dict[str, Any]]:
     """The state as minikube tells it: node by node, of which the first stands for the control plane."""
     is_up = state["status"] == "Running"
     nodes = state.get("nodes") or [{"name": name} for name in names or (state["profile"],)]

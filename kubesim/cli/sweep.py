@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 CAUSES_MAX = 10
 
 
-def varied(_: click.Context, __: click.Parameter, values: Sequence[str]) -> dict[str, tuple[str, ...]]:
+def parse_vary(_: click.Context, __: click.Parameter, values: Sequence[str]) -> dict[str, tuple[str, ...]]:
     """`nodes=3,5` as a name and its values."""
     found = {}
     for value in values:
@@ -39,7 +39,7 @@ def varied(_: click.Context, __: click.Parameter, values: Sequence[str]) -> dict
 @click.option("--seeds", type=click.IntRange(1), default=100, show_default=True, help="The number of seeds.")
 @click.option("--first", type=click.IntRange(0), default=1, show_default=True, help="The first seed.")
 @click.option(
-    "--vary", metavar="NAME=V,V", multiple=True, callback=varied, help="Run each seed with each of these values."
+    "--vary", metavar="NAME=V,V", multiple=True, callback=parse_vary, help="Run each seed with each of these values."
 )
 @click.option(
     "--jobs", type=click.IntRange(1), default=os.cpu_count, help="The number of processes. Default: one per CPU."
@@ -88,10 +88,10 @@ def sweep(
     path = results or Path(".kubesim", re.sub(r"[^\w.-]+", "-", target) + ".sweep.jsonl")
     planned = {each.key: each for each in plan(range(first, first + seeds), vary)}
     check_consent(target, [each for each in planned.values() if each.seed == first], untrusted=untrusted)
-    done = {outcome.key: outcome for outcome in earlier(path, target, resume=resume, anew=anew)}
+    done = {outcome.key: outcome for outcome in earlier_results(path, target, resume=resume, anew=anew)}
     missing = [each for key, each in planned.items() if key not in done]
     with path.open("ab") as file, click.progressbar(length=len(missing), label="runs", file=sys.stderr) as progress:
-        for outcome in played(target, missing, jobs, dask):
+        for outcome in run_all(target, missing, jobs, dask):
             file.write(as_line(outcome))
             file.flush()
             done[outcome.key] = outcome
@@ -122,7 +122,7 @@ def check_consent(target: str, variants: Sequence[Planned], *, untrusted: bool) 
         raise click.UsageError(str(error)) from None
 
 
-def earlier(path: Path, target: str, *, resume: bool, anew: bool) -> list[Outcome]:
+def earlier_results(path: Path, target: str, *, resume: bool, anew: bool) -> list[Outcome]:
     """The results that are there already. A line that was cut off is taken away."""
     from kubesim.testing.sweep_results import read_results, write_results
 
@@ -149,7 +149,7 @@ def is_newer(target: str, results: Path) -> bool:
     return any(file.is_file() and file.stat().st_mtime > results.stat().st_mtime for file in files)
 
 
-def played(target: str, runs: Sequence[Planned], jobs: int, dask: str | None) -> Iterator[Outcome]:
+def run_all(target: str, runs: Sequence[Planned], jobs: int, dask: str | None) -> Iterator[Outcome]:
     """Each run as it ends. What cannot be played at all is bad input."""
     from kubesim.lessons.scenario import ScenarioError
     from kubesim.testing.sweep import play
@@ -176,7 +176,8 @@ def summarise(target: str, outcomes: Sequence[Outcome], results: Path) -> None:
     failed = sum(cause.times for cause in causes)
     click.echo(f"{target}: {len(outcomes)} runs, {failed} failed; the results are in {results}")
     for cause in causes[:CAUSES_MAX]:
-        click.echo(f"\n{cause.times} x {visible(cause.simplest.failure)}\n  simplest: {again(target, cause.simplest)}")
+        command = reproduce_command(target, cause.simplest)
+        click.echo(f"\n{cause.times} x {visible(cause.simplest.failure)}\n  simplest: {command}")
     if len(causes) > CAUSES_MAX:
         click.echo(f"\nand {len(causes) - CAUSES_MAX} more causes")
     summaries = summaries_of(outcomes)
@@ -187,7 +188,7 @@ def summarise(target: str, outcomes: Sequence[Outcome], results: Path) -> None:
         click.echo(f"{summary.least:>10.5g}{summary.median:>10.5g}{summary.most:>10.5g}  {visible(summary.name)}")
 
 
-def again(target: str, outcome: Outcome) -> str:
+def reproduce_command(target: str, outcome: Outcome) -> str:
     """The command that plays one run again."""
     from kubesim.testing.sweep import is_test
     from kubesim.testing.sweep_runs import SWEEP, as_environment

@@ -13,7 +13,7 @@ from kubesim.cli.main import FAILED
 from kubesim.cli.recording_file import seconds_of
 from kubesim.cli.service_options import output_option, print_json, profile_options
 from kubesim.serve.service.control.client import ask
-from kubesim.serve.service.profile import existing
+from kubesim.serve.service.profile import existing_profile
 
 
 @click.command("trace-packet", short_help="Trace a packet to a Pod, hop by hop.")
@@ -54,7 +54,7 @@ def trace_packet(
     elif seconds is not None:
         raise click.UsageError("--at requires --scenario: a running cluster can only be traced at the current time")
     else:
-        answer = ask(existing(home, profile_name), "POST", "trace-packet", body)
+        answer = ask(existing_profile(home, profile_name), "POST", "trace-packet", body)
     if output == "json":
         print_json(answer)
     else:

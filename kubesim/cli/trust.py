@@ -46,7 +46,7 @@ class Prompt:
             raise ScenarioError(f"{message}; --untrusted forbids that")
         folder = self._path.parent.resolve()
         list_file = home_of_environment() / TRUSTED_LIST
-        if self._is_trusted or message in self._warned or str(folder) in known(list_file):
+        if self._is_trusted or message in self._warned or str(folder) in trusted_directories(list_file):
             return
         if not has_terminal():
             self._warned.add(message)
@@ -57,7 +57,7 @@ class Prompt:
             self._is_trusted = click.confirm(f"{message}.\n{scope}\nDo you trust {visible(str(folder))}?", err=True)
         if not self._is_trusted:
             raise ScenarioError(f"{message}, and you do not trust it")
-        remember(list_file, folder)
+        remember_trust(list_file, folder)
 
 
 def has_terminal() -> bool:
@@ -65,7 +65,7 @@ def has_terminal() -> bool:
     return sys.stdin.isatty() and sys.stderr.isatty()
 
 
-def known(list_file: Path) -> list[str]:
+def trusted_directories(list_file: Path) -> list[str]:
     """The folders that the user trusts."""
     try:
         return list_file.read_text(encoding="utf-8").splitlines()
@@ -73,7 +73,7 @@ def known(list_file: Path) -> list[str]:
         return []
 
 
-def remember(list_file: Path, folder: Path) -> None:
+def remember_trust(list_file: Path, folder: Path) -> None:
     """Adds a folder; one that cannot be kept is asked about again."""
     try:
         list_file.parent.mkdir(parents=True, exist_ok=True)

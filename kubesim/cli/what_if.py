@@ -50,8 +50,8 @@ def question_options(command: Command) -> Command:
         *args: Any, on: str | None, profile_name: str | None, context: str | None, kubeconfig: Path | None,
         data_dir: Path | None, seed: int | None, **options: Any,
     ) -> Any:  # fmt: skip
-        with meant(on, profile_name, context, kubeconfig, data_dir) as loaded:
-            return command(*args, copy=Copy(loaded, seed), **options)
+        with load_source_cluster(on, profile_name, context, kubeconfig, data_dir) as loaded:
+            return command(*args, copy=ClusterCopy(loaded, seed), **options)
 
     asked = output_option(wrapper)
     for decorate in reversed(
@@ -71,7 +71,7 @@ def question_options(command: Command) -> Command:
     return asked
 
 
-class Copy:
+class ClusterCopy:
     """The copy of a cluster that a change is tried on."""
 
     def __init__(self, loaded: Loaded, seed: int | None) -> None:
@@ -92,7 +92,7 @@ class Copy:
 
 
 @contextmanager
-def meant(
+def load_source_cluster(
     on: str | None, profile_name: str | None, context: str | None, kubeconfig: Path | None, data_dir: Path | None
 ) -> Iterator[Loaded]:
     """The cluster that is meant, as a scenario that makes it."""
@@ -127,10 +127,10 @@ def kubeconfig_of(profile_name: str, data_dir: Path | None) -> Path:
     from kubesim.cli.kubectl import own_kubeconfig
     from kubesim.serve.service import ServiceError
     from kubesim.serve.service.home import home_folder
-    from kubesim.serve.service.profile import existing
+    from kubesim.serve.service.profile import existing_profile
 
     try:
-        return own_kubeconfig(existing(home_folder(data_dir), profile_name))
+        return own_kubeconfig(existing_profile(home_folder(data_dir), profile_name))
     except ServiceError as error:
         raise click.ClickException(str(error)) from None
 
@@ -146,7 +146,7 @@ def kubeconfig_of(profile_name: str, data_dir: Path | None) -> Path:
     help="How long to retry evictions that a PodDisruptionBudget rejects.",
 )
 @question_options
-def drain(nodes: tuple[str, ...], seconds: float, *, copy: Copy, output: str) -> int:
+def drain(nodes: tuple[str, ...], seconds: float, *, copy: ClusterCopy, output: str) -> int:
     """Drain nodes: show which Pods move, which a PodDisruptionBudget blocks, and which are unschedulable.
 
     \b
@@ -155,14 +155,14 @@ def drain(nodes: tuple[str, ...], seconds: float, *, copy: Copy, output: str) ->
     """
     from kubesim.interop.what_if import drain as question
 
-    return answered(copy.ask(lambda cluster: question(cluster, nodes, seconds)), output)
+    return print_result(copy.ask(lambda cluster: question(cluster, nodes, seconds)), output)
 
 
 @what_if.command("crash")
 @click.argument("nodes", metavar="NODE…", nargs=-1, required=True)
 @click.option("--for", "seconds", type=MINUTES, default="10m", show_default=True, help="How long the failure lasts.")
 @question_options
-def crash(nodes: tuple[str, ...], seconds: float, *, copy: Copy, output: str) -> int:
+def crash(nodes: tuple[str, ...], seconds: float, *, copy: ClusterCopy, output: str) -> int:
     """Show what happens if these nodes fail and do not recover.
 
     \b
@@ -171,7 +171,7 @@ def crash(nodes: tuple[str, ...], seconds: float, *, copy: Copy, output: str) ->
     """
     from kubesim.interop.what_if import crash as question
 
-    return answered(copy.ask(lambda cluster: question(cluster, nodes, seconds)), output)
+    return print_result(copy.ask(lambda cluster: question(cluster, nodes, seconds)), output)
 
 
 @what_if.command("scale")
@@ -180,7 +180,7 @@ def crash(nodes: tuple[str, ...], seconds: float, *, copy: Copy, output: str) ->
 @click.option("-n", "--namespace", default="default", show_default=True, help="The workload's namespace.")
 @click.option("--for", "seconds", type=MINUTES, default="10m", show_default=True, help="The time limit.")
 @question_options
-def scale(target: str, replicas: int, namespace: str, seconds: float, *, copy: Copy, output: str) -> int:
+def scale(target: str, replicas: int, namespace: str, seconds: float, *, copy: ClusterCopy, output: str) -> int:
     """Scale a workload and show where its Pods are scheduled.
 
     \b
@@ -189,7 +189,7 @@ def scale(target: str, replicas: int, namespace: str, seconds: float, *, copy: C
     """
     from kubesim.interop.what_if import scale as question
 
-    return answered(copy.ask(lambda cluster: question(cluster, target, replicas, namespace, seconds)), output)
+    return print_result(copy.ask(lambda cluster: question(cluster, target, replicas, namespace, seconds)), output)
 
 
 @what_if.command("fit")
@@ -197,7 +197,7 @@ def scale(target: str, replicas: int, namespace: str, seconds: float, *, copy: C
 @click.option("--replicas", type=click.IntRange(1), help="The number of replicas [default: the manifest's].")
 @click.option("--max", "as_many", is_flag=True, help="Find the maximum number that fits.")
 @question_options
-def fit(file: Path, replicas: int | None, *, as_many: bool, copy: Copy, output: str) -> int:
+def fit(file: Path, replicas: int | None, *, as_many: bool, copy: ClusterCopy, output: str) -> int:
     """Show how many replicas of a Pod or workload fit, on which nodes, and why the next one does not.
 
     \b
@@ -226,7 +226,7 @@ def fit(file: Path, replicas: int | None, *, as_many: bool, copy: Copy, output: 
     return 0 if all(each.ok for each in found) else FAILED
 
 
-def answered(answer: Any, output: str) -> int:
+def print_result(answer: Any, output: str) -> int:
     """The answer, as it is wanted; 1 if something found no place."""
     import msgspec
 

@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from kubesim.cli.completion_items import scenario_names
-from kubesim.cli.recording_file import played, read
+from kubesim.cli.recording_file import read, record_scenario
 from kubesim.cli.service_options import output_option, print_json, profile_options
 from kubesim.serve.service import ServiceError
 
@@ -59,7 +59,7 @@ def why(
     if trace_file is None and scenario is None:
         answer = of_cluster(home, profile_name, {"object": wanted, "namespace": namespace, "at": at or ""})
     else:
-        lines = read(trace_file) if trace_file is not None else played(str(scenario))
+        lines = read(trace_file) if trace_file is not None else record_scenario(str(scenario))
         answer = of_lines(lines, wanted, namespace, at)
     if output == "json":
         print_json(answer)
@@ -70,9 +70,9 @@ def why(
 def of_cluster(home: Path, profile_name: str, body: dict[str, object]) -> dict[str, Any]:
     """Asks the running cluster."""
     from kubesim.serve.service.control.client import ask
-    from kubesim.serve.service.profile import existing
+    from kubesim.serve.service.profile import existing_profile
 
-    return ask(existing(home, profile_name), "POST", "why", body)
+    return ask(existing_profile(home, profile_name), "POST", "why", body)
 
 
 def of_lines(lines: list[dict[str, Any]], wanted: str, namespace: str, at: str | None) -> dict[str, Any]:
@@ -80,10 +80,10 @@ def of_lines(lines: list[dict[str, Any]], wanted: str, namespace: str, at: str |
     from kubesim.api.errors import ApiError
     from kubesim.history.why import RecordingHistory
     from kubesim.lessons.scenario.values import parse_duration
-    from kubesim.serve.service.control.why import answered
+    from kubesim.serve.service.control.why import answer_as_data
 
     try:
-        return answered(RecordingHistory(lines, parse_duration(at) if at else None), wanted, namespace)
+        return answer_as_data(RecordingHistory(lines, parse_duration(at) if at else None), wanted, namespace)
     except ValueError as error:
         raise click.UsageError(f"--at: {error}") from None
     except ApiError as error:

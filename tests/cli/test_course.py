@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.exercise.course import LEVELS, Learned, courses, files, overview, read_course, topics
-from kubesim.serve.service.hints import addressed
+from kubesim.lessons.exercise.course import LEVELS, CourseProgress, courses, files, overview, read_course, topics
+from kubesim.serve.service.hints import with_profile_flag
 from tests.cli.conftest import Call
 from tools import first_class
 
@@ -26,7 +26,7 @@ def test_courses_and_topics_name_only_what_there_is() -> None:
     assert len(placed) == len(set(placed) & set(files()))
     for steps in (read_course(name).steps for name in courses()):
         assert len(steps) == len(set(steps) & set(placed))
-    minutes = {course["name"]: course["minutes"] for course in overview(Learned())["courses"]}
+    minutes = {course["name"]: course["minutes"] for course in overview(CourseProgress())["courses"]}
     assert (list(minutes), minutes["first-class"]) == (["first-class", "ckad", "cka"], 180)
 
 
@@ -37,7 +37,7 @@ def test_the_page_of_the_first_class_is_up_to_date() -> None:
 
 def test_a_student_goes_on_where_something_is_left() -> None:
     """Teaches: after a detour through the library, the course is still there."""
-    learned = Learned().after("practice/image").going("first-class")
+    learned = CourseProgress().after("practice/image").going("first-class")
     assert (learned.at, learned.next_step()) == ("practice/compose", "practice/pod")
     assert learned.going(step="2").at == learned.going(step="deployment").at == "practice/deployment"
     assert learned.going(step="lesson/quota").next_step() == "practice/compose"
@@ -49,7 +49,7 @@ def test_what_was_seen_is_ticked(call: Call) -> None:
     call("run", "eager-liveness-probe", "--quiet")
     assert call("scenarios", "list", "--topic", "probes").out == (
         "Probes (probes)\n ✔ eager-liveness-probe  easy    A liveness probe kills a slow-starting container\n\n"
-        "1 of 1 done. `kubesim course` leads through them.\n"
+        "1 of 1 done. `kubesim course` lists the guided courses.\n"
     )
     assert [each["done"] for each in json.loads(call("course", "-o", "json").out)] == [0, 1, 0]
     assert " ✔ lesson/eager-liveness-probe " in call("course", "ckad").out
@@ -75,5 +75,8 @@ def test_bad_input_is_one_sentence(call: Call, home: Path) -> None:
 def test_printed_commands_reach_the_cluster_that_they_are_about() -> None:
     """Teaches: exercises have another default profile than all other commands."""
     text = "kubesim exercise check; kubesim ssh node-1 ls; kubesim run drain"
-    assert addressed(text, "exercise") == "kubesim exercise check; kubesim ssh -p exercise node-1 ls; kubesim run drain"
-    assert addressed(text, "b") == "kubesim exercise check -p b; kubesim ssh -p b node-1 ls; kubesim run drain"
+    assert (
+        with_profile_flag(text, "exercise")
+        == "kubesim exercise check; kubesim ssh -p exercise node-1 ls; kubesim run drain"
+    )
+    assert with_profile_flag(text, "b") == "kubesim exercise check -p b; kubesim ssh -p b node-1 ls; kubesim run drain"

@@ -15,7 +15,7 @@ ADDRESS = "http://127.0.0.1:4000/?token=abc"
 
 @pytest.fixture(autouse=True)
 def _running(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(profile, "existing", lambda _home, name: name)
+    monkeypatch.setattr(profile, "existing_profile", lambda _home, name: name)
     monkeypatch.setattr(control_client, "ask", lambda name, method, path: {"url": ADDRESS} if path else (name, method))
 
 

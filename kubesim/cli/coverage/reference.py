@@ -73,13 +73,13 @@ def admission() -> Iterator[str]:
     """The admission plugins, in their order."""
     yield "## Admission plugins\n"
     yield "In the order in which they run. A mutating plugin runs again if a later one changed the object.\n"
-    yield from described(ADMISSION_PLUGINS)
+    yield from summary_table(ADMISSION_PLUGINS)
 
 
 def controllers() -> Iterator[str]:
     """The controllers of kube-controller-manager."""
     yield "## Controllers\n"
-    yield from described(ALL_CONTROLLERS)
+    yield from summary_table(ALL_CONTROLLERS)
 
 
 def scheduler() -> Iterator[str]:
@@ -91,7 +91,7 @@ def scheduler() -> Iterator[str]:
         yield f"| {plugin.name} | {plugin.weight} | {module_sentence(plugin.make)} |"
 
 
-def described(items: Iterable[object]) -> Iterator[str]:
+def summary_table(items: Iterable[object]) -> Iterator[str]:
     """A table of names and what the module of each says first."""
     yield "| name | |"
     yield "|---|---|"

@@ -33,7 +33,7 @@ def top(profile_name: str, home: Path) -> None:
 
     from kubesim.cli.top.app import Top
     from kubesim.serve.service.control.client import ask
-    from kubesim.serve.service.profile import existing
+    from kubesim.serve.service.profile import existing_profile
 
-    service = partial(ask, existing(home, profile_name), "POST")
+    service = partial(ask, existing_profile(home, profile_name), "POST")
     Top(service, service("dashboard/news")).run()

@@ -58,24 +58,24 @@ class Course(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         return [step for chapter in self.chapters for step in chapter.steps]
 
 
-class Learned(msgspec.Struct, frozen=True):
+class CourseProgress(msgspec.Struct, frozen=True):
     """A student's progress: the completed steps, the current course and the current step."""
 
     done: tuple[str, ...] = ()
     course: str = ""
     at: str = ""
 
-    def after(self, step: str) -> Learned:
+    def after(self, step: str) -> CourseProgress:
         """With this step ticked."""
         return self if step in self.done else msgspec.structs.replace(self, done=(*self.done, step))
 
-    def going(self, course: str = "", step: str = "") -> Learned:
+    def going(self, course: str = "", step: str = "") -> CourseProgress:
         """At another step: an id, a name, a chapter's number, or "" for the first that is not done.
 
         Without `course` it is the one under way, and the step may be any of the library. Raises ScenarioError.
         """
         if not course and step in files():
-            return Learned(self.done, self.course, step)
+            return CourseProgress(self.done, self.course, step)
         name = course or self.course
         found = read_course(name)
         known = {each.partition("/")[2]: each for each in found.steps}
@@ -84,7 +84,7 @@ class Learned(msgspec.Struct, frozen=True):
         at = {"": first_open, **known, **numbers}.get(step, step)
         if at not in found.steps:
             raise ScenarioError(f'{name} has no step "{step}"; `kubesim course {name}` lists them')
-        return Learned(self.done, name, at)
+        return CourseProgress(self.done, name, at)
 
     def next_step(self) -> str:
         """The step of the course after the present one; after a detour, the first that is open. "" at the end."""
@@ -149,7 +149,7 @@ def matches_search(item: Mapping[str, Any], search: str) -> bool:
     return all(word in text for word in search.casefold().split())
 
 
-def overview(learned: Learned) -> dict[str, Any]:
+def overview(learned: CourseProgress) -> dict[str, Any]:
     """All courses and topics with what is done, the step that the student is at, and the next one."""
     all_topics = [*topics(), OTHERS]
     items = dict[str, dict[str, Any]]()

@@ -29,7 +29,7 @@ def check_of(value: Value) -> Check:
     )
 
 
-def written(parts: list[str | Value], world: World) -> list[str]:
+def resolve_values(parts: list[str | Value], world: World) -> list[str]:
     """The texts, with the values that the objects have now; a value that is nowhere is left out."""
     texts = []
     for part in parts:
@@ -52,13 +52,13 @@ def judge(goal: File, files: Workspace, world: World) -> tuple[bool, str]:
     text = read(files, goal.path)
     if text is None:
         return False, f"there is no file {goal.path}" + (f" in {files}" if isinstance(files, Path) else "")
-    wanted = written(goal.contains, world)
+    wanted = resolve_values(goal.contains, world)
     has_all = len(wanted) == len(goal.contains) and all(
-        stands_in(text, value, is_word=isinstance(part, Value))
+        contains_text(text, value, is_word=isinstance(part, Value))
         for part, value in zip(goal.contains, wanted, strict=True)
     )
     others = [value for part in goal.lacks for value in values_of(part, world) if value not in wanted]
-    if not has_all or any(stands_in(text, value, is_word=True) for value in others):
+    if not has_all or any(contains_text(text, value, is_word=True) for value in others):
         return False, "" if goal.where else quoted(goal.path, text)
     return judge_objects(goal.where, goal.path, text, world) if goal.where else (True, "")
 
@@ -93,7 +93,7 @@ def decode_text(content: bytes) -> str:
     return re.sub("\r\n?", "\n", text.removeprefix("\ufeff"))
 
 
-def stands_in(text: str, part: str, *, is_word: bool) -> bool:
+def contains_text(text: str, part: str, *, is_word: bool) -> bool:
     """Whether a text has the part, whatever its spaces. As a word, node-1 does not stand in node-10."""
     pattern = r"\s+".join(map(re.escape, part.split()))
     return re.search(rf"(?<![^\W_]){pattern}(?![^\W_])" if is_word else pattern, text) is not None
@@ -119,7 +119,7 @@ def judge_objects(fields: Mapping[str, Any], name: str, text: str, world: World)
     return any(where.holds(each, world) for each in objects), ""
 
 
-def give(files: Mapping[str, str], folder: Path) -> list[str]:
+def write_given_files(files: Mapping[str, str], folder: Path) -> list[str]:
     """Writes the files that an exercise gives. The result names those that were there with other content, and stay."""
     kept = []
     for name, text in files.items():

@@ -51,7 +51,7 @@ def points_of(results: Sequence[Result]) -> int:
     return sum(each.points for each in held) if has_worked else 0
 
 
-class Watched:
+class TrackedGoal:
     """A goal, and whether its check is true now, has ever been true, and has ever been false."""
 
     def __init__(self, goal: Goal, clock: Clock) -> None:
@@ -96,7 +96,7 @@ class Progress:
         self._cluster = cluster
         self._files = files
         self.other_files: Callable[[str], str | None] = lambda _: None  # What was written in the shell of a page.
-        self._goals = [Watched(goal, cluster.sim.clock) for goal in exercise.spec.expect]
+        self._goals = [TrackedGoal(goal, cluster.sim.clock) for goal in exercise.spec.expect]
         self._kinds = {resource.kind for watched in self._goals for resource in watched.kinds}
         self._is_timed = any(watched.check.is_timed for watched in self._goals if watched.check is not None)
         self._looking = False
@@ -126,7 +126,7 @@ class Progress:
         self._note_if_solved(results)
         return results
 
-    async def _result(self, watched: Watched) -> Result:
+    async def _result(self, watched: TrackedGoal) -> Result:
         goal = watched.goal
         if goal.request is not None:
             answered, seen = await self._send(goal.request)
@@ -180,7 +180,7 @@ class Progress:
         resource = resource_named(what)
         server = self._cluster.apiserver
         wanted = Attributes(access.verb, access.namespace, resource.group, resource.plural, subresource)
-        return server is not None and server.authorizer.decide(user_called(access.as_), wanted).allowed
+        return server is not None and server.authorizer.decide(user_with_groups(access.as_), wanted).allowed
 
     def _changed(self, change: Change) -> None:
         if not self._looking and (self._is_timed or change.kind in self._kinds):
@@ -236,7 +236,7 @@ def present_status(check: ParsedCheck, world: World) -> str:
     return ""
 
 
-def user_called(name: str) -> User:
+def user_with_groups(name: str) -> User:
     """A user with the groups that authentication gives."""
     kind, _, account = name.removeprefix("system:").partition(":")
     groups: tuple[str, ...] = ("system:authenticated",)

@@ -29,7 +29,7 @@ CANNOT_START = 127  # The exit code of a shell for a command that it does not fi
 OUTPUT_BYTES_MAX = 64_000
 
 
-class Ended(NamedTuple):
+class ScriptResult(NamedTuple):
     """The result of a script. `code` is None if it timed out."""
 
     code: int | None
@@ -48,7 +48,7 @@ class Ended(NamedTuple):
         return f"{name} exited with code {self.code}: {self.last_line}" if self.code else ""
 
 
-class Place(NamedTuple):
+class ScriptEnvironment(NamedTuple):
     """The environment of an exercise's scripts: a directory with their programs, their home and their output."""
 
     folder: Path
@@ -88,13 +88,13 @@ class Place(NamedTuple):
             path.write_text(f'#!/bin/sh\nexec {shlex.join(line)} "$@"\n')
             path.chmod(0o700)
 
-    def run(self, script: Path, folder: Path, seconds: float) -> Ended:
+    def run(self, script: Path, folder: Path, seconds: float) -> ScriptResult:
         """Runs a script in `folder`, for at most so many real seconds."""
         return self.run_command((*interpreter(script), str(script)), folder, seconds, self._environment())
 
     def run_command(
         self, command: Sequence[str], folder: Path, seconds: float, environment: Mapping[str, str], stdin: str = ""
-    ) -> Ended:
+    ) -> ScriptResult:
         """Runs any program likewise, with an environment of its own and this on its standard input."""
         log = self.folder / "output"
         with log.open("wb") as output, TemporaryFile() as question:
@@ -111,7 +111,7 @@ class Place(NamedTuple):
                     start_new_session=True,
                 )
             except OSError as error:
-                return Ended(CANNOT_START, f"{command[0]} cannot be started: {error.strerror}", seconds)
+                return ScriptResult(CANNOT_START, f"{command[0]} cannot be started: {error.strerror}", seconds)
             self._pid_file.write_text(str(process.pid))
             try:
                 code: int | None = process.wait(seconds)
@@ -122,7 +122,7 @@ class Place(NamedTuple):
                 process.wait()
         with log.open("rb") as output:
             output.seek(max(0, log.stat().st_size - OUTPUT_BYTES_MAX))
-            return Ended(code, output.read().decode(errors="replace"), seconds)
+            return ScriptResult(code, output.read().decode(errors="replace"), seconds)
 
     def stop(self) -> None:
         """Ends what runs here now, with everything that it has started."""

@@ -14,7 +14,7 @@ from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError
 from kubesim.lessons.exercise.durability import Candidate, DurabilityCheck
-from kubesim.lessons.exercise.files import written
+from kubesim.lessons.exercise.files import resolve_values
 from kubesim.lessons.exercise.load import PREPARE_SECONDS, Exercise
 from kubesim.lessons.exercise.progress import Progress, Result
 from kubesim.lessons.exercise.schema import Mistake, Repair
@@ -130,7 +130,7 @@ async def trial(exercise: Exercise, *, seed: int | None = None, untouched: list[
             return []
         problems = await solve(attempt.cluster, exercise)
         for name, parts in exercise.spec.files.items():
-            attempt.shell.write(name, "\n".join(written(parts, attempt.cluster.observer.latest)))
+            attempt.shell.write(name, "\n".join(resolve_values(parts, attempt.cluster.observer.latest)))
         looks = LOOKS_AT_A_REPAIR if exercise.spec.check_durability else (PATIENCE_SECONDS,)
         return [*problems, *await attempt.type(exercise.spec.scripts), *await attempt.unsolved(looks)]
 

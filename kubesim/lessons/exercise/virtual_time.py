@@ -30,7 +30,7 @@ def seconds_of(text: str) -> float | None:
     return sum(float(number) * UNITS[unit or "s"] for number, unit in parts)
 
 
-def hurried(arguments: list[str]) -> list[str]:
+def scale_timeout(arguments: list[str]) -> list[str]:
     """kubectl's arguments with --timeout in real seconds."""
     found = list(arguments)
     for index, argument in enumerate(arguments):
@@ -78,4 +78,4 @@ if __name__ == "__main__":
     called, given, *others = sys.argv[1:]
     if called == "sleep":
         sys.exit(sleep(given, others))
-    os.execv(given, [given, *hurried(others)])
+    os.execv(given, [given, *scale_timeout(others)])

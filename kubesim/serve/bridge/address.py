@@ -62,7 +62,7 @@ def parse_address(url: str, environment: Mapping[str, str]) -> BrokerAddress:
     parts = urlsplit(url)
     if parts.scheme == "http" and not parts.path.strip("/"):
         advice = "use mqtt://HOST:1883/classroom, or mqtts:// for TLS; without a broker, http://TEACHER:8089/ROOM"
-        raise AddressError(f'"{shown(url)}" is not a broker URL; {advice}')
+        raise AddressError(f'"{redact_password(url)}" is not a broker URL; {advice}')
     if parts.scheme not in PORTS:
         raise AddressError(f'"{url}" is not a broker URL; use mqtt://HOST:1883/classroom, or mqtts:// for TLS')
     try:
@@ -70,9 +70,9 @@ def parse_address(url: str, environment: Mapping[str, str]) -> BrokerAddress:
         if port == 0:
             raise ValueError
     except ValueError:
-        raise AddressError(f"the port in {shown(url)} must be a number from 1 to 65535") from None
+        raise AddressError(f"the port in {redact_password(url)} must be a number from 1 to 65535") from None
     if not parts.hostname:
-        raise AddressError(f"{shown(url)} has no host; use mqtt://HOST:1883/classroom")
+        raise AddressError(f"{redact_password(url)} has no host; use mqtt://HOST:1883/classroom")
     prefix = unquote(parts.path).strip("/")
     if "+" in prefix or "#" in prefix or "\0" in prefix or len(prefix.encode()) > PREFIX_BYTES_MAX:
         raise AddressError(f'"{prefix}" is not a valid topic prefix: use at most 1024 bytes, without "+" or "#"')
@@ -80,7 +80,7 @@ def parse_address(url: str, environment: Mapping[str, str]) -> BrokerAddress:
     password = unquote(parts.password) if parts.password is not None else environment.get(PASSWORD_VARIABLE)
     username = unquote(parts.username) if parts.username else None
     if password is not None and username is None and parts.password is not None:
-        raise AddressError(f"{shown(url)} has a password but no user; use mqtt://USER:PASSWORD@HOST")
+        raise AddressError(f"{redact_password(url)} has a password but no user; use mqtt://USER:PASSWORD@HOST")
     return BrokerAddress(
         host=parts.hostname,
         port=port or PORTS[parts.scheme],
@@ -98,15 +98,19 @@ def tls_options(url: str, query: str, scheme: str) -> dict[str, str]:
     options = dict(parse_qsl(query, keep_blank_values=True))
     for name in options:
         if name not in TLS_OPTIONS:
-            raise AddressError(f'"{name}" is not an option of {shown(url)}; available: {", ".join(TLS_OPTIONS)}')
+            raise AddressError(
+                f'"{name}" is not an option of {redact_password(url)}; available: {", ".join(TLS_OPTIONS)}'
+            )
     if options and scheme != "mqtts":
-        raise AddressError(f"{shown(url)} does not use TLS, so it takes no {next(iter(options))}; use mqtts://")
+        raise AddressError(
+            f"{redact_password(url)} does not use TLS, so it takes no {next(iter(options))}; use mqtts://"
+        )
     if "keyfile" in options and "certfile" not in options:
-        raise AddressError(f"{shown(url)} has a keyfile but no certfile")
+        raise AddressError(f"{redact_password(url)} has a keyfile but no certfile")
     return options
 
 
-def shown(url: str) -> str:
+def redact_password(url: str) -> str:
     """The URL without its password."""
     before, at, after = url.rpartition("@")
     scheme, _, who = before.partition("://")

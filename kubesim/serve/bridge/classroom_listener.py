@@ -34,7 +34,7 @@ async def listen(address: BrokerAddress, roster: Roster, on_problem: OnProblem) 
 
 async def take_posts(address: BrokerAddress, roster: Roster, on_problem: OnProblem) -> None:
     """Listens at the address. It gives nothing away: the page has a port of its own, on the loopback interface."""
-    runner = web.AppRunner(letterbox(address.prefix, roster), access_log=None, shutdown_timeout=1)
+    runner = web.AppRunner(post_handler(address.prefix, roster), access_log=None, shutdown_timeout=1)
     await runner.setup()
     try:
         await web.TCPSite(runner, address.host, address.port).start()
@@ -48,7 +48,7 @@ async def take_posts(address: BrokerAddress, roster: Roster, on_problem: OnProbl
         await runner.cleanup()
 
 
-def letterbox(prefix: str, roster: Roster) -> web.Application:
+def post_handler(prefix: str, roster: Roster) -> web.Application:
     """Takes the posts for one room."""
 
     async def take(request: web.Request) -> web.Response:

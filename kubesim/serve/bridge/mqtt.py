@@ -24,7 +24,7 @@ import aiomqtt
 
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.publisher import Outbox
-from kubesim.serve.bridge.topics import Message, Topics, encoded
+from kubesim.serve.bridge.topics import Message, Topics, encode_payload
 from kubesim.sim.clock import wall_now
 
 BACK_OFF_SECONDS = 1.0
@@ -146,7 +146,7 @@ class Connection:
 
     async def _serve(self, client: aiomqtt.Client) -> None:
         """One connection, until it breaks (one of `Failures`) or everything is said and we are closing."""
-        await sweep(client, self._topics, self.outbox)
+        await clear_stale_topics(client, self._topics, self.outbox)
         await client.subscribe(self._topics.commands, qos=1)
         self.outbox.say_again()
         helpers = [asyncio.create_task(self._hear(client)), asyncio.create_task(self._tick())]
@@ -252,7 +252,7 @@ class Connection:
             "commands": self._takes_commands,
             "dropped": self.outbox.dropped,
         }
-        return encoded(fields)
+        return encode_payload(fields)
 
     # -- what is said about it --------------------------------------------------------------------------
 
@@ -339,7 +339,7 @@ async def retained(client: aiomqtt.Client, topics: tuple[str, ...]) -> list[tupl
     return found
 
 
-async def sweep(client: aiomqtt.Client, topics: Topics, outbox: Outbox) -> None:
+async def clear_stale_topics(client: aiomqtt.Client, topics: Topics, outbox: Outbox) -> None:
     """Clears what an earlier life of this cluster left behind: Pods that are no more.
 
     A broker may hand out a part at a time, so it looks until it finds nothing, or again what it may not clear.
@@ -359,11 +359,11 @@ async def is_taken(client: aiomqtt.Client, topics: Topics, instance: str) -> boo
     """Whether another cluster than `instance` is on the bus under our name."""
     for _, payload in await retained(client, (topics.bridge,)):
         if b'"state":"online"' in payload and instance.encode() not in payload:
-            return await gives_signs_of_life(client, topics)
+            return await is_still_publishing(client, topics)
     return False
 
 
-async def gives_signs_of_life(client: aiomqtt.Client, topics: Topics) -> bool:
+async def is_still_publishing(client: aiomqtt.Client, topics: Topics) -> bool:
     """Whether the cluster of that name still publishes. A broker that lost its power has sent no last will."""
     everything = f"{topics.base}#"
     await client.subscribe(everything, qos=0)

@@ -73,14 +73,14 @@ def app_of(roster: Roster, failure: list[str], address: BrokerAddress | None = N
                 await asyncio.sleep(REFRESH_SECONDS)
         return response
 
-    app = web.Application(middlewares=[only_by_its_name])
+    app = web.Application(middlewares=[require_local_host])
     app.add_routes([web.get("/", page), web.get("/clusters", rows), web.get("/events", events)])
     app.add_routes([web.delete("/gone", remove), web.get("/{name}", part)])
     return app
 
 
 @web.middleware
-async def only_by_its_name(request: web.Request, handler: Handler) -> web.StreamResponse:
+async def require_local_host(request: web.Request, handler: Handler) -> web.StreamResponse:
     """Refuses requests whose Host is not this machine."""
     if request.host.partition(":")[0] not in NAMES:
         return web.Response(status=403, text=f"This page is at http://{HOST} and http://localhost only.\n")

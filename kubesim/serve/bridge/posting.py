@@ -66,10 +66,10 @@ class Poster:
         base = self._topics.base
         states = {each.topic.removeprefix(base): orjson.loads(each.payload) for each in self.outbox.take_all_states()}
         states["bridge"] = {"schema": SCHEMA, "state": state, "instance": self._instance}
-        return refusal(self._address, orjson.dumps({"cluster": self._topics.cluster, "states": states}))
+        return try_post(self._address, orjson.dumps({"cluster": self._topics.cluster, "states": states}))
 
 
-def refusal(address: BrokerAddress, body: bytes | None = None) -> str:
+def try_post(address: BrokerAddress, body: bytes | None = None) -> str:
     """Posts a body to the teacher, or without one only knocks. Returns why that failed, or ""."""
     try:
         with closing(HTTPConnection(address.host, address.port, timeout=ANSWER_SECONDS_MAX)) as connection:

@@ -14,7 +14,7 @@ import orjson
 
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
-from kubesim.serve.bridge.topics import QOS_CLOCK, QOS_STATE, Fields, Message, Topics, encoded
+from kubesim.serve.bridge.topics import QOS_CLOCK, QOS_STATE, Fields, Message, Topics, encode_payload
 from kubesim.sim import Mode, Record, SimLoop
 
 
@@ -74,7 +74,7 @@ class Publisher:
                 self._outbox.put(message)
 
     def _say_clock(self) -> None:
-        payload = encoded(self.clock())
+        payload = encode_payload(self.clock())
         if payload != self._clock:
             self._clock = payload
             self._outbox.put(Message(self._topics.clock, payload, QOS_CLOCK, True))

@@ -121,7 +121,7 @@ class Roster:
     def hear(self, topic: str, payload: bytes) -> None:
         """One message; what is no message of ours is passed over."""
         name, _, what = topic.removeprefix(self._base).partition("/")
-        fields = decoded(payload)
+        fields = decode_payload(payload)
         if not topic.startswith(self._base) or not what or fields is None:
             return
         if name not in self._clusters and (not fields or len(self._clusters) >= CLUSTERS_MAX):
@@ -213,7 +213,7 @@ def is_fault(record: Mapping[str, Any]) -> bool:
     return record.get("event") == "fault"
 
 
-def decoded(payload: bytes) -> dict[str, Any] | None:
+def decode_payload(payload: bytes) -> dict[str, Any] | None:
     """The fields of a message; none at all for an empty one, None for what is no JSON object."""
     if not payload:
         return {}

@@ -70,18 +70,20 @@ class Topics:
             return None
         if change.verb == "DELETED":
             return Message(topic, b"", QOS_STATE, True)
-        return Message(topic, encoded(fields(change.object)), QOS_STATE, True)
+        return Message(topic, encode_payload(fields(change.object)), QOS_STATE, True)
 
     def component(self, name: str, host: Host) -> Message:
         """Whether a process of the cluster runs."""
         process = host.processes[name]
         fields = {"name": name, "host": host.name, "state": process.state.value}
         topic = f"{self.base}components/{UNSAFE.sub('.', name)}/status"
-        return Message(topic, encoded(fields), QOS_STATE, True)
+        return Message(topic, encode_payload(fields), QOS_STATE, True)
 
     def answer(self, id_: str, fields: Fields) -> Message:
         """What came of a command."""
-        return Message(f"{self.base}answers/{UNSAFE.sub('_', id_)[:64]}", encoded({"id": id_, **fields}), 1, False)
+        return Message(
+            f"{self.base}answers/{UNSAFE.sub('_', id_)[:64]}", encode_payload({"id": id_, **fields}), 1, False
+        )
 
     def is_command(self, topic: str) -> bool:
         """Whether a message there is for the cluster."""
@@ -149,6 +151,6 @@ def trouble_of(pod: Object) -> str:
     return next((reason for reason in reasons if reason not in ON_ITS_WAY), "")
 
 
-def encoded(fields: Fields) -> bytes:
+def encode_payload(fields: Fields) -> bytes:
     """The bytes of a payload; every one carries the version of its schema."""
     return orjson.dumps({"schema": SCHEMA, **fields})

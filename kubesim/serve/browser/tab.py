@@ -26,7 +26,7 @@ from kubesim.serve.browser.desk import Post, describe_error
 from kubesim.serve.browser.journal import Journal, Leg, OpeningError, Snapshot, Start, StoredState
 from kubesim.serve.browser.problems import problems_in
 from kubesim.serve.browser.tab_cluster import TabCluster
-from kubesim.serve.service.dashboard_feed import News, Place
+from kubesim.serve.service.dashboard_feed import FeedPosition, FeedUpdates
 from kubesim.sim.simulation import ALLOCATIONS_BETWEEN_COLLECTIONS
 
 REPLAYED_REVISIONS_MAX = 10_000  # Two hours of a small cluster, which are played again in some seconds.
@@ -47,8 +47,8 @@ class Tab:
         self._journal = Journal(1, start, [Leg()])
         self.running = self._resume(kept) if kept else self._boot(None)
         self.running.desk.is_live = True
-        self._news = News(self.running.cluster, "tab")
-        self._place: Place | None = None  # How far the dashboard has read.
+        self._news = FeedUpdates(self.running.cluster, "tab")
+        self._place: FeedPosition | None = None  # How far the dashboard has read.
         self._pace: object = None
         self._sheet: tuple[float, Object] | None = None  # The exercise's last answer, and until when it is good.
         self._requests: list[Object] = []
@@ -172,7 +172,7 @@ class Tab:
     # -- news -----------------------------------------------------------------------------------------
 
     def _follow(self, place: str) -> None:
-        self._place = Place.of(place)
+        self._place = FeedPosition.of(place)
 
     def _tell_news(self) -> None:
         if self._place is None:

@@ -37,10 +37,10 @@ from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.exercise import read_exercise
 from kubesim.serve.service.exercise_cluster import settings_of
 from kubesim.serve.service.hints import give_hint, hints_given
-from kubesim.serve.service.history_limit import keep_history_short
+from kubesim.serve.service.history_limit import enforce_history_limit
 from kubesim.serve.service.log import Log
 from kubesim.serve.service.profile import NEW_ADDONS, Profile, Settings
-from kubesim.serve.service.saved_nodes import keep_machines
+from kubesim.serve.service.saved_nodes import save_nodes_on_change
 from kubesim.serve.service.supervisor import Supervisor
 from kubesim.sim import NANOSECONDS_PER_SECOND, Mode, Tasks
 from kubesim.sim.clock import UNIX_EPOCH, VIRTUAL_EPOCH
@@ -161,7 +161,7 @@ class TabCluster:
             self._values.follow(cluster)
         async with Tasks("tab") as self._tasks:
             self._tasks.spawn(self.desk.run(), "desk")
-            self._tasks.spawn(keep_history_short(cluster, HISTORY_BYTES_MAX), "history")
+            self._tasks.spawn(enforce_history_limit(cluster, HISTORY_BYTES_MAX), "history")
             self.loop.pace(self._settings.speed)
             if self.first is not None and self.first.is_paused:
                 await self.ask("POST", "pause", {})
@@ -185,7 +185,7 @@ class TabCluster:
             await cluster.start()
             if exercise is not None:
                 await exercise.play_start(cluster)
-        keep_machines(cluster, self.described.nodes, self._keep)
+        save_nodes_on_change(cluster, self.described.nodes, self._keep)
         cluster.registries.subscribe(lambda new: self._keep(registry_changes=(*self._settings.registry_changes, new)))
         addons = Addons(cluster, lambda names: self._keep(addons=names))
         if self.first is not None or not self._settings.scenario:  # A lesson switches them on itself.

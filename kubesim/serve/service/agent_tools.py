@@ -32,7 +32,7 @@ def need_mcp() -> None:
         raise ServiceError(f"this command needs {install_advice('mcp')}")
 
 
-def chosen(names: str) -> list[str]:
+def parse_tools(names: str) -> list[str]:
     """The tools of `kubectl,why`."""
     for name in names.split(","):
         if name not in TOOLS:
@@ -51,10 +51,10 @@ class AgentTools:
     """The tools for one cluster. A tool raises ServiceError if it fails."""
 
     def __init__(self, profile: Profile) -> None:
-        from kubesim.serve.service.desk import Desk
+        from kubesim.serve.service.desk import ProfileShell
 
         self._profile = profile
-        self._desk = Desk(profile, ["ssh"])
+        self._desk = ProfileShell(profile, ["ssh"])
 
     async def kubectl(self, command: str, timeout_seconds: float = 60) -> dict[str, Any]:
         """Run kubectl on the cluster, for instance `kubectl get pods -A`. Pipes and here-documents work."""
@@ -62,9 +62,9 @@ class AgentTools:
         return await self.bash(command if is_whole else f"kubectl {command}", timeout_seconds)
 
     async def bash(self, command: str, timeout_seconds: float = 60) -> dict[str, Any]:
-        """Run a script in a simulated bash with kubectl, grep, sed, awk and the like, without jq and internet.
+        """Run a script in a simulated bash with kubectl, grep, sed, awk and similar tools, but no jq or internet access.
 
-        Each call begins in the home folder, where the files of a task are; files stay. Exit code 124: it timed out.
+        Each call starts in the home directory, which has the task's files. Files persist. Exit code 124 is a timeout.
         `kubesim ssh NODE COMMAND` runs a command on a node.
         """
         printed, (ours, theirs), code = {1: bytearray(), 2: bytearray()}, session_pair(), 124
@@ -86,24 +86,24 @@ class AgentTools:
         return {"stdout": out, "stderr": err, "exit_code": code}
 
     async def wait(self, seconds: float) -> dict[str, Any]:
-        """Let so many seconds pass in the cluster, at once. Use it instead of `sleep`."""
+        """Advance the cluster's clock by this many seconds, without waiting. Use it instead of `sleep`."""
         return ask(self._profile, "POST", "skip", {"seconds": seconds}, patient=True)
 
     async def why(self, name: str, namespace: str = "default") -> dict[str, Any]:
-        """Explain why an object (`pod/web-0`, `deployment/web`, `node/node-2`) is as it is, and what it waits for."""
+        """Explain the state of an object (`pod/web-0`, `deployment/web`, `node/node-2`) and what it waits for."""
         answer = ask(self._profile, "POST", "why", {"object": name, "namespace": namespace})
         steps = [f"{line['date']} {line['actor']}: {line['text']}" for line in answer["lines"]]
         return {"now": answer["now"], "because": answer["said"], "awaited": answer["awaited"], "history": steps}
 
     async def clock(self, action: Literal["read", "pause", "resume"] = "read") -> dict[str, Any]:
-        """Read, pause or resume the cluster's clock. While it is paused, only `wait` lets time pass."""
+        """Read, pause or resume the cluster's clock. While it is paused, only `wait` advances it."""
         return ask(self._profile, "GET", "clock") if action == "read" else ask(self._profile, "POST", action)
 
     async def fault(self, fault: dict[str, Any]) -> dict[str, Any]:
-        """Break or repair something: {"crash": "node-2"}, {"restart": "node-2"}, {"stop": "scheduler"}."""
+        """Inject or undo a fault: {"crash": "node-2"}, {"restart": "node-2"}, {"stop": "scheduler"}."""
         return ask(self._profile, "POST", "fault", fault)
 
     async def check(self) -> dict[str, Any]:
-        """Show the question of the cluster's exercise, and which of its goals hold."""
+        """Show the question of the cluster's exercise, and which of its goals are reached."""
         sheet = ask(self._profile, "GET", "exercise")
         return {key: sheet[key] for key in ("title", "question", "goals", "solved")}

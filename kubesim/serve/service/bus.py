@@ -30,7 +30,7 @@ from kubesim.lessons.scenario.library import library
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.posting import Poster
 from kubesim.serve.bridge.publisher import Publisher, from_thread
-from kubesim.serve.bridge.topics import QOS_STATE, Fields, Message, Topics, encoded
+from kubesim.serve.bridge.topics import QOS_STATE, Fields, Message, Topics, encode_payload
 from kubesim.serve.service.control.control import PREFIX, Control
 from kubesim.serve.service.control.faults import cause_fault
 from kubesim.serve.service.control.watch import narrator_of
@@ -147,7 +147,9 @@ class Bus:
                 self._reached, self._moved_seconds = reached, wall_seconds()
             idle = int(wall_seconds() - self._moved_seconds) // IDLE_STEP_SECONDS * IDLE_STEP_SECONDS
             hints = len(sheet.get("hints", ()))
-            payload = encoded({"exercise": sheet.get("title", ""), "goals": goals, "hints": hints, "idleSeconds": idle})
+            payload = encode_payload(
+                {"exercise": sheet.get("title", ""), "goals": goals, "hints": hints, "idleSeconds": idle}
+            )
             if payload != self._student:
                 self._student = payload
                 self._connection.outbox.put(Message(self._topics.student, payload, QOS_STATE, True))

@@ -21,7 +21,6 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.profile import write_atomically
-from kubesim.serve.service.tls import Alerting as Alerting
 from kubesim.serve.service.tls import Files as Files
 from kubesim.serve.service.tls import files_of as files_of
 from kubesim.serve.service.tls import server_context as server_context

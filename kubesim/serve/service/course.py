@@ -15,26 +15,26 @@ import msgspec
 from kubesim.api.errors import BadRequestError, ConflictError
 from kubesim.api.stored import Object
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.exercise.course import Learned, file_of, overview, step_in
-from kubesim.lessons.exercise.files import give
+from kubesim.lessons.exercise.course import CourseProgress, file_of, overview, step_in
+from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.nodes import nodes_of
 from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.exercise_cluster import settings_of
 from kubesim.serve.service.hints import forget_hints
-from kubesim.serve.service.home import steps_done, tick, words_in
+from kubesim.serve.service.home import mark_step_done, steps_done, words_in
 from kubesim.serve.service.profile import Profile, Settings, write_atomically
 
 LESSON_SECONDS = 75  # Real ones, in which the page plays a lesson: as long as the film of a report.
 
 
-def learned_in(home: Path) -> Learned:
+def load_progress(home: Path) -> CourseProgress:
     """What the student of this home has done, and where the student is."""
     at, course, *_ = (*words_in(home / "course.txt"), "", "")
-    return Learned(steps_done(home), course, at)
+    return CourseProgress(steps_done(home), course, at)
 
 
-def keep_place(home: Path, learned: Learned) -> None:
+def save_position(home: Path, learned: CourseProgress) -> None:
     """Remembers where the student is."""
     try:
         home.mkdir(parents=True, exist_ok=True)
@@ -49,13 +49,13 @@ def loaded_step(profile: Profile) -> str:
     return step_in(Path(settings.exercise or settings.scenario))
 
 
-def look(profile: Profile, _: Object) -> Object:
+def course_overview(profile: Profile, _: Object) -> Object:
     """The overview for a page. Only a cluster that was made for exercises may be replaced."""
-    found = overview(learned_in(profile.home))
+    found = overview(load_progress(profile.home))
     return {**found, "loaded": loaded_step(profile), "canGo": profile.exercise_file.exists()}
 
 
-def go(profile: Profile, body: Object) -> Object:
+def go_to_step(profile: Profile, body: Object) -> Object:
     """Lets this service begin anew with another step, as soon as it has answered."""
     if not profile.exercise_file.exists():
         raise ConflictError(
@@ -63,16 +63,16 @@ def go(profile: Profile, body: Object) -> Object:
             "separate one"
         )
     try:
-        learned = learned_in(profile.home).going(str(body.get("course") or ""), str(body.get("step") or ""))
+        learned = load_progress(profile.home).going(str(body.get("course") or ""), str(body.get("step") or ""))
         profile.save_exercise(settings_for(learned.at, profile.settings()))
-        keep_place(profile.home, learned)
+        save_position(profile.home, learned)
     except (ScenarioError, ServiceError, OSError) as error:
         raise BadRequestError(str(error)) from None
     if (left := loaded_step(profile)).startswith("lesson/"):
-        tick(profile.home, left)
+        mark_step_done(profile.home, left)
     forget_hints(profile)
     asyncio.get_running_loop().call_soon(signal.raise_signal, signal.SIGHUP)
-    return look(profile, body)
+    return course_overview(profile, body)
 
 
 def settings_for(step: str, before: Settings) -> Settings:
@@ -85,6 +85,6 @@ def settings_for(step: str, before: Settings) -> Settings:
         made = Settings(nodes=nodes, scenario=str(path), seed=scenario.spec.seed, speed=speed)
     else:
         exercise = load_exercise(path)
-        give(exercise.spec.gives, Path(before.exercise_files))
+        write_given_files(exercise.spec.gives, Path(before.exercise_files))
         made = settings_of(exercise, Path(before.exercise_files))
     return msgspec.structs.replace(made, exercise_files=before.exercise_files, kubeconfig=before.kubeconfig)

@@ -48,7 +48,7 @@ def launch(
         os.close(lock)
         try:
             prepare()
-            go(process)
+            signal_certificates_ready(process)
             for line in reader:
                 message = json.loads(line)
                 if "ready" in message:
@@ -77,7 +77,7 @@ def environment(ours: Mapping[str, str]) -> dict[str, str]:
     return {"MALLOC_MMAP_THRESHOLD_": str(LARGE_BYTES), **ours}
 
 
-def go(process: subprocess.Popen[bytes]) -> None:
+def signal_certificates_ready(process: subprocess.Popen[bytes]) -> None:
     """Signals the process that its certificates are ready."""
     assert process.stdin is not None, "it was made with a pipe"
     try:
@@ -104,7 +104,7 @@ def stop(profile: Profile) -> bool:
     raise ServiceError(f"process {pid} of profile {profile.name} does not exit")
 
 
-def begin_anew(profile: Profile) -> bool:
+def reset_exercise_cluster(profile: Profile) -> bool:
     """Lets the service of an exercise replace its cluster by the beginning, and waits until it serves again.
 
     It stays in its process, so this takes a fraction of a second. False if none runs, or if it does not come back.

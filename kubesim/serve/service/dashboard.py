@@ -25,11 +25,11 @@ from kubesim.api.errors import ApiError, NotFoundError
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.history.web import live_page, part_of
-from kubesim.serve.service.dashboard_feed import News, Place
+from kubesim.serve.service.dashboard_feed import FeedPosition, FeedUpdates
 from kubesim.serve.service.dashboard_guard import HEADERS, Guard
 from kubesim.serve.service.loopback_server import LoopbackServer
 from kubesim.serve.service.profile import write_atomically
-from kubesim.serve.service.request_body import body_of, in_pieces
+from kubesim.serve.service.request_body import body_of, send_in_chunks
 from kubesim.sim import SimLoop
 
 ASKED = "course(/go)?|why|events|explain-schedule|trace-packet|lesson|logs|scale|terminal(/edited)?"
@@ -59,7 +59,7 @@ class Dashboard:
         self._browsers = browsers
         self._server = LoopbackServer(loop, self._answer)
         self.guard: Guard | None = None
-        self._news = News(cluster, name, self.wake, earlier)
+        self._news = FeedUpdates(cluster, name, self.wake, earlier)
 
     async def address(self) -> str:
         """An address that opens the page once; the first call opens the port."""
@@ -95,7 +95,7 @@ class Dashboard:
             if cookie is not None and self._browsers is not None:
                 with suppress(OSError):  # Then its page ends with this run.
                     write_atomically(self._browsers, orjson.dumps({"port": guard.port, "sessions": guard.sessions}))
-            return welcome(cookie, is_known=guard.is_known(request.headers))
+            return token_response(cookie, is_known=guard.is_known(request.headers))
         if not guard.is_known(request.headers):
             return plain(401, "Run `kubesim dashboard` to open this page.")
         try:
@@ -111,7 +111,7 @@ class Dashboard:
         if path == "":
             return page_file(live_page(self._name), "text/html")
         if path == "cluster":
-            return await in_pieces(request, await self._news.everything(), HEADERS)
+            return await send_in_chunks(request, await self._news.everything(), HEADERS)
         if path == "events":
             return await self._events(request)
         if path == "scenario.zip":
@@ -139,7 +139,7 @@ class Dashboard:
         return await self._news.since(after)
 
     async def _events(self, request: web.BaseRequest) -> web.StreamResponse:
-        place = Place.of(request.headers.get("Last-Event-ID") or request.query.get("after", ""))
+        place = FeedPosition.of(request.headers.get("Last-Event-ID") or request.query.get("after", ""))
         response = web.StreamResponse(headers={**HEADERS, "Content-Type": "text/event-stream"})
         await response.prepare(request)
         clock: Mapping[str, Any] = {}
@@ -158,7 +158,7 @@ class Dashboard:
         return response
 
 
-def welcome(cookie: str | None, *, is_known: bool) -> web.Response:
+def token_response(cookie: str | None, *, is_known: bool) -> web.Response:
     """The answer to a token."""
     if cookie is None and not is_known:
         return plain(401, "This URL was already used or has expired: run `kubesim dashboard` again.")

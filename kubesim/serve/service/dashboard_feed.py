@@ -34,14 +34,14 @@ REMEMBERED_MAX = 800  # So many changes from before the first page are read, how
 SHOWN = frozenset(row.kind for row in RECORDED) - {LEASES.kind, *LEFT_OUT}
 
 
-class Place(NamedTuple):
+class FeedPosition(NamedTuple):
     """A page's position in the feed: the number of changes and lines that it has read."""
 
     changes: int
     lines: int
 
     @classmethod
-    def of(cls, text: str) -> Place | None:
+    def of(cls, text: str) -> FeedPosition | None:
         """From the id of an event; None if it is none of ours."""
         parts = text.split("-")
         is_place = len(parts) == 2 and all(part.isascii() and part.isdecimal() and len(part) < 16 for part in parts)
@@ -73,7 +73,7 @@ class Feed:
         self._changes: deque[tuple[Object, Key, Object | None]] = deque()
         self._lines: deque[Object] = deque()
         self._showing: deque[Object] = deque()  # The rows of both that change the picture, in their turns.
-        self._forgotten = Place(0, 0)
+        self._forgotten = FeedPosition(0, 0)
         # Until the past is told, a thread owns all of the above, and what happens meanwhile waits here.
         self._meanwhile: list[Moment] | None = []
         self._end = follow(cluster.observer, self._hear)
@@ -99,7 +99,7 @@ class Feed:
             "place": str(place),
         }
 
-    def after(self, place: Place) -> tuple[Place, Object] | None:
+    def after(self, place: FeedPosition) -> tuple[FeedPosition, Object] | None:
         """What has happened since, and how far that goes; None if that is no longer known."""
         if self._meanwhile is not None:
             return None
@@ -117,11 +117,11 @@ class Feed:
         if self._meanwhile is None:
             self._narrator.end()
 
-    def _place(self) -> Place:
+    def _place(self) -> FeedPosition:
         self._asked = wall_seconds()
         if self._cluster.sim.loop.mode is Mode.PAUSED:
             self._narrator.flush()  # While time stands still, lines held back for grouping would never be sent.
-        return Place(self._forgotten.changes + len(self._changes), self._forgotten.lines + len(self._lines))
+        return FeedPosition(self._forgotten.changes + len(self._changes), self._forgotten.lines + len(self._lines))
 
     async def _catch_up(self, past: StoredHistory) -> None:
         await off_loop(lambda: self._add(past))
@@ -160,14 +160,14 @@ class Feed:
             self._first.pop(key, None)
             if now is not None:
                 self._first[key] = now
-            self._forget(row, Place(1, 0))
+            self._forget(row, FeedPosition(1, 0))
 
     def _add_line(self, line: Line) -> None:
         if line.seconds >= self._began:
             row = self._painter.line(line.as_row() | {"date": date(self._began_ns, line.seconds)})
             self._lines.append(self._added(row))
         if len(self._lines) > LINES_MAX:
-            self._forget(self._lines.popleft(), Place(0, 1))
+            self._forget(self._lines.popleft(), FeedPosition(0, 1))
 
     def _added(self, row: Object) -> Object:
         if "shows" in row:
@@ -176,8 +176,10 @@ class Feed:
             self._wake()
         return row
 
-    def _forget(self, row: Object, how_many: Place) -> None:
-        self._forgotten = Place(self._forgotten.changes + how_many.changes, self._forgotten.lines + how_many.lines)
+    def _forget(self, row: Object, how_many: FeedPosition) -> None:
+        self._forgotten = FeedPosition(
+            self._forgotten.changes + how_many.changes, self._forgotten.lines + how_many.lines
+        )
         while "shows" in row:  # With those of earlier turns, which would else be painted over it.
             show(self._shown, self._showing.popleft().pop("shows"))
 
@@ -194,7 +196,7 @@ class Feed:
         return machines + [name for name, process in processes if not process.is_running]
 
 
-class News:
+class FeedUpdates:
     """The updates for a page, sent over HTTP or by a web worker. `earlier` is the narration of earlier runs."""
 
     def __init__(
@@ -213,7 +215,7 @@ class News:
 
     async def since(self, after: str) -> Object:
         """What has happened since the `place` of an earlier answer; everything if that is not known."""
-        place = Place.of(after)
+        place = FeedPosition.of(after)
         found = self.feed().after(place) if place is not None else None
         if found is None:
             return await self.everything()

@@ -41,7 +41,7 @@ class Guard:
         """For one address that `redeem` takes once, within a few minutes."""
         token = new_secret()
         self._tokens[token] = wall_time() + TOKEN_SECONDS
-        keep(self._tokens)
+        evict_oldest(self._tokens)
         return token
 
     def redeem(self, token: str) -> str | None:
@@ -50,7 +50,7 @@ class Guard:
             return None
         session = new_secret()
         self._sessions[session] = None
-        keep(self._sessions)
+        evict_oldest(self._sessions)
         return f"{self._cookie}={session}; HttpOnly; SameSite=Strict; Path=/"
 
     @property
@@ -73,7 +73,7 @@ class Guard:
         return origin == f"http://{host}" if origin is not None else method == "GET"
 
 
-def keep(table: OrderedDict[str, float] | OrderedDict[str, None]) -> None:
+def evict_oldest(table: OrderedDict[str, float] | OrderedDict[str, None]) -> None:
     """Forgets the oldest of too many."""
     while len(table) > SESSIONS_MAX:
         table.popitem(last=False)

@@ -113,7 +113,7 @@ class PageTerminal:
 
     async def _compose(self, path: str, console: Console, *, applies: bool) -> int:
         try:
-            conversion = converted(self.shell.read(console.absolute(path)), path)
+            conversion = convert_compose_file(self.shell.read(console.absolute(path)), path)
         except (OSError, ComposeError, ManifestError) as error:
             console.err(f"Error: {error}\n")
             return 2
@@ -127,7 +127,7 @@ class PageTerminal:
         return 0
 
 
-def converted(text: str, source: str) -> Conversion:
+def convert_compose_file(text: str, source: str) -> Conversion:
     """The objects of a Compose file that stands alone: it sees neither files nor variables of this machine."""
     project = next(iter(compose(text, source)[1]), None)
     services = project.get("services") if isinstance(project, dict) else None

@@ -27,7 +27,7 @@ COMMANDS = (
 ARGUMENT = re.compile(r"[\w/][\w./:-]*|-n|-o|--(namespace|node|prefix|keys-only|event|help)")
 
 
-class Desk:
+class ProfileShell:
     """The shell for a running profile, with the files of its exercise and the given kubesim `commands`."""
 
     def __init__(self, profile: Profile, commands: Sequence[str], editor: Editor | None = None) -> None:

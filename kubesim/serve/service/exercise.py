@@ -23,10 +23,10 @@ from kubesim.lessons.exercise.schema import SHELL_BLOCK, Goal
 from kubesim.lessons.exercise.trial import play_start
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.serve.service.errors import ServiceError
-from kubesim.serve.service.hints import addressed, give_hint, hints_given
-from kubesim.serve.service.home import tick
+from kubesim.serve.service.hints import give_hint, hints_given, with_profile_flag
+from kubesim.serve.service.home import mark_step_done
 from kubesim.serve.service.profile import Profile
-from kubesim.serve.service.task_run import Standing
+from kubesim.serve.service.task_run import TaskProgress
 
 
 def read_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise | Task:
@@ -94,7 +94,7 @@ class ServedExercise:
         """What a student may see: the question, the hints so far, and every goal as it stands."""
         exercise = self._exercise
         if isinstance(exercise, Task):
-            standing = Standing.of(self._profile)
+            standing = TaskProgress.of(self._profile)
             goals: Sequence[Result] = standing.goals(exercise)
             title = exercise.title
             question = exercise.question(standing.step)
@@ -122,20 +122,22 @@ class ServedExercise:
             return {"solved": is_solved, "guided": False, "gives": [], "because": "", "ask": []}
         if is_solved and not self._is_ticked:
             self._is_ticked = True
-            tick(self._profile.home, step_in(self._exercise.start.path))
+            mark_step_done(self._profile.home, step_in(self._exercise.start.path))
         spec = self._exercise.spec
         return {
             "solved": is_solved,
             "guided": spec.guided,
             "gives": list(spec.gives),
-            "because": unwrapped(spec.because) if is_solved else "",
+            "because": unwrap_paragraphs(spec.because) if is_solved else "",
             "ask": [question.as_data() for question in spec.ask if is_solved],
         }
 
     def _text(self, text: str) -> str:
         """Prose with a line for each paragraph, blocks of commands as they are, and all commands for this cluster."""
-        parts = enumerate(SHELL_BLOCK.split(addressed(text, self._profile.name)))
-        return "\n\n".join(f"```sh\n{part}```" if number % 2 else unwrapped(part) for number, part in parts).strip()
+        parts = enumerate(SHELL_BLOCK.split(with_profile_flag(text, self._profile.name)))
+        return "\n\n".join(
+            f"```sh\n{part}```" if number % 2 else unwrap_paragraphs(part) for number, part in parts
+        ).strip()
 
     def share_files(self, shell: StudentShell) -> None:
         """The page's shell gets the files of the exercise, and an answer that is written there counts, too."""
@@ -169,11 +171,11 @@ class ServedExercise:
 
     def _hints(self) -> list[str]:
         if isinstance(self._exercise, Task):
-            steps = self._exercise.open_steps(Standing.of(self._profile).step)
+            steps = self._exercise.open_steps(TaskProgress.of(self._profile).step)
             return [hint for step in steps for hint in step.hints]
         return [self._text(hint) for hint in self._exercise.spec.hints]
 
 
-def unwrapped(text: str) -> str:
+def unwrap_paragraphs(text: str) -> str:
     """Prose with a line for each paragraph."""
     return "\n\n".join(" ".join(paragraph.split()) for paragraph in text.strip().split("\n\n"))

@@ -52,7 +52,7 @@ def renew(
         with suppress(ServiceError):  # The folder of the last task may be gone.
             task_run(profile).clean_up()
     profile.save_exercise(settings)
-    if not daemon.begin_anew(profile):
+    if not daemon.reset_exercise_cluster(profile):
         launch(profile, progress)
     if not isinstance(exercise, Task):
         return []

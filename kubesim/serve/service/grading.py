@@ -18,18 +18,18 @@ from typing import Any, NamedTuple
 from zlib import crc32
 
 from kubesim.lessons.exercise import Exercise, Result, Task
-from kubesim.lessons.exercise.files import give
+from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.exercise.progress import points_of
-from kubesim.lessons.exercise.script import Place
+from kubesim.lessons.exercise.script import ScriptEnvironment
 from kubesim.lessons.exercise.task import ANSWER
 from kubesim.serve.service import daemon
-from kubesim.serve.service.agent_tools import OF_A_CANDIDATE, chosen, client_settings, need_mcp
+from kubesim.serve.service.agent_tools import OF_A_CANDIDATE, client_settings, need_mcp, parse_tools
 from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.exercise_cluster import renew, settings_of
 from kubesim.serve.service.profile import Profile
-from kubesim.serve.service.script_place import hurry, make_place
-from kubesim.serve.service.task_run import Standing, task_run
+from kubesim.serve.service.script_place import make_place, speed_up_clock
+from kubesim.serve.service.task_run import TaskProgress, task_run
 
 PLACE = "student"
 CONTEXT = "exercise"  # As for a student who works with `kubesim exercise`.
@@ -49,7 +49,7 @@ class Solution(NamedTuple):
         return ", ".join(filter(None, (*self.scripts, *self.manifests)))
 
 
-class Try(NamedTuple):
+class GradingAttempt(NamedTuple):
     """One attempt of a student or agent at one exercise. `command` is empty for a student."""
 
     student: str
@@ -83,27 +83,27 @@ class Grade(NamedTuple):
     ignored: Sequence[dict[str, str]] = ()  # The `path` and `reason` of each submitted file that was not used.
 
 
-def grade(profile: Profile, each: Try) -> Grade:
+def grade(profile: Profile, each: GradingAttempt) -> Grade:
     """Gives a profile the cluster of an exercise, lets the student or agent work there, and judges the result."""
     try:
-        return graded_work(profile, each)
+        return grade_submission(profile, each)
     except (ServiceError, OSError) as error:
         stop(profile)  # The next try starts another service.
         return not_graded(each, str(error))
 
 
-def not_graded(each: Try, problem: str) -> Grade:
+def not_graded(each: GradingAttempt, problem: str) -> Grade:
     """No points, and the reason."""
-    return graded(each, [goal._asdict() for goal in goals_of(each.exercise)], [problem])
+    return grade_goals(each, [goal._asdict() for goal in goals_of(each.exercise)], [problem])
 
 
-def graded_work(profile: Profile, each: Try) -> Grade:
+def grade_submission(profile: Profile, each: GradingAttempt) -> Grade:
     """The grade of a try for which there is something to judge."""
     with TemporaryDirectory(prefix="kubesim-") as name:
         files = Path(name) / each.exercise.name
         files.mkdir()
         if isinstance(each.exercise, Exercise):
-            give(each.exercise.spec.gives, files)
+            write_given_files(each.exercise.spec.gives, files)
         problems = renew(profile, each.exercise, settings_of(each.exercise, files, each.seed))
         if each.handed_in is not None:  # Only now: an answer that is there at the start would be no achievement.
             shutil.copytree(each.handed_in, files, dirs_exist_ok=True)
@@ -112,14 +112,14 @@ def graded_work(profile: Profile, each: Try) -> Grade:
         for step in range(steps_of(each.exercise)):
             problems += work(profile, place, each, files, step)
             done = cluster_seconds(profile)
-            goals = judged(profile, each.exercise)
-            if all(goal["holds"] for goal in goals) or Standing.of(profile).step <= step:
+            goals = wait_for_goals(profile, each.exercise)
+            if all(goal["holds"] for goal in goals) or TaskProgress.of(profile).step <= step:
                 break
     goals = [{**goal, "seen": goal["seen"].removesuffix(f" in {files}")} for goal in goals]  # That folder is gone.
-    return graded(each, goals, problems, done - began)
+    return grade_goals(each, goals, problems, done - began)
 
 
-def graded(each: Try, goals: list[dict[str, Any]], problems: list[str], seconds: float = 0) -> Grade:
+def grade_goals(each: GradingAttempt, goals: list[dict[str, Any]], problems: list[str], seconds: float = 0) -> Grade:
     """The grade for the goals as they were found."""
     return Grade(
         student=each.student,
@@ -138,7 +138,7 @@ def graded(each: Try, goals: list[dict[str, Any]], problems: list[str], seconds:
 def goals_of(exercise: Exercise | Task) -> list[Result]:
     """The goals, none of them reached."""
     if isinstance(exercise, Task):
-        return Standing().goals(exercise)
+        return TaskProgress().goals(exercise)
     return [Result(goal.say, holds=False, points=goal.points) for goal in exercise.spec.expect]
 
 
@@ -153,7 +153,7 @@ def cluster_seconds(profile: Profile) -> float:
     return seconds
 
 
-def work(profile: Profile, place: Place, each: Try, files: Path, step: int) -> list[str]:
+def work(profile: Profile, place: ScriptEnvironment, each: GradingAttempt, files: Path, step: int) -> list[str]:
     """Lets the student or agent work on a step; what went wrong, a sentence each."""
     if each.command:
         question = each.exercise.question(step) if isinstance(each.exercise, Task) else each.exercise.spec.question
@@ -172,7 +172,7 @@ def work(profile: Profile, place: Place, each: Try, files: Path, step: int) -> l
     manifests = () if step else each.solution.manifests
     if not script and not manifests:
         return []
-    with hurry(profile):
+    with speed_up_clock(profile):
         if script:
             problems = [place.run(files / script, files, each.seconds_max).problem(script)]
         else:
@@ -180,7 +180,7 @@ def work(profile: Profile, place: Place, each: Try, files: Path, step: int) -> l
     return list(filter(None, problems))
 
 
-def apply_manifests(place: Place, manifests: Sequence[str], files: Path, seconds_max: float) -> list[str]:
+def apply_manifests(place: ScriptEnvironment, manifests: Sequence[str], files: Path, seconds_max: float) -> list[str]:
     """Applies them one by one; the problem of each, or ""."""
     script = place.folder / "apply.sh"
     problems = []
@@ -200,11 +200,11 @@ def with_mcp(word: str, profile: Profile) -> str:
         return word
     need_mcp()
     path = profile.folder / "mcp.json"
-    path.write_text(client_settings(profile, chosen(found[1]) if found[1] else OF_A_CANDIDATE))
+    path.write_text(client_settings(profile, parse_tools(found[1]) if found[1] else OF_A_CANDIDATE))
     return word.replace(found[0], str(path))
 
 
-def judged(profile: Profile, exercise: Exercise | Task) -> list[dict[str, Any]]:
+def wait_for_goals(profile: Profile, exercise: Exercise | Task) -> list[dict[str, Any]]:
     """The goals, after the cluster had some minutes to reach them."""
     if isinstance(exercise, Task):
         task_run(profile).check()
@@ -220,5 +220,5 @@ def judged(profile: Profile, exercise: Exercise | Task) -> list[dict[str, Any]]:
 
 def stop(profile: Profile) -> None:
     """Ends the work and the cluster of a profile."""
-    Place(profile.folder / PLACE).stop()
+    ScriptEnvironment(profile.folder / PLACE).stop()
     daemon.stop(profile)

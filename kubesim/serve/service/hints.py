@@ -17,7 +17,7 @@ COMMAND = re.compile(
 )
 
 
-def addressed(text: str, profile: str) -> str:
+def with_profile_flag(text: str, profile: str) -> str:
     """The text with `-p PROFILE` in every kubesim command that would else go to another cluster."""
     return COMMAND.sub(
         lambda found: found[0] + ("" if profile == (PROFILE if found["own"] else DEFAULT_NAME) else f" -p {profile}"),

@@ -104,7 +104,9 @@ class History:
                 self._cluster.observer.seen.pop(kv.mod_revision, None)
                 origin = trace.origins.pop(kv.mod_revision, None)
                 if origin is not None and kv.key.startswith(NODE_LEASES):
-                    prolong(trace.heartbeats.setdefault(kv.key.removeprefix(NODE_LEASES).decode(), []), origin.time_ns)
+                    record_heartbeat(
+                        trace.heartbeats.setdefault(kv.key.removeprefix(NODE_LEASES).decode(), []), origin.time_ns
+                    )
             size = sum(size_of(kv) - THINNED_BYTES for kv in forgotten)
             self._steps[place] = step._replace(size_bytes=step.size_bytes - size)
             self.size_bytes -= size
@@ -165,7 +167,7 @@ def size_of(kv: KeyValue) -> int:
     return len(kv.value) + REVISION_BYTES
 
 
-def prolong(runs: list[tuple[int, int]], time_ns: int) -> None:
+def record_heartbeat(runs: list[tuple[int, int]], time_ns: int) -> None:
     """Adds a heartbeat to the last run of them, or begins another after a silence."""
     if runs and time_ns - runs[-1][1] <= LEASE_GAP_SECONDS * 1e9:
         runs[-1] = runs[-1][0], time_ns
@@ -173,7 +175,7 @@ def prolong(runs: list[tuple[int, int]], time_ns: int) -> None:
         runs.append((time_ns, time_ns))
 
 
-async def keep_history_short(cluster: SimCluster, bytes_max: int) -> None:
+async def enforce_history_limit(cluster: SimCluster, bytes_max: int) -> None:
     """Looks every virtual minute, and whenever much has been written, until cancelled."""
     history = History(cluster)
     is_due = asyncio.Event()

@@ -27,7 +27,7 @@ def steps_done(home: Path) -> tuple[str, ...]:
     return words_in(home / "done.txt")
 
 
-def tick(home: Path, step: str) -> None:
+def mark_step_done(home: Path, step: str) -> None:
     """Notes that a step is done. A home that cannot be written is no reason to fail a lesson."""
     if step and step not in steps_done(home):
         with suppress(OSError):

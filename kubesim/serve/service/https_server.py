@@ -44,7 +44,7 @@ from kubesim.serve.service.control.service_tunnel import TUNNEL, serve_tunnel
 from kubesim.serve.service.control.ssh import SHELL, serve_shell
 from kubesim.serve.service.host_webhooks import HostWebhooks
 from kubesim.serve.service.loopback_server import LoopbackServer
-from kubesim.serve.service.request_body import body_of, in_pieces
+from kubesim.serve.service.request_body import body_of, send_in_chunks
 from kubesim.serve.service.request_faults import RequestFaults
 from kubesim.sim import Clock
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
@@ -203,7 +203,7 @@ class HttpsServer:
         except ApiError as error:
             return as_json(error.code, error.status())
         if request.path == f"{PREFIX}dashboard/news":
-            return await in_pieces(request, answer, {})
+            return await send_in_chunks(request, answer, {})
         return as_json(200, answer)
 
 
@@ -227,11 +227,11 @@ def with_ages(request: web.BaseRequest, answer: HttpResponse, ahead_seconds: flo
         body = encode({"kind": obj["kind"], **obj})
     elif answer.content_type != JSON_TYPE:
         return answer._replace(body=body, more=())
-    body = moved(ANY_DATE if LIST.match(body) else DELETION, body, round(ahead_seconds))
+    body = shift_timestamps(ANY_DATE if LIST.match(body) else DELETION, body, round(ahead_seconds))
     return answer._replace(body=body, more=(), content_type=JSON_TYPE)
 
 
-def moved(dates: re.Pattern[bytes], body: bytes, seconds: int) -> bytes:
+def shift_timestamps(dates: re.Pattern[bytes], body: bytes, seconds: int) -> bytes:
     """JSON with these dates so many seconds earlier."""
     earlier = timedelta(seconds=seconds)
 

@@ -26,7 +26,7 @@ from kubesim.api.go_yaml import check_aliases
 from kubesim.api.yaml_nodes import check_depth
 from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.profile import write_atomically
-from kubesim.serve.service.yaml_edit import edited
+from kubesim.serve.service.yaml_edit import apply_edits
 
 MARK = "kubesim.dev"
 FORMER = "former-context"
@@ -90,7 +90,7 @@ def merge(path: Path, access: Access) -> None:
         root = read(path)
         former = text_of(root, "current-context")
         if former == access.name:
-            former = former_of(root, former)
+            former = previous_context(root, former)
         for section, content in contents(access, former).items():
             put(root, section, node_of({"name": access.name, section[:-1]: content}), access.name)
         set_text(root, "current-context", access.name)
@@ -106,7 +106,7 @@ def remove(path: Path, name: str, owner: str, running: Mapping[str, str] | None 
         return None
     with locked(path):
         root = read(path)
-        former = former_of(root, name)
+        former = previous_context(root, name)
         if not drop_entries(root, name, owner):
             return None
         current = text_of(root, "current-context")
@@ -188,7 +188,7 @@ def owner_of(item: yaml.Node, section: str) -> str | None:
     return None if mark is None else text_of(mark, "profile")
 
 
-def former_of(root: yaml.MappingNode, name: str) -> str:
+def previous_context(root: yaml.MappingNode, name: str) -> str:
     """The context that was current before ours of this name."""
     ours = [item for item in items(root, "contexts") if text_of(item, "name") == name]
     return text_of(mark_of(ours[0], "contexts"), FORMER) if ours else ""
@@ -237,7 +237,7 @@ def write(path: Path, root: yaml.MappingNode) -> None:
     try:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         text, mode = (path.read_bytes().decode(), path.stat().st_mode & 0o777) if path.exists() else ("", 0o600)
-        write_atomically(path.resolve(), edited(text, root).encode(), mode)
+        write_atomically(path.resolve(), apply_edits(text, root).encode(), mode)
     except OSError as error:
         raise ServiceError(f"the kubeconfig {path} cannot be written ({error.strerror})") from None
 

@@ -43,7 +43,7 @@ class Log:
 
     def _line(self, date: str, event: str, fields: dict[str, object]) -> None:
         story = str(fields.pop("traceback", ""))
-        told = " ".join(f"{key}={shown(value)}" for key, value in fields.items() if key != "event")
+        told = " ".join(f"{key}={format_value(value)}" for key, value in fields.items() if key != "event")
         line = f"{date} {event} {told}".rstrip() + "\n" + story
         if self._written + len(line) > BYTES_MAX:
             self._begin_anew()
@@ -69,7 +69,7 @@ def length_of(out: TextIO) -> int:
         return 0
 
 
-def shown(value: object) -> str:
+def format_value(value: object) -> str:
     """A value of a field; in quotes if it has blanks."""
     text = str(value)
     return json.dumps(text, ensure_ascii=False) if " " in text or not text else text

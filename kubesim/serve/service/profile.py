@@ -236,7 +236,7 @@ def all_profiles(home: Path) -> list[Profile]:
     return [Profile(home, name) for name in names if NAME.fullmatch(name)]
 
 
-def existing(home: Path, name: str) -> Profile:
+def existing_profile(home: Path, name: str) -> Profile:
     """The profile of that name; ServiceError if there is none."""
     profile = Profile(home, name)
     if not profile.exists():

@@ -29,7 +29,7 @@ async def body_of(request: web.BaseRequest, bytes_max: int) -> object:
         raise BadRequestError(f"the body is not JSON: {error}") from None
 
 
-async def in_pieces(request: web.BaseRequest, news: Object, headers: Mapping[str, str]) -> web.StreamResponse:
+async def send_in_chunks(request: web.BaseRequest, news: Object, headers: Mapping[str, str]) -> web.StreamResponse:
     """Sends the dashboard's news. Those of 10,000 Pods are some 40 MB, so others get their turns in between."""
     response = web.StreamResponse(headers={**headers, "Content-Type": "application/json"})
     changes = [dict(change) for change in news["changes"]]  # The feed takes `shows` from the rows that it forgets.

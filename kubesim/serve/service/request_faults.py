@@ -40,7 +40,7 @@ ERRORS_BY_CODE = {kind.code: kind for kind in ERRORS_BY_REASON.values()}
 Verb = Literal["", "get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"]
 
 
-class Asked(msgspec.Struct, frozen=True):
+class RequestAttributes(msgspec.Struct, frozen=True):
     """The attributes of a request that a fault can match."""
 
     verb: str
@@ -64,13 +64,13 @@ class RequestFault(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
     times: Annotated[int, msgspec.Meta(ge=1)] = 1
     struck: int = 0
 
-    def matches(self, asked: Asked) -> bool:
+    def matches(self, asked: RequestAttributes) -> bool:
         """Whether a request is meant."""
         fields = ("verb", "resource", "namespace", "name")
         is_alike = all(getattr(self, field) in ("", getattr(asked, field)) for field in fields)
         return is_alike and self.user_agent in asked.user_agent
 
-    def awaits(self, asked: Asked) -> bool:
+    def awaits(self, asked: RequestAttributes) -> bool:
         """Whether it strikes this request. A watch is struck only if that verb is named."""
         is_open = self.do in ("refuse", "delay", "lose-answer") and self.struck < self.times
         return is_open and self.matches(asked) and (asked.verb != "watch" or bool(self.verb))
@@ -168,7 +168,7 @@ class RequestFaults:
                 request.transport.abort()
                 fault.struck += 1
 
-    def _asked(self, request: web.BaseRequest) -> Asked | None:
+    def _asked(self, request: web.BaseRequest) -> RequestAttributes | None:
         """None for discovery and other pages."""
         server = self._cluster.apiserver
         target = parse_path(request.rel_url.raw_path, server.catalogue.find) if server is not None else None
@@ -176,7 +176,7 @@ class RequestFaults:
             return None
         resource = f"{target.resource.plural}/{target.subresource}".rstrip("/")
         verb = verb_of(request.method, target, request.query)
-        return Asked(verb, resource, target.namespace, target.name, request.headers.get("User-Agent", ""))
+        return RequestAttributes(verb, resource, target.namespace, target.name, request.headers.get("User-Agent", ""))
 
 
 def hang_up(request: web.BaseRequest) -> NoReturn:

@@ -44,7 +44,7 @@ def machines_of(settings: Settings, described: Described) -> list[NodeConfig]:
     return nodes
 
 
-def keep_machines(cluster: SimCluster, described: Described, keep: Callable[..., None]) -> None:
+def save_nodes_on_change(cluster: SimCluster, described: Described, keep: Callable[..., None]) -> None:
     """Calls `keep` with the changed fields of `Settings` whenever a machine comes, goes, or is switched on or off."""
 
     def note() -> None:
@@ -52,13 +52,13 @@ def keep_machines(cluster: SimCluster, described: Described, keep: Callable[...,
         keep(
             nodes=tuple(node.name for node in cluster.nodes),
             off=tuple(node.name for node in cluster.nodes if not hosts[node.name].is_on),
-            machines={node.name: peculiar for node in cluster.nodes if (peculiar := peculiarities(node, described))},
+            machines={node.name: peculiar for node in cluster.nodes if (peculiar := node_overrides(node, described))},
         )
 
     cluster.on_machines.append(note)
 
 
-def peculiarities(node: NodeConfig, described: Described) -> dict[str, Any]:
+def node_overrides(node: NodeConfig, described: Described) -> dict[str, Any]:
     """What of a node its name or the scenario does not say."""
     if node == described.get(node.name):
         return {}

@@ -51,7 +51,7 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     writer = ScenarioWriter()
     expected = outcome(cluster, writer)
     components = set(cluster.faults.targets())
-    gone = await off_loop(lambda: read_deeds(past, writer, cluster, components))
+    gone = await off_loop(lambda: read_user_actions(past, writer, cluster, components))
     steps = writer.steps(TOGETHER_SECONDS, "steps/before", lambda n, obj: f"steps/{n:02d}-{obj['metadata']['name']}")
     changes = [
         each.fields["change"] for each in past.records if each.event == REGISTRY and each.time_ns < cluster.booted_ns
@@ -70,7 +70,9 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     return await off_loop(lambda: files_of(scenario_named(name, spec), writer.manifests) | files)
 
 
-def read_deeds(past: StoredHistory, writer: ScenarioWriter, cluster: SimCluster, components: set[str]) -> list[Object]:
+def read_user_actions(
+    past: StoredHistory, writer: ScenarioWriter, cluster: SimCluster, components: set[str]
+) -> list[Object]:
     """Hands the writer what users did; the result are the machines that they have removed."""
     machines = {node.name for node in cluster.nodes}
     gone = {}

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
-from kubesim.lessons.exercise.script import Place
+from kubesim.lessons.exercise.script import ScriptEnvironment
 from kubesim.lessons.exercise.virtual_time import SPEED
 from kubesim.serve.service import kubeconfig
 from kubesim.serve.service.control.client import ask
@@ -15,14 +15,14 @@ from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.profile import Profile
 
 
-def make_place(profile: Profile, name: str, contexts: Sequence[str]) -> Place:
+def make_place(profile: Profile, name: str, contexts: Sequence[str]) -> ScriptEnvironment:
     """Makes HOME/PROFILE/NAME anew. Its kubeconfig has the cluster under each of the contexts; the first is current.
 
     The kubeconfig has a separate certificate, which opens the whole Kubernetes API but not the control endpoint.
     """
     from kubesim.serve.service.certificates import issue_admin  # A browser imports this module and has no cryptography.
 
-    place = Place(profile.folder / name)
+    place = ScriptEnvironment(profile.folder / name)
     shutil.rmtree(place.folder, ignore_errors=True)
     place.make(real_kubectl(), str(profile.folder))
     parts = [(profile.folder / "ca.crt").read_bytes(), *issue_admin(profile.folder)]
@@ -33,7 +33,7 @@ def make_place(profile: Profile, name: str, contexts: Sequence[str]) -> Place:
 
 
 @contextmanager
-def hurry(profile: Profile) -> Iterator[None]:
+def speed_up_clock(profile: Profile) -> Iterator[None]:
     """Lets the cluster's time pass faster while scripts run, also if it stood still."""
     before: dict[str, Any] = ask(profile, "GET", "clock")
     ask(profile, "POST", "speed", {"speed": max(SPEED, before["speed"])})

@@ -41,13 +41,13 @@ from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.serve.service.control.control import Control
 from kubesim.serve.service.description import TAKE_OVER_SECONDS, Description
 from kubesim.serve.service.errors import ServiceError
-from kubesim.serve.service.history_limit import keep_history_short
+from kubesim.serve.service.history_limit import enforce_history_limit
 from kubesim.serve.service.host_webhooks import IN_AN_EXERCISE, HostWebhooks
 from kubesim.serve.service.https_server import HOST, HttpsServer
 from kubesim.serve.service.log import Log
 from kubesim.serve.service.profile import Profile, Settings
 from kubesim.serve.service.readiness import check_ready, follow_boot
-from kubesim.serve.service.saved_nodes import keep_machines
+from kubesim.serve.service.saved_nodes import save_nodes_on_change
 from kubesim.serve.service.signing import served_trust
 from kubesim.serve.service.state import State
 from kubesim.serve.service.supervisor import Supervisor
@@ -103,7 +103,7 @@ class Service:
             await state.end(cluster)
             return self._ending.result()
         webhooks.restore(is_new=state.is_new)
-        keep_machines(cluster, self._described.nodes, self._keep)
+        save_nodes_on_change(cluster, self._described.nodes, self._keep)
         cluster.registries.subscribe(self._keep_registry_change)
         loop.pace(self._settings.speed)
         control = await self._make_control(cluster)
@@ -113,7 +113,7 @@ class Service:
         bus = self._bus(cluster, control)
         async with Tasks("service") as tasks:
             self._reach_real_kubelets(cluster, tasks)
-            tasks.spawn(keep_history_short(cluster, self._settings.history_bytes), "history")
+            tasks.spawn(enforce_history_limit(cluster, self._settings.history_bytes), "history")
             tasks.spawn(state.keep_log_short(cluster.etcd), "log")
             if self._scenario is not None and self._exercise is None and state.is_new:
                 if self._profile.exercise_file.exists():  # The page of a course has asked for it, and is on its way.
@@ -158,10 +158,10 @@ class Service:
 
     async def _keep_story(self, cluster: SimCluster) -> None:
         """The cluster itself is safe by now."""
-        from kubesim.serve.service.story import keep_story
+        from kubesim.serve.service.story import save_story
 
         try:
-            await keep_story(self._profile, cluster)
+            await save_story(self._profile, cluster)
         except OSError as error:
             self._log.write("story_not_kept", error=str(error))
 
@@ -217,8 +217,10 @@ class Service:
         page_terminal = "kubesim.serve.service.dashboard_terminal:PageTerminal"
         terminal = cache(lambda: resolve_name(page_terminal)(cluster, self._profile, self._exercise))
         control.commands |= {  # They are about the profile, not its cluster; imported at the first request.
-            "POST course": lambda body: resolve_name("kubesim.serve.service.course:look")(self._profile, body),
-            "POST course/go": lambda body: resolve_name("kubesim.serve.service.course:go")(self._profile, body),
+            "POST course": lambda body: resolve_name("kubesim.serve.service.course:course_overview")(
+                self._profile, body
+            ),
+            "POST course/go": lambda body: resolve_name("kubesim.serve.service.course:go_to_step")(self._profile, body),
             "POST terminal": lambda body: terminal().exchange(body),
             "POST terminal/edited": lambda body: terminal().end_edit(body),
         }

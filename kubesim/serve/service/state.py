@@ -44,7 +44,7 @@ class State:
         self.unix_ns = self._storage.unix_ns  # What the cluster's clock said last; 0 for a new one.
         if self._first_release is not None:
             self.unix_ns = self._first_release.unix_ns
-        self.found = found_in(self._storage)  # Messages for the user about the last run's end.
+        self.found = recovery_notes(self._storage)  # Messages for the user about the last run's end.
 
     async def install(self, etcd: Etcd, *, survives_power_loss: bool) -> None:
         """Puts the state into a new etcd, which keeps its writes here from now on."""
@@ -72,7 +72,7 @@ class State:
         await cluster.etcd.end()
 
 
-def found_in(storage: Storage) -> list[str]:
+def recovery_notes(storage: Storage) -> list[str]:
     """Sentences about a run that did not end in good order; none if it did."""
     if not storage.logged:
         return []

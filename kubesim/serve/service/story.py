@@ -22,7 +22,7 @@ CHANGES_MAX = 3000
 FIELDS = ("text", "actor", "because")
 
 
-async def keep_story(profile: Profile, cluster: SimCluster) -> None:
+async def save_story(profile: Profile, cluster: SimCluster) -> None:
     """Adds the last lines of this run."""
     past = StoredHistory(cluster, changes_max=CHANGES_MAX)
     lines = await off_loop(lambda: narrate_moments(past, time_of_day(past.began_unix_ns)))

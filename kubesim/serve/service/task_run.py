@@ -16,25 +16,25 @@ import msgspec
 
 from kubesim.lessons.exercise import Result, read_task
 from kubesim.lessons.exercise.files import quoted, read
-from kubesim.lessons.exercise.script import Ended, Place
+from kubesim.lessons.exercise.script import ScriptEnvironment, ScriptResult
 from kubesim.lessons.exercise.task import ANSWER, Check, Task
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.profile import Profile, write_atomically
-from kubesim.serve.service.script_place import hurry, make_place
+from kubesim.serve.service.script_place import make_place, speed_up_clock
 
 PLACE = "task"
 SCRIPT_SECONDS_MAX = 60.0  # Real ones: an hour of the cluster.
 
 
-class Standing(msgspec.Struct, frozen=True):
+class TaskProgress(msgspec.Struct, frozen=True):
     """A student's progress. `results` are those of the last check, in the order of the checks."""
 
     step: int = 0
     results: tuple[Result, ...] = ()
 
     @classmethod
-    def of(cls, profile: Profile) -> Standing:
+    def of(cls, profile: Profile) -> TaskProgress:
         """As it was kept; the beginning if nothing was."""
         try:
             return msgspec.json.decode(standing_file(profile).read_bytes(), type=cls)
@@ -69,7 +69,7 @@ class TaskRun:
         self._profile = profile
         self._task = task
         self._files = files
-        self._place = Place(profile.folder / PLACE)
+        self._place = ScriptEnvironment(profile.folder / PLACE)
 
     def begin(self) -> list[str]:
         """Prepares a new cluster; what went wrong in the scripts, a sentence each."""
@@ -80,7 +80,7 @@ class TaskRun:
             shutil.copy(source, target)
             if name in self._task.programs:
                 target.chmod(0o755)
-        Standing().keep(self._profile)
+        TaskProgress().keep(self._profile)
         return self._set_up(0)
 
     def check(self) -> list[str]:
@@ -88,30 +88,30 @@ class TaskRun:
 
         The result is what went wrong while that was prepared.
         """
-        standing = Standing.of(self._profile)
+        standing = TaskProgress.of(self._profile)
         checks = [check for step in self._task.open_steps(standing.step) for check in step.checks]
-        with hurry(self._profile):
+        with speed_up_clock(self._profile):
             results = tuple(map(self._judge, checks))
         problems: list[str] = []
         if self._task.in_order and standing.step < len(self._task.steps) and all(each.holds for each in results):
-            standing = Standing(standing.step + 1)
+            standing = TaskProgress(standing.step + 1)
             problems = self._set_up(standing.step)
             if self._task.steps[standing.step :] and not any(step.checks for step in self._task.steps[standing.step :]):
-                standing = Standing(len(self._task.steps))  # Only texts follow.
+                standing = TaskProgress(len(self._task.steps))  # Only texts follow.
         else:
-            standing = Standing(standing.step, results)
+            standing = TaskProgress(standing.step, results)
         standing.keep(self._profile)
         return problems
 
     def clean_up(self) -> None:
         """Runs what the task wants to be run at its end."""
         if self._task.cleanup is not None and self._place.kubeconfig.exists():
-            with hurry(self._profile):
+            with speed_up_clock(self._profile):
                 self._run(self._task.cleanup)
 
     def _set_up(self, number: int) -> list[str]:
         scripts = [script for step in self._task.open_steps(number) for script in step.setup]
-        with hurry(self._profile):
+        with speed_up_clock(self._profile):
             ended = [(script, self._run(script)) for script in scripts]
         return [each.problem(script.name) for script, each in ended if each.code != 0]
 
@@ -131,7 +131,7 @@ class TaskRun:
         holds = (re.search(check.answer, answer) is not None) == check.is_wanted
         return Result(check.say, holds, seen="" if holds else quoted(ANSWER, answer), points=check.points)
 
-    def _run(self, script: Path) -> Ended:
+    def _run(self, script: Path) -> ScriptResult:
         return self._place.run(script, self._task.folder, SCRIPT_SECONDS_MAX)
 
 

@@ -36,11 +36,11 @@ def server_context(folder: Path) -> ssl.SSLContext:
     context.load_cert_chain(files.server, files.server_key)
     context.verify_mode = ssl.CERT_OPTIONAL
     context.set_ecdh_curve("prime256v1")  # Every client knows it. OpenSSL 3.0 takes three times as long to choose one.
-    context.sslobject_class = Alerting
+    context.sslobject_class = AlertingSSLObject
     return context
 
 
-class Alerting(ssl.SSLObject):
+class AlertingSSLObject(ssl.SSLObject):
     """Sends a TLS alert when a client certificate is rejected. asyncio would close the connection before sending it.
 
     A kube-apiserver ends the handshake and answers 401; Python's TLS cannot take a certificate without trusting it.

@@ -7,7 +7,7 @@ from typing import Any
 
 from kubesim.cluster import SimCluster
 from kubesim.lessons.scenario import Loaded, run_scenario
-from kubesim.serve.service.control.network import packet_way
+from kubesim.serve.service.control.network import trace_packet_path
 from kubesim.sim import run
 
 
@@ -28,6 +28,6 @@ async def _play(loaded: Loaded, seconds: float, body: dict[str, object]) -> dict
         await booted
         # Steps of the same moment are taken first.
         await asyncio.sleep(min(seconds + 1e-6, loaded.scenario.spec.until - 1e-6))
-        return await packet_way(kept[0], body)
+        return await trace_packet_path(kept[0], body)
     finally:
         playing.cancel()

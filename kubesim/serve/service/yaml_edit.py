@@ -17,7 +17,7 @@ WIDTH = 1 << 30  # No line is folded.
 Edit = tuple[int, int, str]  # What stands from here to there is replaced by this.
 
 
-def edited(text: str, wanted: yaml.MappingNode) -> str:
+def apply_edits(text: str, wanted: yaml.MappingNode) -> str:
     """The text, changed so that it says what the tree says; written anew if that fails, as it may with aliases."""
     with suppress(yaml.YAMLError, ValueError):
         content = plain(wanted)

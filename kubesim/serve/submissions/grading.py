@@ -13,7 +13,7 @@ from typing import NamedTuple
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.library import exercises as library_exercises
 from kubesim.serve.service.errors import ServiceError
-from kubesim.serve.service.grading import Grade, Solution, Try, grade, graded, not_graded
+from kubesim.serve.service.grading import Grade, GradingAttempt, Solution, grade, grade_goals, not_graded
 from kubesim.serve.service.profile import Profile
 from kubesim.serve.submissions.downloads import is_download, replay_download
 from kubesim.serve.submissions.entries import DiskEntry, Ignored, SubmittedFile, UnreadableError
@@ -106,7 +106,7 @@ def grade_submission(submission: Submission, seconds_max: float | None, profile:
     ignored = submission.ignored
     if not grades:
         problem = "none of the submitted files can be graded" if ignored else "nothing was handed in"
-        best = not_graded(Try(submission.student, submission.exercise), problem)
+        best = not_graded(GradingAttempt(submission.student, submission.exercise), problem)
     else:
         chosen = max(grades, key=lambda name: (grades[name].solved, grades[name].points))
         best = grades[chosen]
@@ -122,7 +122,7 @@ def solution_names(submission: Submission) -> list[str]:
 
 def grade_solutions(submission: Submission, seconds_max: float | None, profile: Profile) -> Iterator[tuple[str, Grade]]:
     """The name and the grade of one solution after the other."""
-    attempt = Try(submission.student, submission.exercise, submission.directory)
+    attempt = GradingAttempt(submission.student, submission.exercise, submission.directory)
     for name, download in submission.downloads.items():
         yield name, grade_download(attempt, name, download, seconds_max or REPLAY_SECONDS)
     for solution in submission.solutions:
@@ -130,7 +130,7 @@ def grade_solutions(submission: Submission, seconds_max: float | None, profile: 
         yield solution.name, grade(profile, limited)
 
 
-def grade_download(attempt: Try, name: str, download: Path, seconds_max: float) -> Grade:
+def grade_download(attempt: GradingAttempt, name: str, download: Path, seconds_max: float) -> Grade:
     """Replays the student's inputs on the teacher's exercise, with the exercise's seed as in the browser."""
     exercise = attempt.exercise
     assert isinstance(exercise, Exercise), "the browser version has no exercises in other formats"
@@ -138,5 +138,5 @@ def grade_download(attempt: Try, name: str, download: Path, seconds_max: float) 
         outcome = replay_download(download, exercise.start.path.absolute(), seconds_max)
     except ServiceError as error:
         return not_graded(attempt, f"{name}: {error}")
-    result = graded(attempt, outcome.goals, [], outcome.seconds)
+    result = grade_goals(attempt, outcome.goals, [], outcome.seconds)
     return result._replace(seed=exercise.spec.seed, notes=[f"{name}: {note}" for note in outcome.notes])

@@ -8,7 +8,7 @@ import pytest
 from msgspec import structs
 
 from kubesim.api.stored import Object
-from kubesim.cli.recording_file import played
+from kubesim.cli.recording_file import record_scenario
 from kubesim.history.compare.findings import Finding, known_for
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import read_run, run_of
@@ -21,7 +21,7 @@ RUNS = Path(__file__).parents[2] / "golden" / "real-runs"
 
 def beside_ours(file: str, rules: Rules) -> Report:
     real = read_run(RUNS / f"real-{file}.jsonl.gz")
-    return compare_runs([real], [run_of(played(real.meta["scenario"]["name"]), "ours")], rules)
+    return compare_runs([real], [run_of(record_scenario(real.meta["scenario"]["name"]), "ours")], rules)
 
 
 def test_nothing_is_blamed_on_hollow_nodes_where_there_are_none() -> None:

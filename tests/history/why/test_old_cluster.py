@@ -10,7 +10,7 @@ from kubesim.history import stored_past
 from kubesim.history.picture import Picture
 from kubesim.history.why import ClusterHistory, why
 from kubesim.serve.service.control.why import explain_object
-from kubesim.serve.service.dashboard_feed import News
+from kubesim.serve.service.dashboard_feed import FeedUpdates
 
 
 async def annotate(cluster: SimCluster, times: int) -> None:
@@ -49,7 +49,7 @@ async def test_a_page_that_opens_late_knows_the_cut_link_and_the_running_clock(c
     """Teaches: one narrator tells the past and goes on with the present, so the silence is told once."""
     cluster.faults.partition("node-2", "control-plane")
     await cluster.run_for(20)
-    news = News(cluster, "")
+    news = FeedUpdates(cluster, "")
     await news.everything()
     await cluster.run_for(20)
     data = await news.everything()

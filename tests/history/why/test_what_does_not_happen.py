@@ -12,14 +12,14 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate
 from kubesim.cluster import SimCluster
 from kubesim.history.why import ClusterHistory
-from kubesim.serve.service.control.why import answered
+from kubesim.serve.service.control.why import answer_as_data
 
 NO_IMAGE = "example.com/shop:nosuch"
 
 
 def said(cluster: SimCluster, wanted: str) -> str:
     """What it is now, and every sentence about it."""
-    answer = answered(ClusterHistory(cluster), wanted, "default")
+    answer = answer_as_data(ClusterHistory(cluster), wanted, "default")
     return "\n".join([answer["now"], *answer["said"]])
 
 

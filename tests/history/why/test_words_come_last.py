@@ -18,7 +18,7 @@ from kubesim.history.web import data_of
 from kubesim.history.why import ClusterHistory, RecordingHistory, why
 from kubesim.lessons.scenario import find_scenario, load_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
-from kubesim.serve.service.dashboard_feed import News
+from kubesim.serve.service.dashboard_feed import FeedUpdates
 from kubesim.sim import run
 
 TABLES = (words.PREDICATES, words.DETAILS, words.REASONS, words.TIMERS, words.FAULTS, words.HEADLINES)
@@ -44,7 +44,7 @@ async def found_in(lesson: str) -> tuple[dict[str, Any], list[str]]:
     scenario = ScenarioRun(load_scenario(find_scenario(lesson)), lambda _: None, trace_to=out)
     async with scenario.cluster as cluster:
         verdicts = [(each.verdict, each.at_seconds) for each in (await scenario.play()).judged]
-        top = Story(await News(cluster, "").everything())
+        top = Story(await FeedUpdates(cluster, "").everything())
         rows = list(decode_lines(out.getvalue().splitlines()))
         pasts = ClusterHistory(cluster), RecordingHistory(rows, 95)
         answers = [

@@ -10,7 +10,7 @@ import pytest
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
 from kubesim.lessons.exercise import Exercise, Progress, load_exercise
-from kubesim.lessons.exercise.files import give, read, stands_in
+from kubesim.lessons.exercise.files import contains_text, read, write_given_files
 from kubesim.lessons.exercise.trial import play_start, trial
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.nodes import cluster_of
@@ -111,9 +111,9 @@ ANSWERED = """\
 
 def test_a_name_counts_as_a_whole_word_in_a_file_of_the_students_own(tmp_path: Path) -> None:
     """Teaches: node-10 is another machine, a link is no answer, and what a student wrote is never overwritten."""
-    assert [stands_in(text, "node-1", is_word=True) for text in ("It is node-1.", "node-10")] == [True, False]
-    assert give({"mine/a.txt": "first", "teacher.txt": "all answers"}, tmp_path) == []
-    assert give({"a.txt": "second"}, tmp_path / "mine") == ["a.txt"]
+    assert [contains_text(text, "node-1", is_word=True) for text in ("It is node-1.", "node-10")] == [True, False]
+    assert write_given_files({"mine/a.txt": "first", "teacher.txt": "all answers"}, tmp_path) == []
+    assert write_given_files({"a.txt": "second"}, tmp_path / "mine") == ["a.txt"]
     (tmp_path / "mine" / "b.txt").symlink_to(tmp_path / "teacher.txt")
     assert [read(tmp_path / "mine", name) for name in ("a.txt", "b.txt")] == ["first", None]
 

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.exercise.script import Place
-from kubesim.lessons.exercise.virtual_time import hurried, seconds_of
+from kubesim.lessons.exercise.script import ScriptEnvironment
+from kubesim.lessons.exercise.virtual_time import scale_timeout, seconds_of
 
 
 @pytest.fixture
-def place(tmp_path: Path) -> Place:
-    place = Place(tmp_path / "task")
+def place(tmp_path: Path) -> ScriptEnvironment:
+    place = ScriptEnvironment(tmp_path / "task")
     place.make("/bin/echo", str(tmp_path))
     return place
 
@@ -25,7 +25,7 @@ def script(folder: Path, text: str) -> Path:
 
 
 def test_a_script_sees_the_exercise_and_nothing_of_its_user(
-    place: Place, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    place: ScriptEnvironment, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Teaches: secrets stand in variables and in the home folder."""
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "secret")
@@ -39,7 +39,7 @@ def test_a_script_sees_the_exercise_and_nothing_of_its_user(
 
 @pytest.mark.parametrize(("text", "seconds", "code"), [("cat /dev/zero > /dev/null", 0.5, None), ("exit 3", 60, 3)])
 def test_all_that_a_script_has_started_ends_with_it(
-    place: Place, tmp_path: Path, text: str, seconds: float, code: int | None
+    place: ScriptEnvironment, tmp_path: Path, text: str, seconds: float, code: int | None
 ) -> None:
     """Teaches: a script that never ends is stopped, and a forgotten port-forward does not live on."""
     os.mkfifo(tmp_path / "held")
@@ -51,7 +51,7 @@ def test_all_that_a_script_has_started_ends_with_it(
     os.close(reader)
 
 
-def test_the_first_line_of_a_script_says_what_runs_it(place: Place, tmp_path: Path) -> None:
+def test_the_first_line_of_a_script_says_what_runs_it(place: ScriptEnvironment, tmp_path: Path) -> None:
     """Teaches: a file from an archive is often not executable."""
     assert place.run(script(tmp_path, "#!/usr/bin/env python3\nprint(6 * 7)"), tmp_path, 60).last_line == "42"
 
@@ -71,7 +71,7 @@ def test_the_first_line_of_a_script_says_what_runs_it(place: Place, tmp_path: Pa
 )
 def test_kubectl_waits_in_the_time_of_the_cluster(given: str, real: str) -> None:
     """Teaches: a minute of the cluster passes in a second while scripts run."""
-    assert " ".join(hurried(given.split())) == real
+    assert " ".join(scale_timeout(given.split())) == real
 
 
 def test_durations_are_those_of_go_and_of_sleep() -> None:

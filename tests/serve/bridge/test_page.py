@@ -8,7 +8,7 @@ import json
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
-from kubesim.serve.bridge.classroom_listener import letterbox
+from kubesim.serve.bridge.classroom_listener import post_handler
 from kubesim.serve.bridge.page import app_of
 from kubesim.serve.bridge.roster import Roster
 
@@ -40,7 +40,7 @@ def test_the_students_port_takes_posts_for_its_room_and_shows_nothing() -> None:
 
     async def main() -> None:
         roster, post = Roster("room/"), {"cluster": "ada", "states": {"student": {"schema": 1, "goals": "odd"}}}
-        async with TestClient(TestServer(letterbox("room/", roster))) as client:
+        async with TestClient(TestServer(post_handler("room/", roster))) as client:
             assert (await client.post("/other/", json=post)).status == 404
             assert (await client.post("/room/", json=[])).status == 400
             assert (await client.post("/room/", data=json.dumps(post))).status == 415

@@ -11,7 +11,7 @@ from aiohttp.test_utils import make_mocked_request
 from kubesim.api import protobuf
 from kubesim.apiserver.http.api import HttpResponse
 from kubesim.apiserver.http.negotiation import JSON_TYPE, PROTOBUF_TYPE
-from kubesim.serve.service.https_server import ANY_DATE, DELETION, moved, with_ages
+from kubesim.serve.service.https_server import ANY_DATE, DELETION, shift_timestamps, with_ages
 from kubesim.sim.clock import parse_timestamp, wall_now
 
 EVENTS = b'{"kind":"EventList","apiVersion":"v1","items":[{"lastTimestamp":"%b","message":"at 2024-01-01T00:00:00Z"}]}'
@@ -29,11 +29,11 @@ def sent(command: str, body: bytes, *, ahead: timedelta, media: str = JSON_TYPE)
 def test_dates_are_moved_and_nothing_else() -> None:
     """Teaches: a text in which a date occurs is no date."""
     body = b'{"a":"2024-03-01T00:00:05Z","b":"2024-03-01T00:00:05.123456Z","c":"on 2024-03-01T00:00:05Z"}'
-    assert moved(ANY_DATE, body, 10) == (
+    assert shift_timestamps(ANY_DATE, body, 10) == (
         b'{"a":"2024-02-29T23:59:55Z","b":"2024-02-29T23:59:55.123456Z","c":"on 2024-03-01T00:00:05Z"}'
     )
     body = b'{"kind":"Pod","deletionTimestamp":"2024-03-01T00:00:05Z","startTime":"2024-03-01T00:00:05Z"}'
-    assert moved(DELETION, body, 10) == body.replace(b"2024-03-01T00:00:05Z", b"2024-02-29T23:59:55Z", 1)
+    assert shift_timestamps(DELETION, body, 10) == body.replace(b"2024-03-01T00:00:05Z", b"2024-02-29T23:59:55Z", 1)
 
 
 @pytest.mark.parametrize("hours", [5, -5])

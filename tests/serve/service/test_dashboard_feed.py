@@ -9,7 +9,7 @@ import pytest
 from kubesim.cluster import SimCluster
 from kubesim.history.picture import Picture
 from kubesim.serve.service import dashboard_feed
-from kubesim.serve.service.dashboard_feed import Feed, Place, off_before
+from kubesim.serve.service.dashboard_feed import Feed, FeedPosition, off_before
 from kubesim.sim import Record
 
 
@@ -41,7 +41,7 @@ async def test_a_page_hears_each_change_and_each_line_once(cluster: SimCluster) 
     feed = Feed(cluster, lambda: woken.append(None))
     await feed.remember()
     begin = feed.everything()
-    place = Place.of(begin["place"])
+    place = FeedPosition.of(begin["place"])
     assert place is not None
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=2")
     await cluster.run_for(20)
@@ -69,7 +69,7 @@ async def test_what_is_forgotten_is_in_what_was_there_before(
     monkeypatch.setattr(dashboard_feed, "CHANGES_MAX", 10)
     feed = Feed(cluster, lambda: None)
     await feed.remember()
-    place = Place.of(feed.everything()["place"])
+    place = FeedPosition.of(feed.everything()["place"])
     assert place is not None
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=3")
     await cluster.run_for(20)
@@ -106,7 +106,7 @@ async def test_nobody_listens_for_pages_that_are_gone(cluster: SimCluster, monke
 @pytest.mark.parametrize("text", ["", "1", "1-", "1-2-3", "-1-2", "x-y", "१-२", "1-" + "9" * 20])
 def test_a_place_that_is_none_is_refused(text: str) -> None:
     """Teaches: the id of an event comes back from outside."""
-    assert Place.of(text) is None
+    assert FeedPosition.of(text) is None
 
 
 def test_the_machines_that_were_off_follow_from_those_that_are() -> None:

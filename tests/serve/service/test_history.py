@@ -13,7 +13,7 @@ from kubesim.cluster import SimCluster
 from kubesim.etcd import storage
 from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.stored_past import StoredHistory
-from kubesim.serve.service.history_limit import REVISION_BYTES, History, keep_history_short, parse_size
+from kubesim.serve.service.history_limit import REVISION_BYTES, History, enforce_history_limit, parse_size
 from kubesim.sim import Tasks
 
 LIMIT = 2_000_000  # Five minutes with all heartbeats, and some hours without.
@@ -23,7 +23,7 @@ async def test_the_past_beyond_the_limit_is_forgotten(cluster: SimCluster) -> No
     """Teaches: whoever asks for a revision that is gone is told so, and nobody else notices."""
     began = cluster.etcd.store.revision
     async with Tasks("test") as tasks:
-        tasks.spawn(keep_history_short(cluster, LIMIT), "history")
+        tasks.spawn(enforce_history_limit(cluster, LIMIT), "history")
         await cluster.run_for(600)
         assert len(await names_at(cluster, began)) == 3  # Within the limit.
         await cluster.run_for(5 * 3600)
@@ -41,7 +41,7 @@ async def test_the_past_beyond_the_limit_is_forgotten(cluster: SimCluster) -> No
 async def test_of_old_heartbeats_only_their_times_are_kept(cluster: SimCluster) -> None:
     """Teaches: the past reaches further back, and still knows when a node was heard last."""
     async with Tasks("test") as tasks:
-        tasks.spawn(keep_history_short(cluster, 256_000_000), "history")
+        tasks.spawn(enforce_history_limit(cluster, 256_000_000), "history")
         await cluster.run_for(100)
         began = cluster.etcd.store.revision
         await cluster.kubectl.run("create configmap note --from-literal=a=b")
@@ -101,7 +101,7 @@ async def test_the_limits_hold_while_time_stands_still(
     cluster, disk = SimCluster(1, etcd_members=members), storage.Storage(tmp_path)
     cluster.etcd.attach_storage(disk)
     async with cluster, Tasks("test") as tasks:
-        tasks.spawn(keep_history_short(cluster, limit), "history")
+        tasks.spawn(enforce_history_limit(cluster, limit), "history")
         tasks.spawn(disk.snapshot_when_log_is_large(cluster.etcd.save, pytest.fail), "log")
         await cluster.client.create(CONFIG_MAPS, {"metadata": {"name": "big", "namespace": "default"}})
         began = cluster.sim.clock.now_ns()

@@ -9,7 +9,7 @@ import pytest
 
 from kubesim.serve.service import ServiceError
 from kubesim.serve.service.home import home_folder
-from kubesim.serve.service.profile import Profile, Settings, all_profiles, existing, write_pid
+from kubesim.serve.service.profile import Profile, Settings, all_profiles, existing_profile, write_pid
 
 
 def test_profiles_live_where_the_xdg_specification_says(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -72,8 +72,8 @@ def test_a_stale_pid_is_cleaned_up_silently(profile: Profile) -> None:
 def test_an_unknown_profile_is_told_with_those_there_are(home: Path) -> None:
     """Teaches: an error names the alternatives."""
     with pytest.raises(ServiceError, match='there is no profile "lesson"; `kubesim start` creates one'):
-        existing(home, "lesson")
+        existing_profile(home, "lesson")
     Profile(home, "other").save(Settings())
     with pytest.raises(ServiceError, match='there is no profile "lesson"; available: other'):
-        existing(home, "lesson")
+        existing_profile(home, "lesson")
     assert [profile.name for profile in all_profiles(home)] == ["other"]

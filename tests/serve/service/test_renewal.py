@@ -15,7 +15,7 @@ from kubesim.serve.service.profile import Profile
 def test_another_exercise_takes_the_place_of_the_first_in_the_same_process(tmp_path: Path) -> None:
     """Teaches: what takes time is to start a Python, not to make a cluster."""
     profile = Profile(tmp_path, "exercise")
-    assert not daemon.begin_anew(profile)
+    assert not daemon.reset_exercise_cluster(profile)
     try:
         seen = []
         for name in ("service-without-an-answer", "impatient-probe"):
@@ -25,8 +25,8 @@ def test_another_exercise_takes_the_place_of_the_first_in_the_same_process(tmp_p
         (first, port, title), (second, same_port, other_title) = seen
         assert (first, port) == (second, same_port)
         assert title != other_title
-        assert daemon.begin_anew(profile)
+        assert daemon.reset_exercise_cluster(profile)
         assert profile.pid() == first
     finally:
         daemon.stop(profile)
-    assert not daemon.begin_anew(profile)
+    assert not daemon.reset_exercise_cluster(profile)

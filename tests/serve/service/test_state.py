@@ -18,7 +18,7 @@ from kubesim.kubelet import NodeConfig
 from kubesim.serve.service import ServiceError
 from kubesim.serve.service.log import Log
 from kubesim.serve.service.profile import Profile, Settings
-from kubesim.serve.service.saved_nodes import keep_machines, machines_of
+from kubesim.serve.service.saved_nodes import machines_of, save_nodes_on_change
 from kubesim.serve.service.serve import boot
 from kubesim.serve.service.state import State
 from kubesim.sim import Tasks
@@ -84,7 +84,7 @@ async def test_settings_know_every_machine_and_whether_it_is_on() -> None:
         kept = msgspec.structs.replace(kept, **changes)
 
     async with SimCluster(2) as cluster:
-        keep_machines(cluster, {}, keep)
+        save_nodes_on_change(cluster, {}, keep)
         capacity = {"cpu": "8", "ephemeral-storage": "10Gi", "memory": "8Gi", "pods": "20"}
         large = NodeConfig(name="pool-1", capacity=capacity, labels={"a": "b"}, address="192.168.50.3")
         cluster.add_node(large)

@@ -8,7 +8,7 @@ import orjson
 
 from kubesim.cluster import SimCluster
 from kubesim.serve.service.profile import Profile
-from kubesim.serve.service.story import LINES_MAX, earlier_story, keep_story
+from kubesim.serve.service.story import LINES_MAX, earlier_story, save_story
 from kubesim.sim import SimLoop
 
 
@@ -24,10 +24,10 @@ async def test_the_story_of_a_run_is_kept_with_its_faults(cluster: SimCluster, t
     assert isinstance(loop, SimLoop)
     loop.pace(1.0)  # As a served cluster; it tells the story in a thread.
     try:
-        await keep_story(profile, cluster)
+        await save_story(profile, cluster)
         told = earlier_story(profile)
         profile.story_file.write_bytes(orjson.dumps(told[:1] * LINES_MAX))
-        await keep_story(profile, cluster)
+        await save_story(profile, cluster)
     finally:
         await loop.shutdown_default_executor()
         loop.virtual()

@@ -31,7 +31,7 @@ import msgspec
 from kubesim.history.recording import decode_lines
 from kubesim.history.web import data_of, live_page
 from kubesim.history.web.report import bundle_modules
-from kubesim.lessons.exercise.course import Learned, overview, title_in
+from kubesim.lessons.exercise.course import CourseProgress, overview, title_in
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.browser.build import own_files
@@ -141,7 +141,7 @@ def site_files(slow: BuildArtifacts, cdn: str) -> Files:
         "server.js": b'export * from "./tab/server.js";\n',
         "dashboard.html": live_page("Cluster").encode(),
         "film.js": bundle_modules("main.js").encode(),
-        "library.json": json.dumps(overview(Learned())).encode(),
+        "library.json": json.dumps(overview(CourseProgress())).encode(),
         "others/empty.zip": empty_zip(),
     }
     packed = dict(slow.packed)

@@ -27,7 +27,7 @@ from kubesim.serve.service.control.time import TimeControl
 
 if TYPE_CHECKING:
     from kubesim.cluster.control_plane_pods import ControlPlanePods
-    from kubesim.serve.service.control.watch import Watching
+    from kubesim.serve.service.control.watch import NarrationStreams
     from kubesim.serve.service.dashboard import Dashboard
     from kubesim.serve.service.exercise import ServedExercise
     from kubesim.serve.service.scenario_player import Player
@@ -105,7 +105,7 @@ class Control:
             "GET attempts": lambda _: {"pods": scheduling.list_attempts(cluster)},
             "POST explain-schedule": lambda body: scheduling.explain_asked(cluster, body),
             "POST proxy/rules": late("kubesim.serve.service.control.network:proxy_rules"),
-            "POST trace-packet": late("kubesim.serve.service.control.network:packet_way"),
+            "POST trace-packet": late("kubesim.serve.service.control.network:trace_packet_path"),
             "POST events": lambda body: events_about(cluster, body),
             "POST why": late("kubesim.serve.service.control.why:explain_object"),
             "GET deadlines": late("kubesim.serve.service.control.why:what_is_due"),
@@ -160,10 +160,10 @@ class Control:
         return Player(self._cluster, lambda: self._time.pause({}), self._log)
 
     @cached_property
-    def _watching(self) -> Watching:
-        from kubesim.serve.service.control.watch import Watching
+    def _watching(self) -> NarrationStreams:
+        from kubesim.serve.service.control.watch import NarrationStreams
 
-        return Watching(self._cluster)
+        return NarrationStreams(self._cluster)
 
     async def _save_scenario(self, _: Object) -> Object:
         from kubesim.serve.service.saved_scenario import saved_scenario

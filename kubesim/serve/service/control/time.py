@@ -139,7 +139,7 @@ class TimeControl:
                 beside = [change.revision for change in changes if change.resource.plural in ALWAYS_PASS]
                 written = [revision for revision in origins if revision > before and revision not in beside]
                 if any(origins[revision].by == request.user_agent for revision in written):  # Else it was refused.
-                    return in_words(request, [change for change in changes if change.revision in written])
+                    return describe_write(request, [change for change in changes if change.revision in written])
         finally:
             unsubscribe()
 
@@ -163,7 +163,7 @@ class TimeControl:
         await over
 
 
-def in_words(request: Request, changes: list[Change]) -> str:
+def describe_write(request: Request, changes: list[Change]) -> str:
     """What a component has written: `replicaset-controller: Pod web-5b8c is created`."""
     from kubesim.history.narration.meaning import facts_of_change
     from kubesim.history.narration.words import text_of

@@ -30,7 +30,7 @@ Body = Mapping[str, Any]
 Fields = dict[str, Any]
 
 
-class Telling:
+class NarrationStream:
     """One narrator of a cluster, and the lines that were not fetched yet."""
 
     def __init__(self, cluster: SimCluster, how_much: str) -> None:
@@ -74,12 +74,12 @@ class Telling:
         self._lines.append(line_as_data(line, self._began_ns))
 
 
-class Watching:
+class NarrationStreams:
     """The narrators of a cluster, by level of detail."""
 
     def __init__(self, cluster: SimCluster) -> None:
         self._cluster = cluster
-        self._narrators: dict[str, Telling] = {}
+        self._narrators: dict[str, NarrationStream] = {}
 
     def lines(self, body: Body) -> Fields:
         """The answer for {"tell", "after"}."""
@@ -91,7 +91,7 @@ class Watching:
             raise BadRequestError(f"after must be a line number, not {after}")
         telling = self._narrators.get(how_much)
         if telling is None or telling.is_over:
-            telling = self._narrators[how_much] = Telling(self._cluster, how_much)
+            telling = self._narrators[how_much] = NarrationStream(self._cluster, how_much)
         return telling.after(after)
 
 

@@ -37,7 +37,7 @@ async def explain_object(cluster: SimCluster, body: Body) -> Fields:
     until_ns = moment(clock, str(body.get("at") or "")) if body.get("at") else None
     past = ClusterHistory(cluster, until_ns)
     return await off_loop(
-        lambda: answered(past, str(body.get("object") or ""), str(body.get("namespace") or "default"))
+        lambda: answer_as_data(past, str(body.get("object") or ""), str(body.get("namespace") or "default"))
     )
 
 
@@ -55,7 +55,7 @@ def what_is_due(cluster: SimCluster, _: Body | None = None) -> Fields:
     }
 
 
-def answered(past: History, wanted: str, namespace: str) -> Fields:
+def answer_as_data(past: History, wanted: str, namespace: str) -> Fields:
     """The answer as data; NotFoundError names what there is."""
     kind, _, user = wanted.partition("/")
     if kind == REFUSAL and (user or past.last_state(PODS.kind, f"{namespace}/{REFUSAL}") is None):
