@@ -64,7 +64,7 @@ class AgentTools:
     async def bash(self, command: str, timeout_seconds: float = 60) -> dict[str, Any]:
         """Run a script in a simulated bash with kubectl, grep, sed, awk and similar tools, but no jq or internet access.
 
-        Each call starts in the home directory, which has the task's files. Files persist. Exit code 124 is a timeout.
+        Each call starts in the home directory, with the task's files. Files persist. A timeout exits with 124.
         `kubesim ssh NODE COMMAND` runs a command on a node.
         """
         printed, (ours, theirs), code = {1: bytearray(), 2: bytearray()}, session_pair(), 124
