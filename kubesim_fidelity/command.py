@@ -56,11 +56,13 @@ fidelity.add_command(timeline)
 
 @fidelity.command("kubectl")
 @click.argument("file", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path))
-@click.option("--only", metavar="REGEX", default="", help="Only the cases whose id matches.")
-@click.option("--kubeconfig", metavar="PATH", type=click.Path(path_type=Path), help="Play on this cluster instead.")
+@click.option("--only", metavar="REGEX", default="", help="Run only the cases whose ID matches.")
+@click.option("--kubeconfig", metavar="PATH", type=click.Path(path_type=Path), help="Run against this cluster instead.")
 @click.option("--kubectl", "program", default="kubectl", show_default=True, help="The kubectl program.")
 @click.option("--builtin", is_flag=True, help="Use kubesim's own kubectl and shell, in virtual time.")
-@click.option("--jobs", type=click.IntRange(1, 64), default=4, show_default=True, help="How many cases side by side.")
+@click.option(
+    "--jobs", type=click.IntRange(1, 64), default=4, show_default=True, help="Number of cases to run in parallel."
+)
 @click.option("--verbose", "-v", is_flag=True, help="Show each difference line by line.")
 @output_option
 def kubectl(
@@ -84,7 +86,7 @@ def kubectl(
       kubesim fidelity kubectl transcripts.json --only '^quota' --verbose
     """
     if builtin and kubeconfig is not None:
-        raise click.UsageError("--builtin plays on a cluster of its own, so not with --kubeconfig")
+        raise click.UsageError("--builtin uses its own cluster and cannot be combined with --kubeconfig")
     try:
         transcripts = read_transcripts(file, only)
         results: list[CaseResult] = []
@@ -110,7 +112,7 @@ def kubectl(
 @fidelity.command("scheduler")
 @click.argument("files", metavar="FILE…", nargs=-1, required=True, type=click.Path(dir_okay=False, path_type=Path))
 @click.option(
-    "--limit", type=click.IntRange(min=0), default=20, show_default=True, help="How many differences to show."
+    "--limit", type=click.IntRange(min=0), default=20, show_default=True, help="Number of differences to show."
 )
 @click.option("--verbose", "-v", is_flag=True, help="Show all differences, in full.")
 @output_option
@@ -144,9 +146,9 @@ def scheduler(files: tuple[Path, ...], limit: int, *, verbose: bool, output: str
 
 @fidelity.command("node")
 @click.argument("folder", type=click.Path(file_okay=False, exists=True, path_type=Path))
-@click.option("--only", metavar="REGEX", default="", help="Only the cases whose name matches.")
+@click.option("--only", metavar="REGEX", default="", help="Run only the cases whose name matches.")
 @click.option("--verbose", "-v", is_flag=True, help="Also show the lines that only kubesim has.")
-@click.option("--output", "-o", type=click.Choice(["text", "json"]), default="text", help="json for programs.")
+@click.option("--output", "-o", type=click.Choice(["text", "json"]), default="text", help="Output format.")
 def node(folder: Path, only: str, *, verbose: bool, output: str) -> int:
     """Play Pods that were recorded on real nodes and say how many lines of their events and statuses agree.
 
@@ -214,7 +216,7 @@ def cluster(kubeconfig: Path | None) -> Iterator[Path]:
         profile = Profile(Path(folder), PROFILE)
         settings = Settings(behavior="hollow")
         lock = profile.lock()
-        assert lock is not None, "only this process knows this folder"
+        assert lock is not None, "the directory is private to this process"
         profile.save(settings)
         ready = daemon.launch(profile, lock, lambda: prepare(profile), lambda _: None)
         try:

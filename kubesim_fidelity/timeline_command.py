@@ -35,7 +35,9 @@ def parse_seeds(context: click.Context, parameter: click.Parameter, value: str) 
         raise click.BadParameter(f"{value!r} is neither a seed nor a range such as 1-8", context, parameter)
     first, last = int(match[1]), int(match[2] or match[1])
     if not first <= last < first + SEEDS_MAX:
-        raise click.BadParameter(f"{value!r} must go up, over at most {SEEDS_MAX} seeds", context, parameter)
+        raise click.BadParameter(
+            f"{value!r} must be an ascending range of at most {SEEDS_MAX} seeds", context, parameter
+        )
     return tuple(range(first, last + 1))
 
 
@@ -43,16 +45,20 @@ def parse_seeds(context: click.Context, parameter: click.Parameter, value: str) 
 @click.argument("files", metavar="FILE…", nargs=-1, required=True, type=click.Path(dir_okay=False, path_type=Path))
 @click.option(
     "--seed", "--seeds", "seeds", metavar="N[-M]", callback=parse_seeds, default="1", show_default=True,
-    help="Seeds for choices that the recording leaves open; the first that agrees counts.",
+    help="Seeds for random choices that the recording does not determine; the first matching replay counts.",
 )  # fmt: skip
-@click.option("--in-process", is_flag=True, help="Emulate kubectl instead of starting it: quick, but knows less.")
+@click.option(
+    "--in-process", is_flag=True, help="Emulate kubectl instead of running it: faster, but supports fewer commands."
+)
 @click.option("--kubectl", "program", default="kubectl", show_default=True, help="The kubectl program.")
-@click.option("--jobs", type=click.IntRange(1, 64), default=None, help="How many side by side [default: one a core].")
+@click.option(
+    "--jobs", type=click.IntRange(1, 64), default=None, help="Number of parallel replays [default: one per core]."
+)
 @click.option(
     "--keep",
     metavar="FOLDER",
     type=click.Path(file_okay=False, path_type=Path),
-    help="Write our own recordings here, under the same names.",
+    help="Write kubesim's recordings to this directory, under the same names.",
 )
 @click.option("--verbose", "-v", is_flag=True, help="Show every difference.")
 @output_option
@@ -123,9 +129,11 @@ def played(
 def make_folder(folder: Path, files: Sequence[Path]) -> None:
     """Makes the folder; an error is reported before anything is played."""
     if any((folder / file.name).resolve() == file.resolve() for file in files):
-        raise click.ClickException(f"{folder} holds the recordings themselves; name another folder for ours")
+        raise click.ClickException(f"{folder} contains the input recordings; choose another output directory")
     if len({file.name for file in files}) < len(files):
-        raise click.ClickException("two of the recordings have one name; ours could not be kept apart")
+        raise click.ClickException(
+            "two recordings have the same name, so their output files would overwrite each other"
+        )
     try:
         folder.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -164,7 +172,7 @@ def print_trial(trial: Trial, verbose: bool) -> None:
     counts = [f"{comparison.count('agrees')}/{comparison.entries} entries agree"]
     counts += [f"{number} {word}" for word in ("differs", "missing", "extra") if (number := comparison.count(word))]
     counts += [f"{len(comparison.settled)} counters differ"] if comparison.settled else []
-    counts += [f"{trial.unplayed} steps not played"] if trial.unplayed else []
+    counts += [f"{trial.unreplayed} steps not replayed"] if trial.unplayed else []
     click.echo(f"{'✔' if trial.agrees else '✘'} {trial.name}: {', '.join(counts)} (seed {trial.seed})")
     for note in trial.notes:
         click.echo(f"    note: {note}")

@@ -116,25 +116,30 @@ def _cloud_balancers(cluster: SimCluster) -> Component:
 
 
 _TABLE = (
-    Addon(SERVICE, "what nodes and Pods use: kubectl top, kubectl autoscale", MANIFESTS, _metrics_server),
-    Addon("default-storageclass", "the StorageClass standard, for claims that name none", host_path.CLASS_OBJECTS),
-    Addon(host_path.NAME, "makes volumes for claims of the class standard", host_path.PROVISIONER_OBJECTS, _host_path),
-    Addon("dns", "CoreDNS: the names of Services and Pods, with search paths", DNS_MANIFESTS, _dns, _resolve_by_dns),
-    Addon("ingress", "an ingress controller (nginx) for HTTP from outside", ingress.OBJECTS, _ingress),
-    Addon("network-disk", "disks that one node at a time attaches, and that grow", network_disk.OBJECTS, _network_disk),
-    Addon(metallb.NAME, "addresses for Services of type LoadBalancer", metallb.OBJECTS, _metallb),
     Addon(
-        cloud_balancers.NAME, "addresses for Services of type LoadBalancer, as a cloud gives them", (), _cloud_balancers
+        SERVICE, "CPU and memory usage of nodes and Pods, for kubectl top and autoscaling", MANIFESTS, _metrics_server
     ),
+    Addon("default-storageclass", "the default StorageClass, standard", host_path.CLASS_OBJECTS),
+    Addon(
+        host_path.NAME,
+        "provisions PersistentVolumes for the StorageClass standard",
+        host_path.PROVISIONER_OBJECTS,
+        _host_path,
+    ),
+    Addon("dns", "CoreDNS: DNS names for Services and Pods, with search paths", DNS_MANIFESTS, _dns, _resolve_by_dns),
+    Addon("ingress", "an Ingress controller (nginx) for external HTTP traffic", ingress.OBJECTS, _ingress),
+    Addon("network-disk", "expandable volumes that attach to one node at a time", network_disk.OBJECTS, _network_disk),
+    Addon(metallb.NAME, "external IPs for Services of type LoadBalancer", metallb.OBJECTS, _metallb),
+    Addon(cloud_balancers.NAME, "cloud load balancers for Services of type LoadBalancer", (), _cloud_balancers),
     Addon(
         "custom-metrics",
-        "metrics of Pods, objects and the outside world for autoscalers, from annotations",
+        "custom and external metrics for HorizontalPodAutoscalers, read from annotations",
         custom_metrics.OBJECTS,
         _custom_metrics,
     ),
     Addon(
         cluster_autoscaler.NAME,
-        "machines that come when Pods find no room, and go",
+        "adds nodes for unschedulable Pods and removes underused nodes",
         cluster_autoscaler.OBJECTS,
         _cluster_autoscaler,
     ),
@@ -201,7 +206,7 @@ class Addons:
 
     def _known(self, name: str) -> Addon:
         if name not in ADDONS:
-            raise BadRequestError(f'there is no addon "{name}"; there is {", ".join(ADDONS)}')
+            raise BadRequestError(f'there is no addon "{name}"; available addons: {", ".join(ADDONS)}')
         return ADDONS[name]
 
     def _start(self, addon: Addon) -> None:

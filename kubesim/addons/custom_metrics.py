@@ -106,7 +106,7 @@ class CustomMetricsAdapter:
         """What the apiserver passes on."""
         if message == DISCOVER:
             return (custom_metric_of(PODS), external_metric("externalmetrics"))
-        assert isinstance(message, Request), "an apiserver sends requests"
+        assert isinstance(message, Request), "the API server only proxies HTTP requests"
         if message.resource.group == EXTERNAL_METRICS_GROUP and message.verb == "list":
             return await self._external(message)
         if message.verb == "get":
@@ -159,7 +159,7 @@ class CustomMetricsAdapter:
         try:
             parse(text)
         except ValueError:
-            raise ApiError(f'the value "{text}" of a metric is no quantity') from None
+            raise ApiError(f'the value "{text}" of a metric is not a valid quantity') from None
         return Stored(0, {"metadata": {"name": ""}, **fields, "timestamp": self._sim.clock.timestamp(), "value": text})
 
 

@@ -170,7 +170,7 @@ class IngressController(Controller):
     async def answer(self, pod: Stored, connection: Connection) -> Reply:
         """What becomes of one request that has reached the Pod."""
         call = connection.data
-        assert isinstance(call, HttpCall), "only those are handed to a program"
+        assert isinstance(call, HttpCall), "programs only receive connections"
         certificates = ""
         if call.tls:
             certificates = self._certificate_for(call.server_name) or self._default_certificate()
@@ -180,7 +180,7 @@ class IngressController(Controller):
                 reply = self._page(pod, connection, 400, reason)
                 return msgspec.structs.replace(reply, outcome=outcome, certificates=certificates, body=b"")
         elif connection.port == HTTPS_PORT:
-            return self._page(pod, connection, 400, "the request came without TLS")
+            return self._page(pod, connection, 400, "the request did not use TLS")
         reply = await self._handle(pod, connection, call)
         return (
             msgspec.structs.replace(reply, certificates=certificates, headers=reply.headers | HSTS)
@@ -196,7 +196,7 @@ class IngressController(Controller):
         except TooComplexError as error:
             return self._page(pod, connection, 500, f"the path of an Ingress: {error}")
         if route is None:
-            return self._page(pod, connection, 404, "no rule of an Ingress fits")
+            return self._page(pod, connection, 404, "no Ingress rule matches")
         has_certificate = self._certificate_for(host.partition(":")[0]) is not None
         if not call.tls and (route.redirects == "force" or (route.redirects == "true" and has_certificate)):
             return self._page(pod, connection, 308, f"{route.ingress} wants TLS")
@@ -234,7 +234,7 @@ class IngressController(Controller):
                 await asyncio.sleep(CONNECT_SECONDS)
             if attempt < TRIES:
                 endpoint = self._endpoint(route) or endpoint
-        why = f"{endpoint[0]}:{endpoint[1]} does not answer ({reply.reason})"
+        why = f"{endpoint[0]}:{endpoint[1]} does not respond ({reply.reason})"
         return self._page(pod, connection, 504 if reply.outcome == LOST else 502, why, (*hops, *reply.hops))
 
     def _page(self, pod: Stored, connection: Connection, code: int, why: str, hops: tuple[Hop, ...] = ()) -> Reply:

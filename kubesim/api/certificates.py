@@ -208,7 +208,7 @@ def make_certificate(
     signed_by = subject
     if issuer is not None:
         loaded_key = serialization.load_pem_private_key(issuer.key.encode(), None)
-        assert isinstance(loaded_key, Ed25519PrivateKey), "it was made here"
+        assert isinstance(loaded_key, Ed25519PrivateKey), "the certificate was created here"
         signer = loaded_key
         signed_by = loaded(issuer.certificate)[0].subject
     now = now.astimezone(UTC).replace(microsecond=0)

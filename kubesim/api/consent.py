@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 RUNS_PYTHON = "runs Python on this machine"
-READS_OUTSIDE = "reads files outside of its folder"
+READS_OUTSIDE = "reads files outside its directory"
 CALLS_URL = "calls a URL on the network of this machine"
 
 

@@ -22,7 +22,7 @@ def read_file(path: Path, bytes_max: int = FILE_BYTES_MAX) -> bytes:
         if path.stat().st_size > bytes_max:
             raise _too_large("it is", bytes_max)
         if path.is_char_device() and not file.isatty() and file.peek(1):
-            raise OSError(errno.EINVAL, "it is a device that has no end")
+            raise OSError(errno.EINVAL, "it is a device, not a regular file")
         return read_stream(file, bytes_max)
 
 

@@ -86,8 +86,8 @@ class Loader(SafeConstructor):
         """An object of JSON."""
         for key, _ in node.value:
             if not isinstance(key, yaml.ScalarNode) or key.tag == NULL_TAG:
-                hint = "; a template is rendered first, for instance by `helm template`"
-                raise problem(f"a map key must be text{hint if key.tag != NULL_TAG else ''}", key)
+                hint = "; render the template first, for example with `helm template`"
+                raise problem(f"a map key must be a string{hint if key.tag != NULL_TAG else ''}", key)
         self.flatten_mapping(node)
         pairs = [(self.construct_object(key), self.construct_object(value, deep=True)) for key, value in node.value]
         return {str(key).lower() if isinstance(key, bool) else str(key): value for key, value in pairs}
@@ -100,7 +100,7 @@ class Loader(SafeConstructor):
     def construct_number(self, node: yaml.ScalarNode) -> float | str:
         """A number, or the text if it is too large for one."""
         if node.value.lstrip("+-.").lower() in ("inf", "nan"):
-            raise problem(f"JSON has no number {node.value}", node)
+            raise problem(f"JSON cannot represent the number {node.value}", node)
         number = float(node.value.replace("_", ""))
         if math.isinf(number):
             return str(node.value)

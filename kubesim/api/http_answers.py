@@ -98,7 +98,7 @@ def decode(body: bytes) -> Object:
     except orjson.JSONDecodeError:
         obj = None
     if not isinstance(obj, dict):
-        raise TransportError("what answered is no apiserver: its answer is not JSON", definite=False)
+        raise TransportError("the response is not JSON; the server may not be a Kubernetes API server", definite=False)
     return obj
 
 
@@ -110,7 +110,7 @@ def error_of(code: int, body: bytes) -> ApiError:
         obj = None
     if isinstance(obj, dict) and obj.get("kind") == "Status":
         return error_of_status(obj, code)
-    kind, words = BY_CODE.get(code, (InternalError, f"the server answered with code {code}"))
+    kind, words = BY_CODE.get(code, (InternalError, f"the server responded with status code {code}"))
     said = body.decode(errors="replace").strip()[:TEXT_SHOWN]
     return kind(f"{words} ({said})" if said and "<" not in said else words)
 
@@ -120,7 +120,7 @@ def error_of_status(status: Object, code: int = 0) -> ApiError:
     reason = status.get("reason") or ""
     code = status.get("code") or code
     kind = ERRORS_BY_REASON.get(reason) or OTHER_REASONS.get(reason) or BY_CODE.get(code, (InternalError, ""))[0]
-    return kind(status.get("message") or f"the server answered with code {code}", status.get("details"))
+    return kind(status.get("message") or f"the server responded with status code {code}", status.get("details"))
 
 
 def event_of(line: bytes, resource: Resource) -> WatchEvent:
@@ -128,7 +128,7 @@ def event_of(line: bytes, resource: Resource) -> WatchEvent:
     event = decode(line)
     obj = event.get("object")
     if not isinstance(obj, dict):
-        raise TransportError("a line of a watch holds no object", definite=False)
+        raise TransportError("a watch event contains no object", definite=False)
     if event.get("type") == "ERROR":
         raise error_of_status(obj)
     if event.get("type") == BOOKMARK:

@@ -77,7 +77,7 @@ def parse_command(line: str) -> Command:
     """Reads the command line of a step, and says in one sentence what is wrong with it."""
     words = split(line)
     if not words:
-        raise KubectlError("the command is empty; for instance: kubectl scale deployment/web --replicas=3")
+        raise KubectlError("the command is empty; for example: kubectl scale deployment/web --replicas=3")
     for at in reversed(range([*words, "--"].index("--") - 1)):  # Unlike at a terminal, `--cascade orphan` is one flag.
         if words[at] in ("--cascade", "--validate", "--wait") and words[at + 1] in (*BOOLEANS, *SPACED_VALUES):
             words[at : at + 2] = ["=".join(words[at : at + 2])]
@@ -85,7 +85,7 @@ def parse_command(line: str) -> Command:
     if stranger and not verb.function:
         what = f'{verb.name} action "{stranger}"' if verb.path else f'kubectl verb "{stranger}"'
         raise KubectlError(
-            f"{unknown(what, stranger, list(verb.children))} (there is {', '.join(sorted(verb.children))})"
+            f"{unknown(what, stranger, list(verb.children))} (available: {', '.join(sorted(verb.children))})"
         )
     try:
         return parse_words(words, verb.groups["steps"].local_flags)
@@ -100,7 +100,7 @@ def in_one_sentence(error: KubectlError, verb: Verb) -> str:
         return unknown(f"flag --{name}", name, sorted(verb.flags))
     is_misuse = points or words.startswith(("required ", "must specify", "at least one", "You must", "you must"))
     examples = verb.lines("$")
-    return f"{words.splitlines()[0].rstrip('.')}; for instance: {examples[0]}" if is_misuse and examples else words
+    return f"{words.splitlines()[0].rstrip('.')}; for example: {examples[0]}" if is_misuse and examples else words
 
 
 def split(line: str) -> list[str]:
@@ -120,7 +120,7 @@ def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) 
     ]
     verb, others, stranger = find_verb(parts)
     if stranger in NOT_BUILT and not verb.path:
-        raise KubectlError(f"the built-in kubectl does not have {stranger}; the real one does")
+        raise KubectlError(f"the built-in kubectl does not support {stranger}; the real one does")
     if stranger and not verb.path:
         raise KubectlError(f'unknown command {quoted(stranger)} for "kubectl"{suggestions(verb, stranger)}')
     words = list(verb.path)
@@ -175,7 +175,7 @@ def _long(verb: Verb, known: dict[str, Flag], part: str, queue: Iterator[str]) -
         raise ValueError(f"bad flag syntax: {part}")
     if flag is None:
         if name in (*verb.left_out, *verb.groups["global"].left_out):
-            raise KubectlError(f"the built-in kubectl does not have --{name}; the real one does")
+            raise KubectlError(f"the built-in kubectl does not support --{name}; the real one does")
         raise ValueError(f"unknown flag: --{name}")
     value = given if equals else flag.bare or next(queue, None)
     if value is None:
@@ -271,7 +271,7 @@ def targets(words: tuple[str, ...]) -> list[tuple[Resource, str]]:
     """What `deployment/web`, `pod a b` or `deploy,rs` name; a name of "" stands for the whole kind."""
     found: list[tuple[Resource, str]] = []
     if not words:
-        raise KubectlError("a resource is missing; for instance: deployment/web")
+        raise KubectlError("a resource is missing; for example: deployment/web")
     if "/" in words[0]:
         for word in words:
             kind, _, name = word.partition("/")

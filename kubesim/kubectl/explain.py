@@ -28,7 +28,7 @@ async def explain(session: Session) -> None:
     if command.arguments[1:]:
         raise KubectlError("We accept only this format: explain RESOURCE")
     if (output := command.flag("output")) != "plaintext":
-        left_out = "the built-in kubectl does not have -o plaintext-openapiv2; the real one does"
+        left_out = "the built-in kubectl does not support -o plaintext-openapiv2; the real one does"
         raise KubectlError(left_out if output == "plaintext-openapiv2" else f"unrecognized format: {output}")
     word = command.arguments[0].removesuffix(".")
     rows = (row for row in await discover(session) if row.group and f"{word}.".startswith(f"{row.qualified}."))

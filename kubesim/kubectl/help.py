@@ -10,7 +10,7 @@ from kubesim.kubectl.printing import Columns
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.verbs import Flag, Verb, root
 
-ABOUT = "kubectl talks to the apiserver of a Kubernetes cluster. This one is built into kubesim."
+ABOUT = "kubectl controls a Kubernetes cluster through its API server. This kubectl is built into kubesim."
 
 
 async def show(session: Session) -> int:
@@ -43,7 +43,7 @@ def help_of(verb: Verb) -> str:
         "Usage": f"  {usage_of(verb)}\n",
     }
     parts = [f"{verb.summary or ABOUT}\n", *(f"{head}:\n{text}" for head, text in sections.items() if text)]
-    return "\n".join([*parts, '"kubectl options" lists the flags that every command takes.\n'])
+    return "\n".join([*parts, 'Use "kubectl options" for a list of global flags.\n'])
 
 
 def usage_of(verb: Verb) -> str:

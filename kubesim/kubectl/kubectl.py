@@ -155,10 +155,12 @@ class Kubectl:
         """KubectlError if a command cannot be a step: found before a run begins, not in its middle."""
         verb = command.verb
         if not verb.function:
-            raise KubectlError(f"{verb.name or 'kubectl'} needs one of {', '.join(verb.children)} behind it")
+            raise KubectlError(f"{verb.name or 'kubectl'} needs a subcommand: {', '.join(verb.children)}")
         flags = [f"--{name}" for name in command.flags]
         if refused := [word for word in (verb.path[0], *flags) if word in NO_STEPS]:
-            raise KubectlError(f"a step cannot use {refused[0]}: it has no kubeconfig, editor, ports or files to write")
+            raise KubectlError(
+                f"a step cannot use {refused[0]}: steps have no kubeconfig, editor or ports, and cannot write files"
+            )
 
     async def apply(self, manifest: Object, namespace: str = "") -> str:
         """`kubectl apply` of one object that is already read."""

@@ -154,7 +154,11 @@ def _gather(
         for item in items:
             _transform(plan, item)
     except (AttributeError, KeyError, TypeError, ValueError, TooComplexError) as error:
-        why = f"the field {error} is missing" if isinstance(error, KeyError) else f"a field has a wrong value ({error})"
+        why = (
+            f"the field {error} is missing"
+            if isinstance(error, KeyError)
+            else f"a field has an invalid value ({error})"
+        )
         raise KubectlError(f"invalid Kustomization: in {path} or a file that it names, {why}") from None
     _follow_names(items)
     return items
@@ -173,7 +177,7 @@ def _read_plan(session: Session, folder: str) -> tuple[str, Object]:
         raise KubectlError(f"{name} is empty")
     for key in sorted(plan):
         if key not in FIELDS:
-            raise KubectlError(f'{folder}/{name}: the built-in kustomize does not have the field "{key}"')
+            raise KubectlError(f'{folder}/{name}: the built-in kustomize does not support the field "{key}"')
         if key in DEPRECATED and not session.is_step:
             session.err(
                 f"# Warning: '{key}' is deprecated. Please use '{DEPRECATED[key]}' instead. "
@@ -190,7 +194,7 @@ def _load(session: Session, folder: str, name: str) -> Iterator[Any]:
 def _below(folder: str, name: str) -> str:
     """A kustomization may name other kustomizations anywhere, but files only in its own folder."""
     if "://" in name or name.startswith("github.com/"):
-        raise KubectlError(f"the built-in kustomize reads no URLs; download {name} and name its folder")
+        raise KubectlError(f"the built-in kustomize does not support URLs; download {name} and use the local directory")
     if posixpath.normpath(name.rpartition("=")[2]).partition("/")[0] in ("", ".."):
         raise KubectlError(f"security; file '{name}' is not in or below '{folder}'")
     return name

@@ -84,7 +84,7 @@ def login_of(config: Object, folder: str, command: Command, terminal: Terminal) 
         entries.append(_with_files(entry or {}, folder, name, terminal) | _with_files(over, "", name, terminal))
     cluster, user = entries
     if not cluster.get("server"):
-        raise KubectlError("the kubeconfig names no server; `kubectl config use-context NAME` chooses one")
+        raise KubectlError("the kubeconfig has no current server; select one with `kubectl config use-context NAME`")
     if command.switch("insecure-skip-tls-verify"):
         cluster.pop("certificate-authority-data", None)
     if command.values("as-group"):

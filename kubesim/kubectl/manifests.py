@@ -26,10 +26,10 @@ from kubesim.api.stored import Object
 PATH_PART = re.compile(r"[^.\[\]]+")
 WORD = re.compile(r"\S")
 USUAL_MISTAKES = (
-    (re.compile(r"^ *\t"), "this line is indented with a tab; YAML wants spaces"),
-    (re.compile(r"^\s*```"), "the ``` of a Markdown page was copied, too; remove this line"),
+    (re.compile(r"^ *\t"), "this line is indented with a tab; YAML requires spaces"),
+    (re.compile(r"^\s*```"), "this ``` was copied from a Markdown page; remove this line"),
     (re.compile(r"[{,]\s*[\w.]+\[[^\]]*\][^\s:]*:"), "a key with [ ] inside { } needs quotes"),
-    (re.compile(r"(?<!\$)[{\[][^\"']*\$\{"), "a text with ${ } inside { } or [ ] needs quotes"),
+    (re.compile(r"(?<!\$)[{\[][^\"']*\$\{"), "a string with ${ } inside { } or [ ] needs quotes"),
 )
 HINTED_LENGTH_MAX = 1000  # Those patterns take quadratic time on a long line.
 QUESTION_MARK = "an unquoted ? is not allowed inside { } or [ ]; put the value in quotes"
@@ -85,13 +85,13 @@ def read_manifests(path: Path, consent: Consent = TRUSTED) -> list[Manifest]:
     if path.is_dir():
         files = sorted(file for file in path.iterdir() if file.suffix in (".yaml", ".yml", ".json"))
         if not files:
-            raise ManifestError(f"{path}: the folder holds no .yaml, .yml or .json file")
+            raise ManifestError(f"{path}: the directory contains no .yaml, .yml or .json file")
     manifests = []
     for file in files:
         consent.check_read(file)
         manifests += parse_manifests(read_text(file), str(file))
     if not manifests:
-        raise ManifestError(f"{path}: there is no Kubernetes object in it")
+        raise ManifestError(f"{path}: the file contains no Kubernetes objects")
     return manifests
 
 
@@ -140,7 +140,9 @@ def compose(text: str, source: str, loader: type[Loader] = StrictLoader) -> tupl
         problem = next((cause for sign, cause in USUAL_MISTAKES if sign.search(written[:HINTED_LENGTH_MAX])), problem)
         if mark and (hidden := NO_BREAK_SPACE.search("\n".join(text.split("\n")[: mark.line + 1]))):
             line = f", line {len(text[: hidden.end()].splitlines())}"
-            problem = "this line has a no-break space (U+00A0), as text from web pages does; YAML wants plain spaces"
+            problem = (
+                "this line has a no-break space (U+00A0), probably copied from a web page; YAML requires plain spaces"
+            )
         raise ManifestError(f"{source}{line}: this is not valid YAML: {problem}") from None
     return nodes, contents
 
@@ -199,7 +201,7 @@ def _child(node: yaml.Node, part: str) -> tuple[int, yaml.Node] | None:
 def _checked(item: Object, where: str) -> Object:
     for name in ("apiVersion", "kind"):
         if not isinstance(item.get(name), str) or not item[name]:
-            raise ManifestError(f"{where}: {name} is missing; every object says what it is")
+            raise ManifestError(f"{where}: {name} is missing; every object needs apiVersion and kind")
     metadata = item.get("metadata")
     if not isinstance(metadata, dict) or (metadata.get("name") in (None, "") and not metadata.get("generateName")):
         raise ManifestError(f"{where}: metadata.name is missing from this {item['kind']}")

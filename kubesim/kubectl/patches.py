@@ -111,5 +111,7 @@ def patched(obj: Object, patch: Any, patch_type: str) -> Object:
         if Schema.load().kind(*gvk) is not None:
             return apply_strategic_merge_patch(obj, patch, Schema.load(), gvk)
     except ApiError as error:
-        raise KubectlError(f"the patch does not fit {obj['kind']} {obj['metadata'].get('name')}: {error}") from None
+        raise KubectlError(
+            f"the patch cannot be applied to {obj['kind']} {obj['metadata'].get('name')}: {error}"
+        ) from None
     raise KubectlError(f"strategic merge patch is not supported for {gvk[0]}, Kind={gvk[1]} locally, try --type merge")

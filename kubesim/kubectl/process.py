@@ -121,7 +121,7 @@ class ProcessTerminal(Terminal):
         except (OSError, ValueError, HTTPException) as error:
             raise KubectlError(f"unable to read URL {quoted(url)}: {getattr(error, 'reason', error)}") from None
         if len(data) > DOWNLOAD_BYTES_MAX:
-            raise KubectlError(f"{url} has more than {DOWNLOAD_BYTES_MAX >> 20} MiB")
+            raise KubectlError(f"{url} is larger than {DOWNLOAD_BYTES_MAX >> 20} MiB")
         return data
 
     def keep(self, name: str, text: str) -> str:

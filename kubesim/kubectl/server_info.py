@@ -152,7 +152,7 @@ async def dump(session: Session) -> None:
     output = session.command.flag("output")
     folder = "" if command.flag("output-directory") == "-" else command.flag("output-directory")
     if output not in ("json", "yaml"):
-        raise KubectlError("the built-in kubectl dumps only as json or yaml")
+        raise KubectlError("the built-in kubectl can only dump as json or yaml")
 
     def keep(path: str, data: bytes) -> None:
         session.write_file(f"{folder}/{path}", data) if folder else session.terminal.write(STDOUT, data)

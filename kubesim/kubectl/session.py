@@ -215,7 +215,7 @@ class Way:
         """The front, made when it is first needed."""
         if self._front is None:
             if self._session.program.make_front is None:
-                raise KubectlError("this client reaches objects only, and only as its own user")
+                raise KubectlError("this client supports only resource requests, and no impersonation")
             self._front = self._session.program.make_front(self._session.login)
         return self._front
 

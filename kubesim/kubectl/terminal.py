@@ -51,7 +51,7 @@ class Terminal:
 
     def listen(self, address: str, port: int, serve: Serve) -> AbstractAsyncContextManager[int]:  # noqa: ARG002
         """Meanwhile a port is open, with 0 any; gives its number, or raises OSError."""
-        raise KubectlError("there is no port to listen on here; `kubesim kubectl` and `kubesim shell` have ports")
+        raise KubectlError("cannot listen on a port here; use `kubesim kubectl` or `kubesim shell`")
 
     def absolute(self, path: str) -> str:
         """A path from the root."""
@@ -72,7 +72,7 @@ class Terminal:
 
     def download(self, url: str) -> bytes:
         """The content behind `-f URL`. A simulation reaches no network."""
-        raise KubectlError(f"there is no network here; download {url} and name the file")
+        raise KubectlError(f"URLs cannot be fetched here; download {url} and pass the file")
 
     def list_folder(self, path: str) -> list[str] | None:
         """The sorted names in a folder; None if `path` is no folder."""
@@ -82,7 +82,10 @@ class Terminal:
     async def edit(self, name: str, text: str) -> str:
         """Lets the user change a text, in a temporary file whose name ends with `name`."""
         if self._editor is None:
-            raise KubectlError(f"there is no editor for {name}; pass editor=, a function from text to text")
+            raise KubectlError(
+                f"no editor is available for {name}; pass editor=, a function that takes the text and returns the "
+                "edited text"
+            )
         return self._editor(text)
 
     def keep(self, name: str, text: str) -> str:  # noqa: ARG002 (a program still has what its editor returned)
@@ -118,7 +121,7 @@ class StepTerminal(Terminal):
     def read_file(self, path: str) -> bytes:
         """The content of a file in the folder."""
         if not is_inside(self.folder / path, self.folder):
-            raise OSError("a step reads only the files of its folder")
+            raise OSError("a step can only read files in its own directory")
         return super().read_file(path)
 
     def list_folder(self, path: str) -> list[str] | None:
@@ -129,7 +132,7 @@ class StepTerminal(Terminal):
 
     def write_file(self, path: str, data: bytes) -> None:  # noqa: ARG002
         """Refuses."""
-        raise KubectlError(f"a step writes no files, so not {path}")
+        raise KubectlError(f"a step cannot write files: {path}")
 
     def make_folder(self, path: str) -> None:
         """Refuses."""

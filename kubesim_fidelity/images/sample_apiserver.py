@@ -156,7 +156,7 @@ def _decoded(request: HttpRequest) -> Object:
     except json.JSONDecodeError:
         obj = None
     if not isinstance(obj, dict):
-        raise RefusalError(400, "BadRequest", "the body of the request is no object in JSON")
+        raise RefusalError(400, "BadRequest", "the request body is not a JSON object")
     return {**obj, "metadata": obj.get("metadata") or {}}
 
 

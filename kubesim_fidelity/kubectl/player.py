@@ -43,7 +43,7 @@ class Player:
     def __init__(self, kubeconfig: Path, kubectl: str = "kubectl") -> None:
         program = shutil.which(kubectl)
         if program is None or shutil.which("bash") is None:
-            raise PlayerError(f"{kubectl if program is None else 'bash'} was not found; install it, or see $PATH")
+            raise PlayerError(f"{kubectl if program is None else 'bash'} was not found; install it, or check $PATH")
         self._folder = Path(tempfile.mkdtemp(prefix="kubesim-parity-"))
         (self._folder / "bin").mkdir()
         (self._folder / "bin" / "kubectl").symlink_to(Path(program).resolve())

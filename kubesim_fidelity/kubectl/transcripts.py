@@ -90,15 +90,15 @@ def read_transcripts(path: Path, only: str = "") -> Transcripts:
             content = gzip.decompress(content)
         transcripts = msgspec.json.decode(content, type=Transcripts)
     except gzip.BadGzipFile as error:
-        raise TranscriptError(f"{path} is no file of kubectl transcripts: {error}") from None
+        raise TranscriptError(f"{path} is not a kubectl transcript file: {error}") from None
     except OSError as error:
         raise TranscriptError(f"{path} cannot be read: {error.strerror or error}") from None
     except (EOFError, zlib.error, msgspec.DecodeError, UnicodeDecodeError) as error:
-        raise TranscriptError(f"{path} is no file of kubectl transcripts: {error}") from None
+        raise TranscriptError(f"{path} is not a kubectl transcript file: {error}") from None
     try:
         wanted = tuple(case for case in transcripts.cases if re.search(only, case.id))
     except re.error as error:
-        raise TranscriptError(f'"{only}" is no regular expression: {error}') from None
+        raise TranscriptError(f'"{only}" is not a valid regular expression: {error}') from None
     if not wanted:
         there = f'no case whose id matches "{only}"' if only else "no cases"
         raise TranscriptError(f"{path} holds {there}")

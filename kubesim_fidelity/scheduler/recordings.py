@@ -65,9 +65,9 @@ def read_recordings(path: Path) -> list[Recording]:
     except OSError as error:
         raise RecordingError(f"{path} cannot be read: {error.strerror or error}") from None
     except (EOFError, zlib.error, msgspec.DecodeError, UnicodeDecodeError) as error:
-        raise RecordingError(f"{path} is no file of recorded placements: {error}") from None
+        raise RecordingError(f"{path} is not a file of recorded placements: {error}") from None
     if not recordings:
-        raise RecordingError(f"{path} holds no recorded placements")
+        raise RecordingError(f"{path} contains no recorded placements")
     return recordings
 
 
@@ -77,5 +77,5 @@ def _checked(recording: Recording, path: Path, number: int) -> Recording:
         if not (
             isinstance(obj.get("kind"), str) and isinstance(metadata, dict) and isinstance(metadata.get("name"), str)
         ):
-            raise RecordingError(f"{path}: line {number} holds something that is no Kubernetes object")
+            raise RecordingError(f"{path}: line {number} contains a value that is not a Kubernetes object")
     return recording

@@ -85,13 +85,13 @@ class Bash:
                 with suppress(ProcessLookupError):
                     os.killpg(process.pid, signal.SIGKILL)
                 process.wait()
-            assert process.stdout is not None, "it was asked for"
+            assert process.stdout is not None, "stdout is a pipe"
             process.stdout.close()
         return process.returncode, output.decode(errors="replace")
 
     async def _read(self, process: subprocess.Popen[bytes]) -> bytes:
         """Everything that the line writes, until its last process has closed the output."""
-        assert process.stdout is not None, "it was asked for"
+        assert process.stdout is not None, "stdout is a pipe"
         number = process.stdout.fileno()
         os.set_blocking(number, False)
         pieces: list[bytes] = []

@@ -68,7 +68,7 @@ class Shell:
         words = shlex.split(query)
         path = FIRST_PATH.fullmatch(flag(words, "-o").removeprefix("jsonpath="))
         if words[:1] != ["get"] or path is None:
-            raise ShellError(f"a command whose output is not known here: {query}")
+            raise ShellError(f"cannot emulate the output of this command: {query}")
         options = Options(label_selector=flag(words, "-l"), field_selector=flag(words, "--field-selector"))
         found = await self._kubectl.client.list(targets((words[1],))[0][0], self._kubectl.namespace, options)
         return str(field(found.items[0].object, path[1]))
@@ -82,7 +82,7 @@ class Shell:
         if verbs[0] in LOOKING or tuple(verbs[:2]) in LOOKING_TWICE:
             return
         if not text.startswith(KUBECTL) or "$" in text.removeprefix(KUBECTL):
-            raise ShellError(f"a shell command that is not known here: {text}")
+            raise ShellError(f"unsupported shell command: {text}")
         await self._kubectl.run(text.removeprefix(KUBECTL))
 
     async def _script(self, words: list[str]) -> None:
@@ -92,7 +92,7 @@ class Shell:
             text = text.replace(f"'${number}'", word).replace(f"${number}", word)
         loop = LOOP.fullmatch(text)
         if loop is None:
-            raise ShellError(f"a script that is not known here: {text}")
+            raise ShellError(f"unsupported script: {text}")
         for value in loop[2].split():
             await self.run(loop[3].replace(f"${loop[1]}", value))
 
@@ -103,7 +103,7 @@ class Shell:
             names = await self._names(query.removeprefix(KUBECTL))
             if filtered:
                 if filtered not in ("head -1", "tail -1"):
-                    raise ShellError(f"a filter that is not known here: {filtered}")
+                    raise ShellError(f"unsupported filter: {filtered}")
                 names = names[:1] if filtered == "head -1" else names[-1:]
             text = text[: match.start()] + " ".join(names) + text[match.end() :]
         return text
@@ -116,7 +116,7 @@ class Shell:
         if words[:1] == ["cat"] and (kept := self._kubectl.folder / words[1]).is_file():
             return kept.read_text(encoding="utf-8").split()
         if words[:1] != ["get"] or "-o name" not in query:
-            raise ShellError(f"a command whose output is not known here: {query}")
+            raise ShellError(f"cannot emulate the output of this command: {query}")
         resource = targets((words[1],))[0][0]
         options = Options(label_selector=flag(words, "-l"), field_selector=flag(words, "--field-selector"))
         found = await self._kubectl.client.list(resource, self._kubectl.namespace, options)

@@ -42,7 +42,7 @@ class KubectlProgram:
     def __init__(self, name: str = "kubectl") -> None:
         found = shutil.which(name)
         if found is None or shutil.which("bash") is None:
-            raise KubectlMissingError(f"{name if found is None else 'bash'} was not found; install it, or see $PATH")
+            raise KubectlMissingError(f"{name if found is None else 'bash'} was not found; install it, or check $PATH")
         self.path = Path(found).absolute()
         self.version = version_of(self.path)
 

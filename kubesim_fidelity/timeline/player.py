@@ -203,20 +203,20 @@ class _Player:
             elif "kubelet" in step:
                 self._obey(step["kubelet"])
             elif "run" in step and step.get("bg"):
-                assert self._tasks is not None, "steps are taken while the scenario is played"
+                assert self._tasks is not None, "steps only run during a replay"
                 self._tasks.spawn(self._run(number, step["run"]), "background")
                 return
             elif "run" in step:
                 await self._run(number, step["run"])
                 return
             else:
-                raise TimelineError(f"a step of this kind is not known: {', '.join(sorted(step.keys() - {'at'}))}")
+                raise TimelineError(f"unknown kind of step: {', '.join(sorted(step.keys() - {'at'}))}")
             self._ended(number, 0, "")
         except (TimelineError, UnknownTargetError, ApiError) as error:
             self._ended(number, FAILED, str(error), unplayed=True)
 
     async def _run(self, number: int, line: str) -> None:
-        assert self._commands is not None, "steps are taken while the scenario is played"
+        assert self._commands is not None, "steps only run during a replay"
         try:
             code, output = await self._commands.run(line)
         except KubectlError as error:
@@ -228,7 +228,7 @@ class _Player:
 
     def _ended(self, number: int, code: int, output: str, *, unplayed: bool = False) -> None:
         """Notes how a step ended. One that could not be played is no reason to leave out the rest."""
-        assert self._writer is not None, "steps are taken while the scenario is played"
+        assert self._writer is not None, "steps only run during a replay"
         self.cluster.observer.flush()
         line = {"n": number, "exit": code, "output": output}
         self._writer.line(self._now_ns(), {**line, "unplayed": True} if unplayed else line)
@@ -240,7 +240,7 @@ class _Player:
         node.rules = [dict(rule) for rule in kubelet["rules"]]
 
     async def _add_fake_node(self, name: str) -> None:
-        assert self._tasks is not None, "steps are taken while the scenario is played"
+        assert self._tasks is not None, "steps only run during a replay"
         node = self._fake_nodes[name] = FakeNode(self.cluster.client, self.cluster.sim.clock, name, self._tasks)
         self.cluster.observer.listen(node.heard)
         await node.register()

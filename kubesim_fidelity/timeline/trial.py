@@ -48,7 +48,7 @@ def read_timeline(path: Path) -> list[Object]:
         raise TimelineError(f"{path} cannot be read as a recording: {why}") from None
     scenario = scenario_of(lines)
     if scenario is None:
-        raise TimelineError(f"{path} is no recording of a timeline: its first line holds no scenario under `meta`")
+        raise TimelineError(f"{path} is not a timeline recording: its first line has no scenario under `meta`")
     for key, kind in (("name", str), ("steps", list), ("until", (int, float))):
         if not isinstance(scenario.get(key), kind):
             raise TimelineError(f"{path}: the scenario's `{key}` is missing or of the wrong type")
@@ -72,7 +72,7 @@ def attempt(lines: Sequence[Object], seed: int, opener: Opener = emulated) -> Tr
     except Exception as error:  # Whatever it was, the other recordings are played.
         nothing = [lines[0], {"t": 0.0, "end": True}]
         comparison = compare_timelines(ordered_outcome(lines), ordered_outcome(nothing))
-        note = f"the play broke off: {type(error).__name__}: {error}"
+        note = f"the replay failed: {type(error).__name__}: {error}"
         return Trial(scenario["name"], seed, comparison, (note,), len(scenario["steps"]))
     comparison = compare_timelines(ordered_outcome(lines), ordered_outcome(played))
     unplayed = sum(bool(line.get("unplayed")) for line in played)
@@ -95,13 +95,13 @@ def best_attempt(lines: Sequence[Object], seeds: Sequence[int], opener: Opener =
 def notes_on(scenario: Object, recorded: Sequence[Object], played: Sequence[Object]) -> Iterator[str]:
     """Unknown fields, steps that could not be played, and commands with another exit code."""
     for name in sorted(scenario.keys() - KNOWN_FIELDS):
-        yield f"the scenario's field {name!r} is not known and was passed over"
+        yield f"the unknown scenario field {name!r} was ignored"
     codes = {line["n"]: line["exit"] for line in recorded if "exit" in line}
     for line in played:
         if "exit" not in line:
             continue
         said = " ".join(line["output"].split())[:OUTPUT_SHOWN]
         if line.get("unplayed"):
-            yield f"step {line['n']} was not played: {said}"
+            yield f"step {line['n']} was not replayed: {said}"
         elif line["exit"] != codes.get(line["n"], line["exit"]):
-            yield f"step {line['n']} ended with {line['exit']}, in the recording with {codes[line['n']]}: {said}"
+            yield f"step {line['n']} exited with {line['exit']}, but in the recording with {codes[line['n']]}: {said}"

@@ -49,7 +49,7 @@ async def test_addons_are_off_until_somebody_wants_them(cluster: SimCluster) -> 
     with pytest.raises(NotFoundError, match="the server could not find the requested resource"):
         await cluster.client.list(NODE_METRICS)
     with pytest.raises(
-        BadRequestError, match='there is no addon "dashboard"; there is metrics-server, default-storageclass'
+        BadRequestError, match='there is no addon "dashboard"; available addons: metrics-server, default-storageclass'
     ):
         await ask("POST", "addons/dashboard/enable")
     for method, path in (("POST", "addons/metrics-server/restart"), ("GET", "addons/metrics-server/enable")):

@@ -123,9 +123,12 @@ def test_fidelity_refuses_a_file_that_is_no_transcript(call: Any, tmp_path: Path
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("", "{} holds no recorded placements"),
-        ("nonsense", "{} is no file of recorded placements: "),
-        ('{"seed": 1, "objects": [{"kind": "Node"}], "steps": []}', "{}: line 1 holds something that is no Kubernetes"),
+        ("", "{} contains no recorded placements"),
+        ("nonsense", "{} is not a file of recorded placements: "),
+        (
+            '{"seed": 1, "objects": [{"kind": "Node"}], "steps": []}',
+            "{}: line 1 contains a value that is not a Kubernetes",
+        ),
     ],
 )
 def test_fidelity_refuses_a_file_that_holds_no_placements(call: Any, tmp_path: Path, text: str, words: str) -> None:

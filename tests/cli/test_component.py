@@ -45,7 +45,7 @@ def test_a_cluster_that_is_not_there_is_said_in_one_sentence(call: Call, file: s
             "/no/key does not contain a PEM-encoded RSA private key",
         ),
         (("kubelet", "--node-labels", "a"), '--node-labels: "a" has no value; write KEY=VALUE'),
-        (("kubelet", "--register-with-taints", "a"), '"a" is no taint; write key=value:effect'),
+        (("kubelet", "--register-with-taints", "a"), '"a" is not a valid taint; write key=value:effect'),
     ],
 )
 def test_bad_options_are_refused(arguments: tuple[str, ...], words: str, call: Call, file: str) -> None:

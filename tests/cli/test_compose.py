@@ -17,7 +17,7 @@ def test_objects_go_to_standard_output_and_remarks_elsewhere(call: Call, tmp_pat
     assert code == 0
     assert [each["kind"] for each in yaml.safe_load_all(out)] == ["Deployment", "Service"]
     assert err.splitlines() == [
-        "web: pids_limit is lost: it is a setting of the kubelet",
+        "web: pids_limit is lost: it is a kubelet setting",
         f"web: its image is not built here: `docker build -t {tmp_path.name.replace('_', '-')}-web .`",
         "web: port 80 is not published on your machine: `kubectl port-forward service/web 8080:80`",
     ]

@@ -38,12 +38,12 @@ def test_our_own_recordings_can_be_kept_and_compared(call: Any, tmp_path: Path) 
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        ([FIRST_POD, "--in-process", "--keep", str(GOLDEN)], "holds the recordings themselves"),
-        ([FIRST_POD, FIRST_POD, "--in-process", "--keep", "ours"], "two of the recordings have one name"),
+        ([FIRST_POD, "--in-process", "--keep", str(GOLDEN)], "contains the input recordings"),
+        ([FIRST_POD, FIRST_POD, "--in-process", "--keep", "ours"], "two recordings have the same name"),
         ([FIRST_POD, "--in-process", "--keep", FIRST_POD + "/x"], "cannot be written"),
         (["nowhere.jsonl.gz"], "nowhere.jsonl.gz cannot be read as a recording"),
         ([FIRST_POD, "--kubectl", "no-such-kubectl"], "no-such-kubectl was not found"),
-        ([FIRST_POD, "--seeds", "8-1"], "must go up"),
+        ([FIRST_POD, "--seeds", "8-1"], "must be an ascending range"),
         ([FIRST_POD, "--seeds", "many"], "is neither a seed nor a range"),
         ([], "FILE"),
     ],

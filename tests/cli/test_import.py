@@ -35,7 +35,7 @@ def test_files_become_a_scenario_that_runs(call: Call, cluster: Path, tmp_path: 
         done.out.splitlines()
         == [
             f"{tmp_path}/mine/scenario.yaml: 1 nodes; 1 in 30-pods.yaml",
-            "  n-1 was not ready; it is imported as a machine that runs",
+            "  n-1 was not Ready; it is imported as a running node",
         ][:1]
     )
     assert call("run", str(tmp_path / "mine"), "--quiet").code == 0
@@ -69,7 +69,7 @@ def test_what_is_there_is_not_written_over(call: Call, cluster: Path, tmp_path: 
     assert call("import", str(cluster), "-o", str(tmp_path / "mine")).code == 0
     done = call("import", str(cluster), "-o", str(tmp_path / "mine"))
     assert done.code == 2
-    assert "holds a scenario already; name another folder" in done.err
+    assert "already contains a scenario; choose another directory" in done.err
 
 
 def test_an_object_that_cannot_be_created_is_said_with_its_place(call: Call, cluster: Path, tmp_path: Path) -> None:
@@ -77,4 +77,4 @@ def test_an_object_that_cannot_be_created_is_said_with_its_place(call: Call, clu
     cluster.write_text(CLUSTER.replace("containers: [{name: c, image: busybox}]", "containers: 7"))
     done = call("import", str(cluster), "-o", str(tmp_path / "mine"))
     assert done.code == 2
-    assert "Pod/default/hello is not as Kubernetes has it" in done.err
+    assert "Pod/default/hello is not a valid Kubernetes object" in done.err

@@ -116,7 +116,7 @@ def test_a_folder_that_two_services_mount_is_one_claim() -> None:
 def test_a_health_check_that_reads_an_answer_gets_a_note() -> None:
     """Teaches: no real program runs here."""
     notes = converted("compose-health").notes
-    assert all(any("makes that text up" in note for note in notes[name]) for name in "abc")
+    assert all(any("kubesim only simulates" in note for note in notes[name]) for name in "abc")
 
 
 async def test_the_shell_knows_what_real_compose_files_call(cluster: SimCluster) -> None:

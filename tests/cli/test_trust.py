@@ -135,7 +135,7 @@ def test_an_untrusted_scenario_reads_no_outside_file(tmp_path: Path, call: Call,
     """Teaches: the code that opens a file checks where the path leads."""
     code, out, err = call("run", scenario_with(tmp_path, cluster, command), "--untrusted")
     assert (code, "secret" in out + err) == (2, False)
-    assert "reads files outside of its folder" in err or "reads only the files of its folder" in err
+    assert "reads files outside its directory" in err or "can only read files in its own directory" in err
 
 
 @pytest.mark.parametrize(

@@ -47,7 +47,10 @@ def test_what_does_not_fit_ends_with_one(call: Call, tmp_path: Path) -> None:
         (["drain", "node-1", "--on", "x", "-p", "y"], "specify a cluster"),
         (["drain", "--on", "x"], "NODE"),
         (["drain", "node-1", "--on", "no-such-scenario"], "no-such-scenario"),
-        (["drain", "node-9", "--on", "rolling-update"], 'nodes "node-9" not found; there are node-1, node-2, node-3'),
+        (
+            ["drain", "node-9", "--on", "rolling-update"],
+            'nodes "node-9" not found; available nodes: node-1, node-2, node-3',
+        ),
         (["drain", "node-1", "--on", "rolling-update", "--for", "soon"], "is not a duration"),
         (["drain", "node-1", "-p", "nobody"], 'there is no profile "nobody"'),
         (["drain", "node-1", "--context", "x", "--kubeconfig", "none"], "none"),

@@ -107,7 +107,7 @@ async def test_the_home_folder_is_saved_with_its_kubeconfig(cluster: SimCluster)
     assert (await first.run("KUBE_EDITOR='sed -i s/ann/bob/' greet ann")).stdout == "bob\n"
     second = StudentShell(cluster.kubectl)
     second.restore(json.loads(json.dumps(first.save())))
-    with pytest.raises(ValueError, match="not what a shell has saved"):
+    with pytest.raises(ValueError, match="not a saved shell state"):
         second.restore({"files": 1})
     assert (second.paths(), second.save()) == (["a/go", "link"], first.save())
     assert (await second.run("./link; k get pods"))[:2] == (

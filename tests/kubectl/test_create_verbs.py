@@ -61,11 +61,11 @@ async def test_run_makes_a_bare_pod(cluster: SimCluster, hands: Any) -> None:
 @pytest.mark.parametrize(
     ("line", "words"),
     [
-        ("create deployment web", '"image" not set; for instance: create deployment'),
-        ("create secret x", "(there is docker-registry, generic, tls)"),
+        ("create deployment web", '"image" not set; for example: create deployment'),
+        ("create secret x", "(available: docker-registry, generic, tls)"),
         ("create configmap x --from-literal=a", "source a, expected key=value"),
         ("create", "must specify one of -f and -k"),
-        ("run hello", '"image" not set; for instance: run hello'),
+        ("run hello", '"image" not set; for example: run hello'),
         ("create deployment web --image", "flag needs an argument: --image"),
         ("create deployment web --image=x --replicas=two", 'invalid argument "two" for "-r, --replicas"'),
     ],

@@ -123,9 +123,9 @@ async def test_without_an_apiserver_the_connection_is_refused(cluster: SimCluste
 @pytest.mark.parametrize(
     ("line", "words"),
     [
-        ("create configmap a --from-file=../beside.txt", "a step reads only the files of its folder"),
-        ("get pods -o go-template-file=../beside.txt", "a step reads only the files of its folder"),
-        ("kustomize . -o made.yaml", "a step writes no files"),
+        ("create configmap a --from-file=../beside.txt", "a step can only read files in its own directory"),
+        ("get pods -o go-template-file=../beside.txt", "a step can only read files in its own directory"),
+        ("kustomize . -o made.yaml", "a step cannot write files"),
         ("cp a:/etc/hostname made.yaml", "a step cannot use cp"),
         ("get pods --kubeconfig=../beside.txt", "a step cannot use --kubeconfig"),
     ],
@@ -143,9 +143,9 @@ async def test_a_step_keeps_to_its_folder(cluster: SimCluster, tmp_path: Path, l
 @pytest.mark.parametrize(
     ("line", "words"),
     [
-        ("edit cm a --windows-line-endings", "does not have --windows-line-endings"),
-        ("proxy --port=8001", "does not have proxy"),
-        ("apply -k .", 'does not have the field "replacements"'),
+        ("edit cm a --windows-line-endings", "does not support --windows-line-endings"),
+        ("proxy --port=8001", "does not support proxy"),
+        ("apply -k .", 'does not support the field "replacements"'),
     ],
 )
 async def test_what_is_not_built_is_refused_by_name(cluster: SimCluster, tmp_path: Path, line: str, words: str) -> None:

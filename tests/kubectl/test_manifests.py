@@ -76,10 +76,10 @@ def test_a_file_may_come_from_windows(tmp_path: Path, encoding: str) -> None:
 @pytest.mark.parametrize(
     ("data", "sentence"),
     [
-        (b"data:\n  a: {{ .Values.a }}", "line 5: this is not valid YAML: a map key must be text; a template"),
-        (b"data: {a: .inf}", "line 4: this is not valid YAML: JSON has no number .inf"),
-        (b"data: {~: a}", "line 4: this is not valid YAML: a map key must be text"),
-        (b"data:\n\ta: b", "line 5: this is not valid YAML: this line is indented with a tab; YAML wants spaces"),
+        (b"data:\n  a: {{ .Values.a }}", "line 5: this is not valid YAML: a map key must be a string; render the"),
+        (b"data: {a: .inf}", "line 4: this is not valid YAML: JSON cannot represent the number .inf"),
+        (b"data: {~: a}", "line 4: this is not valid YAML: a map key must be a string"),
+        (b"data:\n\ta: b", "line 5: this is not valid YAML: this line is indented with a tab; YAML requires spaces"),
         (b"data: {a: \xfc}", "line 4: this is not UTF-8 text; save the file as UTF-8"),
         (b"--- \nhello", "line 5: expected a Kubernetes object, found text"),
     ],

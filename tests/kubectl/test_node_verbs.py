@@ -51,7 +51,7 @@ async def test_a_cordoned_node_takes_no_new_pods(cluster: SimCluster, hands: Any
         ("taint nodes n1 dedicated=db:Never", "invalid taint effect: Never"),
         ("taint nodes n1 dedicated-", 'taint "dedicated" not found'),
         ("taint nodes n1", "at least one taint update"),
-        ("cordon", "for instance: cordon node-1"),
+        ("cordon", "for example: cordon node-1"),
     ],
 )
 async def test_bad_taints_and_missing_nodes(cluster: SimCluster, hands: Any, line: str, words: str) -> None:

@@ -325,7 +325,7 @@ class CoreDns:
             self._print(f"[ERROR] plugin/reload: Corefile changed but reload failed: /etc/coredns/{error}")
             return
         for plugin in self._corefile.ignored:
-            self._print(f"[WARNING] plugin/{plugin}: not simulated by kubesim, so it answers nothing")
+            self._print(f"[WARNING] plugin/{plugin}: not simulated by kubesim, so it has no effect")
 
 
 def outside(name: str, type_: str) -> Answer:

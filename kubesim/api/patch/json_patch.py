@@ -46,7 +46,7 @@ def apply_json_patch(obj: Object, operations: Any) -> Object:
                     raise ValueError("the copies are too large")
             result = _apply(result, operation)
         if nests_too_deep(result):
-            raise ValueError("the result is nested too deep")
+            raise ValueError("the result is nested too deeply")
     except (LookupError, TypeError, ValueError, AttributeError, RecursionError) as error:
         raise InvalidError(REFUSED) from error
     if not isinstance(result, dict):
@@ -80,7 +80,7 @@ def _tokens(path: str) -> list[str]:
     if not path:
         return []
     if not path.startswith("/"):
-        raise ValueError(f"{path} is no JSON pointer")
+        raise ValueError(f"{path} is not a JSON pointer")
     return [token.replace("~1", "/").replace("~0", "~") for token in path[1:].split("/")]
 
 
@@ -93,7 +93,7 @@ def _get(document: Any, path: list[str]) -> Any:
         elif isinstance(value, list):
             value = value[_index(token, len(value))]
         else:
-            raise LookupError(f"nothing is at {token}")
+            raise LookupError(f"no value at {token}")
     return value
 
 
@@ -110,7 +110,7 @@ def _edit(document: Any, path: list[str], edit: Edit) -> Any:
     if isinstance(document, list):
         index = _index(token, len(document))
         return [*document[:index], _edit(document[index], path[1:], edit), *document[index + 1 :]]
-    raise LookupError(f"nothing is at {token}")
+    raise LookupError(f"no value at {token}")
 
 
 def _adder(value: Any) -> Edit:

@@ -79,14 +79,16 @@ def _braced(inside: str, variables: Variables, unset: Callable[[str], object]) -
     """What `${inside}` stands for."""
     found = NAME.match(inside)
     if found is None:
-        raise InterpolationError(f'"${{{inside}}}" names no variable')
+        raise InterpolationError(f'"${{{inside}}}" has no variable name')
     name = found[0]
     rest = inside[found.end() :]
     if not rest:
         return _plain(name, variables, unset)
     operator = OPERATOR.match(rest)
     if operator is None:
-        raise InterpolationError(f'"${{{inside}}}" is no variable; after the name comes ":-", ":?", ":+" or "}}"')
+        raise InterpolationError(
+            f'"${{{inside}}}" is not a valid variable; the name must be followed by ":-", ":?", ":+" or "}}"'
+        )
     value = variables.get(name)
     words = rest[operator.end() :]
     is_there = bool(value) if operator[0].startswith(":") else value is not None

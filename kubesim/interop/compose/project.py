@@ -70,7 +70,7 @@ def _documents(path: Path) -> list[Manifest]:
         if isinstance(content, dict) and isinstance(node, yaml.MappingNode)
     ]
     if not documents or len(documents) < len(nodes):
-        raise ComposeError(f"{path}: a Compose file holds a mapping with services")
+        raise ComposeError(f"{path}: a Compose file must be a mapping with a services key")
     return documents
 
 
@@ -307,12 +307,12 @@ def _of_service(project: Project, services: Mapping[str, Service], name: str) ->
     service = services[name]
     path = ("services", name)
     if not service.image and service.build is None and service.provider is None:
-        yield path, "a service needs an image, or a build that makes one"
+        yield path, "a service needs an image or a build section"
     for other, dependency in service.depends_on.items():
         if other in services or not dependency.required:
             continue
         profiles = project.services[other].profiles if other in project.services else []
-        hint = f"; --compose-profile {profiles[0]} starts it" if profiles else ""
+        hint = f"; --compose-profile {profiles[0]} enables it" if profiles else ""
         yield (*path, "depends_on"), f'there is no service "{other}"{hint}'
     volumes = {mount.source for mount in service.volumes if mount.type == "volume" and mount.source}
     for field, used, known in (
@@ -322,7 +322,7 @@ def _of_service(project: Project, services: Mapping[str, Service], name: str) ->
         ("secrets", {mount.source for mount in service.secrets}, project.secrets),
     ):
         for missing in sorted(used - set(known)):
-            yield (*path, field), f'"{missing}" is not among the {field} at the end of the file'
+            yield (*path, field), f'"{missing}" is not defined in the top-level {field}'
 
 
 def _of_files(project: Project, services: Mapping[str, Service]) -> Iterator[Problem]:
@@ -355,7 +355,10 @@ def _rings(services: Mapping[str, Service]) -> Iterator[Problem]:
 
     for name in services:
         if ring := walk(name, ()):
-            yield ("services", ring[0], "depends_on"), f"the services wait for each other: {' → '.join(ring)}"
+            yield (
+                ("services", ring[0], "depends_on"),
+                f"the services depend on each other in a cycle: {' → '.join(ring)}",
+            )
             return
 
 

@@ -70,7 +70,7 @@ def words(value: Any) -> Any:
     try:
         return shlex.split(value)
     except ValueError as error:
-        raise ValueError(f'"{value}" is no command line: {str(error).lower()}') from None
+        raise ValueError(f'"{value}" is not a valid command line: {str(error).lower()}') from None
 
 
 def test(value: Any) -> Any:
@@ -98,7 +98,7 @@ def ports(value: Any) -> Any:
 def _ports(text: str) -> list[dict[str, Any]]:
     found = PORT.fullmatch(text)
     if found is None:
-        raise ValueError(f'"{text}" is no port; write "8080:80" for port 80 of the container at port 8080')
+        raise ValueError(f'"{text}" is not a valid port; write "8080:80" to publish container port 80 on port 8080')
     targets = _range(found["target"])
     published = _range(found["published"] or "")
     if published and len(targets) != len(published) and len(targets) > 1:
@@ -117,7 +117,7 @@ def _ports(text: str) -> list[dict[str, Any]]:
 def _range(text: str) -> list[int]:
     first, _, last = text.partition("-")
     if first and (highest := max(int(first), int(last or first))) > 65535:
-        raise ValueError(f"{highest} is no port; 65535 is the highest")
+        raise ValueError(f"{highest} is not a valid port; the maximum is 65535")
     return list(range(int(first), int(last or first) + 1)) if first else []
 
 
@@ -131,7 +131,7 @@ def _volume(value: str) -> dict[str, Any]:
     drive, rest = (value[:2], value[2:]) if WINDOWS_PATH.match(value) else ("", value)
     parts = (drive + rest.partition(":")[0], *rest.split(":")[1:])
     if not all(parts) or len(parts) > 3:
-        raise ValueError(f'"{value}" is no volume; write "NAME:/path/in/the/container" or "./folder:/path"')
+        raise ValueError(f'"{value}" is not a valid volume; write "NAME:/path/in/the/container" or "./folder:/path"')
     if len(parts) == 1:
         return {"type": "volume", "target": parts[0]}
     source = parts[0]
@@ -166,7 +166,7 @@ def seconds(value: Any) -> Any:
         return int(value)
     found = DURATION.findall(value)
     if not found or "".join(number + unit for number, unit in found) != value:
-        raise ValueError(f'"{value}" is no length of time; write 30s or 1m30s')
+        raise ValueError(f'"{value}" is not a valid duration; write 30s or 1m30s')
     return sum(float(number) * SECONDS[unit] for number, unit in found)
 
 
@@ -176,7 +176,7 @@ def size(value: Any) -> Any:
         return value
     found = SIZE.fullmatch(value)
     if found is None:
-        raise ValueError(f'"{value}" is no size; write 512m or 2g')
+        raise ValueError(f'"{value}" is not a valid size; write 512m or 2g')
     return round(float(found[1]) * 1024 ** "bkmgt".index(found[2].lower() or "b"))
 
 

@@ -55,7 +55,7 @@ def read_objects(paths: Sequence[Path]) -> list[Object]:
         if not isinstance(manifest.object["metadata"].get("name"), str):
             where = manifest.locate("metadata.name")
             kind = manifest.object["kind"]
-            raise ImportingError(f"{where}: the metadata.name of this {kind} is missing, or no text")
+            raise ImportingError(f"{where}: the metadata.name of this {kind} is missing, or not a string")
     return [manifest.object for manifest in manifests]
 
 

@@ -29,7 +29,7 @@ def write_scenario(world: World, folder: Path) -> Path:
     """Writes the folder; its scenario file. ImportingError if something is there already."""
     path = folder / "scenario.yaml"
     if path.exists() or (folder / MANIFESTS).exists():
-        raise ImportingError(f"{folder} holds a scenario already; name another folder")
+        raise ImportingError(f"{folder} already contains a scenario; choose another directory")
     manifests = {f"{MANIFESTS}/{file}": objects for file, objects in world.stages.items()}
     manifests |= {file: [pod] for file, pod in static_files(world).items()}
     try:

@@ -60,7 +60,7 @@ def assemble(objects: Sequence[Object]) -> World:
             stages[file] = found
     notes = [f"left out: {number} {what}" for what, number in sorted(left_out.items())]
     notes += [
-        f"{node['metadata']['name']} was not ready; it is imported as a machine that runs"
+        f"{node['metadata']['name']} was not Ready; it is imported as a running node"
         for node in nodes
         if not is_ready(node)
     ]
@@ -79,7 +79,7 @@ def check_form(obj: Object) -> None:
             machine(obj)
     except (KeyError, TypeError, AttributeError, ValueError) as error:
         about = "/".join(filter(None, key_of(obj)))
-        raise ImportingError(f"{about} is not as Kubernetes has it ({type(error).__name__}: {error})") from None
+        raise ImportingError(f"{about} is not a valid Kubernetes object ({type(error).__name__}: {error})") from None
 
 
 def key_of(obj: Object) -> Key:
@@ -101,7 +101,7 @@ def is_taken(obj: Object, by_key: dict[Key, Object], left_out: Counter[str]) -> 
     if kind == "Namespace":
         return name not in SYSTEM_NAMESPACES
     if kind not in KINDS:
-        left_out[f"{kind} (a kind that is not taken over)"] += 1
+        left_out[f"{kind} (this kind is not imported)"] += 1
         return False
     if kind == "ConfigMap" and namespace in SYSTEM_NAMESPACES - {"default"}:
         return any(mentions(other, name) for other in by_key.values() if key_of(other)[1] == namespace)
@@ -126,10 +126,10 @@ def mentions(obj: Object, config_map: str) -> bool:
 def pod_stays_away(pod: Object) -> str:
     """Why a Pod is not created; "" if it is."""
     if (pod.get("status") or {}).get("phase") in TERMINAL_PHASES:
-        return "Pod (it had ended)"
+        return "Pod (it had terminated)"
     owner = controller_of(pod)
     if owner is not None and owner["kind"] == "Job":
-        return "Pod of a Job (the Job makes a new one)"
+        return "Pod of a Job (the Job creates a new one)"
     return ""
 
 
@@ -137,15 +137,17 @@ def job_stays_away(job: Object) -> str:
     """Why a Job is not created."""
     conditions = (job.get("status") or {}).get("conditions") or ()
     if any(each.get("type") in ("Complete", "Failed") and each.get("status") == "True" for each in conditions):
-        return "Job (it had ended)"
+        return "Job (it had finished)"
     owner = controller_of(job)
-    return "Job of a CronJob (it makes a new one at its time)" if owner and owner["kind"] == "CronJob" else ""
+    return (
+        "Job of a CronJob (the CronJob creates a new one on schedule)" if owner and owner["kind"] == "CronJob" else ""
+    )
 
 
 def set_stays_away(replica_set: Object) -> str:
     """Old sets of a Deployment hold its history and nothing that runs."""
     replicas = (replica_set.get("spec") or {}).get("replicas", 1)
-    return "ReplicaSet (an old one, of no Pods)" if not replicas and controller_of(replica_set) else ""
+    return "ReplicaSet (an old revision without Pods)" if not replicas and controller_of(replica_set) else ""
 
 
 def missing_sets(taken: Sequence[Object]) -> list[Object]:

@@ -43,13 +43,13 @@ async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell
         for name, before in undo.nodes.items():
             node = await joined(client, name)
             if patch := repair_patch(node.object, before):
-                tell(f"clean up: node {name} becomes what it was")
+                tell(f"clean up: restoring node {name}")
                 await client.merge_patch(NODES, name, patch)
         for api_version, plural, name in undo.made:
             await delete(client, api_version, plural, name, tell)
         await remove(client, namespace, tell)
     except TimeoutError:
-        problems.append("a node has not joined the cluster again")
+        problems.append("a node has not rejoined the cluster")
     except (ApiError, TransportError) as error:
         problems.append(str(error))
     return problems
@@ -73,7 +73,7 @@ async def delete(client: Client, api_version: str, plural: str, name: str, tell:
     try:
         found = await client.get(resource, name)
         if RUN_LABEL in (found.object["metadata"].get("labels") or {}):
-            tell(f"clean up: {resource.singular} {name} is deleted")
+            tell(f"clean up: deleting {resource.singular} {name}")
             await client.delete(resource, name)
     except NotFoundError:
         return
@@ -83,7 +83,7 @@ async def remove(client: Client, namespace: str, tell: Tell) -> None:
     """Deletes the namespace and waits until it is gone, or says that it is still going."""
     try:
         await client.delete(NAMESPACES, namespace)
-        tell(f"clean up: namespace {namespace} is deleted")
+        tell(f"clean up: deleting namespace {namespace}")
         async with asyncio.timeout(GONE_SECONDS_MAX):
             while True:
                 await client.get(NAMESPACES, namespace)
@@ -91,7 +91,7 @@ async def remove(client: Client, namespace: str, tell: Tell) -> None:
     except NotFoundError:
         return
     except TimeoutError:
-        tell(f"clean up: namespace {namespace} is still terminating; the cluster finishes that by itself")
+        tell(f"clean up: namespace {namespace} is still terminating; the cluster will finish deleting it")
 
 
 def by_hand(access: Access, driver: Driver, namespace: str, undo: Undo) -> list[str]:

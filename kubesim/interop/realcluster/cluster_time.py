@@ -31,7 +31,7 @@ async def adopt(sim: Simulation, transport: HttpTransport) -> float:
     except (ApiError, TransportError, ValueError, KeyError):
         return 1.0  # Whatever serves this context now, it is none of ours.
     if clock.get("mode") == "paused":
-        raise RealClusterError("the cluster's clock is paused; `kubesim resume` lets time pass")
+        raise RealClusterError("the cluster's clock is paused; `kubesim resume` resumes it")
     sim.loop.pace(speed)
     sim.clock.set_skew(0)
     theirs = (date - UNIX_EPOCH).total_seconds() + clock["seconds"] % 1
@@ -73,11 +73,11 @@ async def greet(transport: HttpTransport) -> ServerVersion:
     except ApiError as error:
         if error.code == 401:
             raise RealClusterError(
-                f'{where} does not know the user "{access.user}" (401 Unauthorized); renew its credentials'
+                f'{where} rejected the user "{access.user}" (401 Unauthorized); renew its credentials'
             ) from None
         raise RealClusterError(f"{where} refuses: {error.message}") from None
     except orjson.JSONDecodeError:
-        raise RealClusterError(f"{where} is no apiserver: its /version is not JSON") from None
+        raise RealClusterError(f"{where} is not a Kubernetes API server: /version did not return JSON") from None
     return version_of(answer, where)
 
 
@@ -86,7 +86,7 @@ def version_of(answer: object, where: str) -> ServerVersion:
     text = str(answer.get("gitVersion", "")) if isinstance(answer, dict) else ""
     found = re.match(r"v?(\d+)\.(\d+)", text)
     if found is None:
-        raise RealClusterError(f"{where} does not say which version it is")
+        raise RealClusterError(f"{where} does not report its version")
     return ServerVersion(text, int(found[1]), int(found[2]))
 
 
@@ -97,7 +97,7 @@ def skew_warning(version: ServerVersion, *, any_version: bool = False) -> str:
     if skew == 0:
         return ""
     age = "newer" if skew > 0 else "older"
-    words = f"the cluster is {version.text}, {age} than what kubesim emulates ({ours})"
+    words = f"the cluster is {version.text}, {age} than the version that kubesim emulates ({ours})"
     if abs(skew) > SKEW_MAX and not any_version:
-        raise RealClusterError(f"{words} by more than one minor release; --any-version goes on all the same")
-    return f"{words}: some words and rules may differ"
+        raise RealClusterError(f"{words} by more than one minor release; use --any-version to continue anyway")
+    return f"{words}: some messages and behavior may differ"

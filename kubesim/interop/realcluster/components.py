@@ -194,11 +194,12 @@ async def refuse_real_nodes(client: Client, names: Sequence[str]) -> None:
         except NotFoundError:
             continue
         except (ApiError, TransportError) as error:
-            raise RealClusterError(f'whether there is a node "{name}" cannot be known: {error}') from None
+            raise RealClusterError(f'cannot check whether node "{name}" exists: {error}') from None
         kernel = ((node.get("status") or {}).get("nodeInfo") or {}).get("kernelVersion", "")
         if not kernel.endswith(SIMULATED_KERNEL):
             raise RealClusterError(
-                f'"{name}" is a node that somebody else runs (kernel {kernel}); choose another --node-name'
+                f'"{name}" is an existing node that kubesim does not manage (kernel {kernel}); choose another '
+                "--node-name"
             )
 
 
@@ -234,7 +235,8 @@ def taint_of(text: str) -> dict[str, str]:
     found = re.fullmatch(r"([^=:]+)(?:=([^:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)", text)
     if found is None:
         raise RealClusterError(
-            f'"{text}" is no taint; write key=value:effect, effect NoSchedule, PreferNoSchedule or NoExecute'
+            f'"{text}" is not a valid taint; write key=value:effect, where effect is NoSchedule, '
+            "PreferNoSchedule or NoExecute"
         )
     taint = {"key": found[1], "effect": found[3]}
     return {**taint, "value": found[2]} if found[2] else taint

@@ -64,7 +64,7 @@ async def attach(
         async with Tasks("attached") as tasks:
             tasks.spawn(stage.observer.run(), "observer")
             await stage.observer.wait_synced()
-            tell(f'recording namespace "{namespace}" of context "{access.context}"; Ctrl-C ends it')
+            tell(f'recording namespace "{namespace}" of context "{access.context}"; press Ctrl-C to stop')
             await record(sim, stage, attached, ending, seconds)
     finally:
         await transport.close()

@@ -78,20 +78,22 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], number: int
     for line in step.kubectl:
         look_at(loaded, parse_command(line), line, planned)
     if step.registry:
-        planned.impossible.append("image registries are not ours, so nothing can be done to them")
+        planned.impossible.append("image registries can only be changed in a simulation")
     if step.fault is None:
         return planned
     verb = step.fault.verbs[0]
     found = operations(step.fault)
     if found is None:
-        planned.impossible.append(f"the fault {verb} of {getattr(step.fault, verb)} cannot be made on a real cluster")
+        planned.impossible.append(
+            f"the fault {verb} of {getattr(step.fault, verb)} cannot be injected into a real cluster"
+        )
     for operation in found or ():
         node = nodes.get(operation.node)
         commands = driver.commands(operation, node) if node is not None else None
         if commands is None and driver.limit:
             planned.impossible.append(f"{operation.text}: {driver.name} cannot do that, since {driver.limit}")
         elif node is None:
-            planned.impossible.append(f"{operation.text}: the cluster has no node to play {operation.node}")
+            planned.impossible.append(f"{operation.text}: the cluster has no node to map to {operation.node}")
         elif commands is None:
             planned.impossible.append(f"{operation.text}: the driver {driver.name} cannot do that")
         else:
@@ -105,21 +107,29 @@ def look_at(loaded: Loaded, command: Command, line: str, planned: PlannedStep) -
     verb = command.words[0]
     namespace = command.flag("namespace")
     if namespace not in ("", DEFAULT):
-        planned.impossible.append(f"kubectl {line}: a run keeps to a namespace of its own, so not to {namespace}")
+        planned.impossible.append(
+            f"kubectl {line}: a replay is limited to its own namespace and cannot use {namespace}"
+        )
     if command.switch("all-namespaces"):
-        planned.impossible.append(f"kubectl {line}: a run keeps to a namespace of its own, so not to all of them")
+        planned.impossible.append(
+            f"kubectl {line}: a replay is limited to its own namespace and cannot use all namespaces"
+        )
     if unplanned := [word for word in (verb, *(f"--{name}" for name in command.flags)) if word in UNPLANNED]:
-        planned.impossible.append(f"kubectl {line}: what {unplanned[0]} touches cannot be known before the run")
+        planned.impossible.append(
+            f"kubectl {line}: the effects of {unplanned[0]} cannot be determined before the replay"
+        )
         return
     if verb in NODE_VERBS:
         planned.disrupts.append(f"kubectl {line}")
     for resource, where in touched(loaded, command):
         if resource == NAMESPACES:
-            planned.impossible.append(f"kubectl {line}: a run has one namespace, and makes no other")
+            planned.impossible.append(f"kubectl {line}: a replay uses one namespace and cannot create or change others")
         elif not resource.namespaced and verb not in NODE_VERBS:
-            planned.disrupts.append(f"kubectl {line}: {resource.plural} belong to the whole cluster")
+            planned.disrupts.append(f"kubectl {line}: {resource.plural} are cluster-scoped")
         elif where not in ("", DEFAULT):
-            planned.impossible.append(f"kubectl {line}: an object of namespace {where}, which is not the run's own")
+            planned.impossible.append(
+                f"kubectl {line}: an object is in namespace {where}, outside the replay's namespace"
+            )
 
 
 def touched(loaded: Loaded, command: Command) -> list[tuple[Resource, str]]:
@@ -159,14 +169,14 @@ def why_not_replayable(loaded: Loaded) -> str:
         (total_requests((each.get("template") or {}).get("spec") or each, "cpu") for each in specs), default=0
     )
     reasons = {
-        "it needs a control plane of several machines": cluster.etcd_members > 1 or cluster.apiservers > 1,
-        "it needs image registries of its own": cluster.registries,
-        f"its image {next(iter(cluster.images), '')} behaves as the scenario says": cluster.images,
+        "it needs a highly available control plane": cluster.etcd_members > 1 or cluster.apiservers > 1,
+        "it needs simulated image registries": cluster.registries,
+        f"it defines the behavior of the image {next(iter(cluster.images), '')}": cluster.images,
         "".join(impossible[:1]): impossible,
-        "it needs nodes that are set up for it": isinstance(cluster.nodes, list) or cluster.kubelet,
-        "it needs a scheduler that is set up for it": cluster.scheduler_config,
+        "it needs specially configured nodes": isinstance(cluster.nodes, list) or cluster.kubelet,
+        "it needs a custom scheduler configuration": cluster.scheduler_config,
         f"it needs kubesim's addon {', '.join(cluster.addons)}": cluster.addons,
-        "what it shows is traffic, which only simulations send": spec.traffic
+        "it shows traffic, which is only generated in a simulation": spec.traffic
         or any(step.packet for step in spec.steps),
         "its Pods are sized to fill the simulated nodes": largest >= LARGE_MILLI_CPU,
     }
@@ -181,22 +191,25 @@ def warnings_of(loaded: Loaded, present: int) -> list[str]:
     if present != wanted:
         found.append(f"the scenario is for {wanted} nodes, the cluster has {present}: placements may differ")
     if loaded.scenario.spec.traffic or any(step.packet is not None for step in loaded.scenario.spec.steps):
-        found.append("connections and traffic are made in simulations only: these steps are left out")
+        found.append("connections and traffic are only generated in a simulation: these steps are skipped")
     if spec.images:
-        found.append(f"what containers of {', '.join(spec.images)} do is up to these images, not to the scenario")
+        found.append(
+            f"containers of {', '.join(spec.images)} run the real images; the behavior defined in the scenario is "
+            "ignored"
+        )
     if spec.scheduler_config:
-        found.append("the cluster's scheduler is configured as it is, not as the scenario has it")
+        found.append("the scenario's scheduler configuration is ignored")
     if spec.registries:
-        found.append("the image registries are as they are, not as the scenario has them")
+        found.append("the scenario's image registries are ignored")
     if spec.addons:
-        found.append(f"the cluster is taken as it is; the scenario has the addons {', '.join(spec.addons)}")
+        found.append(f"no addons are installed for the replay; the scenario uses {', '.join(spec.addons)}")
     return found
 
 
 def when_of(step: Step) -> str:
     """`at 60s`, `5s later`, `when deployment/web …`."""
     if step.when is not None:
-        return f"when {step.when.get} is so"
+        return f"when {step.when.get} matches"
     if step.at is not None:
         return f"at {step.at:g}s"
     return f"{step.after or 0:g}s later"

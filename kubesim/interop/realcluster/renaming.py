@@ -104,11 +104,11 @@ class RenamedTransport:
         if request.verb not in WRITES or resource.group == QUESTIONS:
             return
         if self._read_only:
-            raise refusal(resource, "this only looks on")
+            raise refusal(resource, "this connection is read-only")
         if resource.namespaced and request.namespace not in (DEFAULT, self._namespace):
-            raise refusal(resource, f'a run writes to its own namespace, not to "{request.namespace}"')
+            raise refusal(resource, f'a replay may only write to its own namespace, not to "{request.namespace}"')
         if concerns_all(request) and not self._may_disrupt:
-            raise refusal(resource, "what concerns the whole cluster needs --allow-disruption")
+            raise refusal(resource, "cluster-wide changes need --allow-disruption")
 
     def _outward(self, request: Request) -> Request:
         resource = request.resource

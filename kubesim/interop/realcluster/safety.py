@@ -60,16 +60,16 @@ def check_context(access: Access, allowed: Collection[str]) -> None:
     """RealClusterError if the cluster may not be used."""
     if access.context in allowed:
         return
-    hint = f"if it is for playing, allow it by name: --allow-context {access.context}"
+    hint = f"if it is a test cluster, allow it explicitly: --allow-context {access.context}"
     if not kind_of(access):
         raise RealClusterError(
-            f'context "{access.context}" ({access.server}) is not one of minikube, kind, k3d, docker-desktop or '
-            f"kubesim; {hint}"
+            f'context "{access.context}" ({access.server}) is not a minikube, kind, k3d, docker-desktop or '
+            f"kubesim cluster; {hint}"
         )
     if not is_near(access.server):
         raise RealClusterError(
-            f'context "{access.context}" has a name for playing, but its server {access.server} is not on this '
-            f"machine nor in a private network; {hint}"
+            f'context "{access.context}" is named like a test cluster, but its server {access.server} is '
+            f"neither on this machine nor in a private network; {hint}"
         )
 
 

@@ -63,7 +63,7 @@ def draft(name: str, lines: list[Object]) -> Draft:
         return f"manifests/{next(numbers):02d}-{obj['kind'].lower()}-{obj['metadata']['name']}"
 
     steps = list(writer.steps(TOGETHER_SECONDS, "manifests/initial", named))
-    steps = steps or [(0.0, {"at": "0s", "say": "Nothing was there, and nothing was done."})]
+    steps = steps or [(0.0, {"at": "0s", "say": "The recording contains no objects and no actions."})]
     until = writer.at(int(next((line["t"] for line in lines if line.get("end")), 0)) + AFTERWARDS_SECONDS)
     spec: Object = {
         "title": f"What happened in {name}",

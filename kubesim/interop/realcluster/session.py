@@ -114,12 +114,12 @@ class Session:
         """RealClusterError if the plan cannot be carried out, or must not."""
         if plan.impossible and not self.options.skip_impossible:
             raise RealClusterError(
-                "this cannot be played here: " + "; ".join(plan.impossible)
-                + " (--skip-impossible leaves these steps out, --driver chooses another driver)"
+                "this scenario cannot be replayed on this cluster: " + "; ".join(plan.impossible)
+                + " (--skip-impossible skips these steps, --driver chooses another driver)"
             )  # fmt: skip
         if plan.disrupts and not self.options.allow_disruption:
             raise RealClusterError(
-                "this concerns the whole cluster, so it needs --allow-disruption: " + "; ".join(plan.disrupts)
+                "these steps affect the whole cluster, so they need --allow-disruption: " + "; ".join(plan.disrupts)
             )
         await check_permissions(self.client, self.access, cluster_wide=bool(plan.disrupts))
 
@@ -163,8 +163,8 @@ class Session:
             if not self._lost.done():
                 raise
             raise RealClusterError(
-                f"the cluster of context {self.access.context} has not answered for {LOST_SECONDS_MAX:g} s: "
-                "the run is given up"
+                f"the cluster of context {self.access.context} has not responded for {LOST_SECONDS_MAX:g} s: "
+                "aborting the replay"
             ) from None
 
     async def _inject(self, plan: Plan, fault: Fault) -> None:
@@ -175,7 +175,7 @@ class Session:
             if commands is None:
                 self._tell(f"left out: {operation.text}")
                 continue
-            assert self._journal is not None, "it is made with the namespace"
+            assert self._journal is not None, "the journal is created with the namespace"
             if operation.what == NODE and operation.verb in ("crash", "stop"):
                 self._stopped[node] = await self._journal.look(node)
             await self._journal.about_to_act(operation._replace(node=node))
@@ -195,9 +195,9 @@ class Session:
         try:
             node = await cleaning.joined(self.client, name)
         except TimeoutError:
-            raise RealClusterError(f"node {name} was started, and has not joined the cluster") from None
+            raise RealClusterError(f"node {name} was started but has not joined the cluster") from None
         if node.uid != before.uid and (patch := repair_patch(node.object, before)):
-            self._tell(f"node {name} came back as a new one: it gets its labels, taints and cordon back")
+            self._tell(f"node {name} rejoined as a new Node object: restoring its labels, taints and cordon")
             await self.client.merge_patch(NODES, name, patch)
 
     async def _make_namespace(self, name: str, run: str) -> None:
@@ -214,10 +214,11 @@ class Session:
                 await self._account_of(name)
         except TimeoutError:
             raise RealClusterError(
-                f"namespace {name} has no ServiceAccount after {ACCOUNT_SECONDS_MAX:g} s: do the controllers run?"
+                f"namespace {name} has no ServiceAccount after {ACCOUNT_SECONDS_MAX:g} s: is "
+                "kube-controller-manager running?"
             ) from None
         except (ApiError, TransportError) as error:
-            raise RealClusterError(f"the namespace {name} cannot be made: {error}") from None
+            raise RealClusterError(f"the namespace {name} cannot be created: {error}") from None
 
     async def _account_of(self, namespace: str) -> None:
         """Returns once Pods can be created there: they need the ServiceAccount `default`."""
@@ -240,7 +241,7 @@ class Session:
             raise
         finally:
             if problems:
-                self._tell(f"not everything could be cleaned up: {'; '.join(problems)}. By hand:")
+                self._tell(f"not everything could be cleaned up: {'; '.join(problems)}. To finish manually:")
                 for line in cleaning.by_hand(self.access, self.driver, self._namespace, undo):
                     self._tell(f"  {line}")
                 self._tell(f"or: kubesim replay --clean-up --context {self.access.context}")
@@ -250,7 +251,7 @@ class Session:
             self._watchdog.cancel()
             self._watchdog = None
         if lost is not None:
-            self._tell(f"the cluster does not answer: {lost}")
+            self._tell(f"the cluster does not respond: {lost}")
             self._watchdog = self._sim.loop.call_later(LOST_SECONDS_MAX * self.speed, self._give_up)
 
     def _give_up(self) -> None:

@@ -91,6 +91,6 @@ class RealStage:
                 if not holds():
                     await reached
         except TimeoutError:
-            raise NotReachedError(f"waited {timeout_seconds:g} seconds in vain for {what}") from None
+            raise NotReachedError(f"timed out after {timeout_seconds:g} seconds waiting for {what}") from None
         finally:
             unsubscribe()

@@ -44,7 +44,7 @@ async def fit(cluster: SimCluster, objects: Sequence[Object], replicas: int | No
     """How many of each Pod or workload among `objects` fit, one after the other; what else is there is created."""
     wanted = [each for each in map(wanted_of, objects) if each is not None]
     if not wanted:
-        raise WhatIfError("the file holds nothing that could be placed: no Pod, and nothing with a template of one")
+        raise WhatIfError("the file contains nothing to schedule: no Pod and no workload with a Pod template")
     not_running = pods_not_running(cluster)
     try:
         for obj in objects:
@@ -99,7 +99,7 @@ async def have_namespace(cluster: SimCluster, name: str) -> None:
     if cluster.get(NAMESPACES, name) is None:
         await cluster.client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
     await cluster.run_until(
-        lambda: cluster.get(SERVICE_ACCOUNTS, f"{name}/default") is not None, what="the namespace's account"
+        lambda: cluster.get(SERVICE_ACCOUNTS, f"{name}/default") is not None, what="the default ServiceAccount"
     )
 
 

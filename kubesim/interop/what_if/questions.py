@@ -48,7 +48,7 @@ async def drain(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     await calm(cluster, max(seconds - tracker.seconds, RETRY_SECONDS))
     blocked = tuple(Blocked(key, message, left.get(key)) for key, message in refused.items())
     staying = sum(pod.node in nodes and not must_leave(pod) for pod in pods_of(cluster))
-    notes = (f"{staying} Pods of DaemonSets (or static ones) stay",) if staying else ()
+    notes = (f"{staying} DaemonSet or static Pods stay",) if staying else ()
     return Answer(f"drain {' '.join(nodes)}", tracker.moves(), blocked, notes, not_running, is_empty)
 
 
@@ -128,7 +128,7 @@ def check_nodes(cluster: SimCluster, nodes: tuple[str, ...]) -> None:
     for name in nodes:
         if cluster.get(NODES, name) is None:
             there = ", ".join(node.name for node in cluster.all(NODES))
-            raise WhatIfError(f'nodes "{name}" not found; there are {there}')
+            raise WhatIfError(f'nodes "{name}" not found; available nodes: {there}')
 
 
 # What makes a question senseless, in one sentence.

@@ -77,7 +77,7 @@ class Tracker:
 
     def _move(self, pod: Seen | None, successor: Seen | None, after: dict[str, Seen]) -> Move:
         known = pod or successor
-        assert known is not None, "a move is of a known Pod"
+        assert known is not None, "only known Pods can move"
         begun = Move(known.owner, pod.key if pod else "", pod.node if pod else "")
         if successor is None:
             now = after.get(pod.uid) if pod else None
@@ -85,7 +85,10 @@ class Tracker:
                 why = "" if "/Pod/" not in known.owner else "it has no owner, so it is not replaced"
                 return msgspec.structs.replace(begun, state="gone", why=why)
             if now.is_leaving:
-                why = "it ends when its kubelet confirms it or it is deleted by force; until then it is not replaced"
+                why = (
+                    "it stays Terminating, and is not replaced, until its kubelet confirms the deletion or it is "
+                    "force-deleted"
+                )
                 return msgspec.structs.replace(begun, state="Terminating", why=why)
             successor = now  # It was pending, and found a node.
         ready = self._ready.get(successor.uid)

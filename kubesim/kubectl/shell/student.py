@@ -80,7 +80,7 @@ class StudentShell:
             if kept is not None and len(kept) <= KEPT_BYTES:
                 kept += effect.data
                 if len(kept) > KEPT_BYTES:
-                    printed[ERR] += f"kubesim: output beyond {KEPT_BYTES >> 20} MiB is not kept\n".encode()
+                    printed[ERR] += f"kubesim: output beyond {KEPT_BYTES >> 20} MiB is discarded\n".encode()
 
         runner = Runner(self._localhost, write=keep)
         async with self._one_script:
@@ -127,7 +127,9 @@ class StudentShell:
         paths = [console.absolute(word) for word in words if not word.startswith(("-", "+"))]
         if self._editor is None or not paths:
             console.err(
-                "Name a file to edit.\n" if self._editor else "There is no editor here; `sed -i` changes a file.\n"
+                "Specify a file to edit.\n"
+                if self._editor
+                else "No editor is available here; use `sed -i` to change a file.\n"
             )
             return 1
         for path in paths:
@@ -169,7 +171,7 @@ class StudentShell:
             files = {path: File(b64decode(each["data"]), int(each["mode"])) for path, each in saved["files"].items()}
             self.history[:] = [str(line) for line in saved["history"]]
         except (KeyError, TypeError, AttributeError, ValueError):
-            raise ValueError("this is not what a shell has saved") from None
+            raise ValueError("this is not a saved shell state") from None
         for name, file in files.items():
             path = absolute_from(HOME, name)
             if is_link(file):

@@ -44,7 +44,7 @@ def issuer_discovery(shell: Shell, flags: Flags) -> Program:
     raw = (shell.files.read(flags.text("token-path")) or b"").decode()
     token = parse_token(raw)
     if token is None:
-        yield said(shell, f"open {flags.text('token-path')}: no token there")
+        yield said(shell, f"open {flags.text('token-path')}: no such token")
         return 1
     yield said(shell, "OK: Got token")
     yield said(shell, "validating with in-cluster discovery")

@@ -218,8 +218,8 @@ def test_who_is_told_when_to_come_back_comes_back(answered: Served) -> None:
     [
         (404, b"404 page not found", NotFoundError, "the server could not find the requested resource"),
         (502, b"<html>", ServiceUnavailableError, "^the server is currently unable to handle the request$"),
-        (418, b"teapot", Exception, r"^the server answered with code 418 \(teapot\)$"),
-        (200, b"<html>login</html>", TransportError, "what answered is no apiserver"),
+        (418, b"teapot", Exception, r"^the server responded with status code 418 \(teapot\)$"),
+        (200, b"<html>login</html>", TransportError, "the response is not JSON"),
     ],
 )
 def test_what_is_no_status_becomes_an_error_by_its_code(

@@ -34,11 +34,11 @@ def test_the_recorded_transcripts_are_read_compressed() -> None:
 @pytest.mark.parametrize(
     ("content", "only", "sentence"),
     [
-        ("no json", "", "is no file of kubectl transcripts"),
-        ({"cases": []}, "", "is no file of kubectl transcripts"),
+        ("no json", "", "is not a kubectl transcript file"),
+        ({"cases": []}, "", "is not a kubectl transcript file"),
         ({"meta": {}, "cases": []}, "", "holds no cases"),
         ({"meta": {}, "cases": [case()]}, "z", 'holds no case whose id matches "z"'),
-        ({"meta": {}, "cases": [case()]}, "(", '"(" is no regular expression'),
+        ({"meta": {}, "cases": [case()]}, "(", '"(" is not a valid regular expression'),
         ({"meta": {}, "cases": [case(results=[])]}, "", "case a has 1 commands and 0 results"),
     ],
 )

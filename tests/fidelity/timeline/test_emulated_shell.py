@@ -107,9 +107,9 @@ async def test_set_resources_changes_the_template(cluster: SimCluster) -> None:
 @pytest.mark.parametrize(
     ("line", "words"),
     [
-        ("echo hello", "a shell command that is not known here: echo hello"),
-        ("$KUBECTL delete $(cat n)", "a command whose output is not known here: cat n"),
-        ("$KUBECTL delete $($KUBECTL get pods -o name | wc)", "a filter that is not known here: wc"),
+        ("echo hello", "unsupported shell command: echo hello"),
+        ("$KUBECTL delete $(cat n)", "cannot emulate the output of this command: cat n"),
+        ("$KUBECTL delete $($KUBECTL get pods -o name | wc)", "unsupported filter: wc"),
     ],
 )
 async def test_what_is_not_known_is_an_error(cluster: SimCluster, line: str, words: str) -> None:

@@ -31,12 +31,12 @@ def test_what_cannot_be_played_is_told_and_counts_as_differing() -> None:
     assert trial.unplayed == 3
     assert not trial.agrees
     assert [note.partition(":")[0] for note in trial.notes] == [
-        "the scenario's field 'color' is not known and was passed over",
+        "the unknown scenario field 'color' was ignored",
         "step 1 was not played",
         "step 2 was not played",
         "step 3 was not played",
     ]
-    assert "a step of this kind is not known: freeze_node" in trial.notes[2]
+    assert "unknown kind of step: freeze_node" in trial.notes[2]
 
 
 def test_a_play_that_breaks_off_has_played_nothing() -> None:
@@ -48,7 +48,7 @@ def test_a_play_that_breaks_off_has_played_nothing() -> None:
     assert (trial.comparison.entries, trial.comparison.count("missing")) == (2, 2)
     assert trial.unplayed == len(STEPS)
     assert trial.notes == (
-        "the play broke off: TimelineError: a file of the scenario must have a plain name, not '../x'",
+        "the replay failed: TimelineError: a file of the scenario must have a plain name, not '../x'",
     )
 
 
@@ -65,8 +65,8 @@ NO_TIMES = json.dumps({"meta": {"scenario": {"name": "x", "until": 3, "steps": [
     ("text", "words"),
     [
         ("{", "cannot be read as a recording"),
-        ('{"t": 0}\n', "its first line holds no scenario"),
-        ("", "its first line holds no scenario"),
+        ('{"t": 0}\n', "its first line has no scenario"),
+        ("", "its first line has no scenario"),
         ('{"meta": {"scenario": {"name": "x"}}}', "the scenario's `steps` is missing"),
         (NO_TIMES, "every step of the scenario needs a time"),
     ],

@@ -33,8 +33,8 @@ def test_a_variable_has_a_value_a_default_or_a_replacement(text, value):
         ("${NONE:?set it}", "the variable NONE is required: set it"),
         ("${NONE?}", "the variable NONE is required"),
         ("${NAME", "has no closing"),
-        ("${1}", "names no variable"),
-        ("${NAME!x}", "is no variable"),
+        ("${1}", "has no variable name"),
+        ("${NAME!x}", "is not a valid variable"),
     ],
 )
 def test_what_cannot_be_replaced_is_an_error(text, words):

@@ -95,7 +95,7 @@ def test_what_is_mounted_depends_on_where_it_comes_from(converted, tmp_path):
         "PersistentVolumeClaim/web-new",
     }
     assert objects["Deployment/web"]["spec"]["strategy"] == {"type": "Recreate"}
-    assert "/code: app/ is not mounted; the image has the code" in notes["web"]
+    assert "/code: app/ is not mounted; the code is expected to be in the image" in notes["web"]
 
 
 def test_a_secret_is_a_file_where_compose_puts_it(converted, tmp_path):
@@ -142,7 +142,7 @@ services:
     assert first["command"] == ["sh", "-c", "until nc -z db 5432; do sleep 1; done"]
     assert second == {"name": "migrate", "image": "example.com/app", "args": ["migrate"]}
     assert "Deployment/migrate" not in objects
-    assert notes["migrate"] == ["it runs as an init container of each Pod that waits for it"]
+    assert notes["migrate"] == ["it runs as an init container in each Pod that depends on it"]
 
 
 def test_a_pre_start_hook_is_an_init_container_with_the_volumes_of_its_service(converted):
@@ -227,7 +227,7 @@ def test_what_is_lost_is_reported(converted):
     _, notes = converted(web(ulimits={"nofile": 1}, network_mode="service:x", user="app", stop_signal="SIGINT"))
     assert notes["web"] == [
         "stop_signal is lost",
-        "ulimits is lost: it is a setting of the container runtime",
-        'network_mode "service:x" is lost: every Pod has an address of its own',
-        'the user "app" is lost: Kubernetes knows users by number',
+        "ulimits is lost: it is a container runtime setting",
+        'network_mode "service:x" is lost: every Pod has its own IP address',
+        'the user "app" is lost: Kubernetes needs a numeric user ID',
     ]

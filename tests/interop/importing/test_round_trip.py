@@ -230,7 +230,7 @@ async def test_claims_stay_with_their_volumes(tmp_path: Path, sim: Any) -> None:
     (tmp_path / "claims.yaml").write_text(CLAIMS)
     world = assemble(read_objects([tmp_path / "claims.yaml"]))
     assert world.notes == (
-        "left out: 1 Pod (it had ended)", "left out: 1 Widget (a kind that is not taken over)"
+        "left out: 1 Pod (it had terminated)", "left out: 1 Widget (this kind is not imported)"
     )  # fmt: skip
     path = write_scenario(world, tmp_path / "claims")
     loaded = load_scenario(path)
@@ -282,7 +282,7 @@ async def test_what_pods_cannot_be_without_is_made(tmp_path: Path) -> None:
         ("{apiVersion: v1, kind: Pod}", "line 1: metadata.name is missing from this Pod"),
         (
             "{apiVersion: v1, kind: Pod, metadata: {generateName: x}}",
-            "line 1: the metadata.name of this Pod is missing, or no text",
+            "line 1: the metadata.name of this Pod is missing, or not a string",
         ),
         ("{apiVersion: v1, kind: List, items: [\n1]}", "line 2: expected a Kubernetes object, found a number"),
         ("{apiVersion: v1, kind: List, items: x}", "the items of this List are not a list"),

@@ -169,7 +169,9 @@ async def test_a_simulated_kubelet_does_not_speak_for_a_real_machine(kernel: str
     if not refused:
         await components.refuse_real_nodes(client, ["n"])
         return
-    with pytest.raises(RealClusterError, match=r'^"n" is a node that somebody else runs \(kernel 6.1.0-18-amd64\)'):
+    with pytest.raises(
+        RealClusterError, match=r'^"n" is an existing node that kubesim does not manage \(kernel 6.1.0-18-amd64\)'
+    ):
         await components.refuse_real_nodes(client, ["n"])
 
 
@@ -183,7 +185,7 @@ def test_taints_are_read_as_a_kubelet_s_flag() -> None:
     """Teaches: key=value:effect, the value may be missing."""
     assert components.taint_of("a/b=c:NoSchedule") == {"key": "a/b", "value": "c", "effect": "NoSchedule"}
     assert components.taint_of("a:NoExecute") == {"key": "a", "effect": "NoExecute"}
-    with pytest.raises(RealClusterError, match=r'^"a=b" is no taint; '):
+    with pytest.raises(RealClusterError, match=r'^"a=b" is not a valid taint; '):
         components.taint_of("a=b")
 
 
@@ -260,8 +262,12 @@ async def test_heartbeats_are_not_told() -> None:
     [
         ("v1.36.2", ""),
         ("v1.36.0+k3s1", ""),
-        ("v1.35.9", "^the cluster is v1.35.9, older than what kubesim emulates .*: some words and rules may differ$"),
-        ("v1.37.0-alpha.1", "^the cluster is v1.37.0-alpha.1, newer than what kubesim emulates "),
+        (
+            "v1.35.9",
+            "^the cluster is v1.35.9, older than the version that kubesim emulates .*: "
+            "some messages and behavior may differ$",
+        ),
+        ("v1.37.0-alpha.1", "^the cluster is v1.37.0-alpha.1, newer than the version that kubesim emulates "),
     ],
 )
 def test_a_neighbouring_release_is_warned_of(text: str, words: str) -> None:
@@ -274,9 +280,11 @@ def test_a_neighbouring_release_is_warned_of(text: str, words: str) -> None:
 def test_a_release_too_far_away_is_refused_unless_told_otherwise(text: str) -> None:
     """Teaches: a cluster older or newer than the simulator."""
     version = version_of({"gitVersion": text}, "x")
-    with pytest.raises(RealClusterError, match=r"by more than one minor release; --any-version goes on all the same$"):
+    with pytest.raises(
+        RealClusterError, match=r"by more than one minor release; use --any-version to continue anyway$"
+    ):
         skew_warning(version)
-    assert skew_warning(version, any_version=True).endswith("some words and rules may differ")
+    assert skew_warning(version, any_version=True).endswith("some messages and behavior may differ")
 
 
 def test_what_answers_must_be_an_apiserver(served: Any) -> None:
@@ -286,7 +294,7 @@ def test_what_answers_must_be_an_apiserver(served: Any) -> None:
         assert await greet(transport) == ServerVersion("v1.36.2", 1, 36)
 
     served(test)
-    with pytest.raises(RealClusterError, match=r"^x does not say which version it is$"):
+    with pytest.raises(RealClusterError, match=r"^x does not report its version$"):
         version_of({"a": 1}, "x")
 
     async def nobody(_: Simulation) -> None:

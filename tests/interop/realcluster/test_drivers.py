@@ -139,9 +139,11 @@ def test_the_driver_goes_by_the_context_unless_told() -> None:
     ours = choose("auto", access("demo", profile="/state/kubesim/demo"))
     (command,) = ours.commands(Operation(NODE, "crash", "node-2"), "node-2") or ()
     assert " ".join(command[1:]) == "-P -m kubesim.cli.main node stop node-2 -p demo --data-dir /state/kubesim"
-    with pytest.raises(RealClusterError, match=r"was not made by `kubesim start`"):
+    with pytest.raises(RealClusterError, match=r"was not created by `kubesim start`"):
         choose("kubesim", access("minikube"))
-    with pytest.raises(RealClusterError, match=r'^there is no driver "vagrant"; there is auto, minikube, kind, k3d'):
+    with pytest.raises(
+        RealClusterError, match=r'^there is no driver "vagrant"; available drivers: auto, minikube, kind, k3d'
+    ):
         choose("vagrant", access("minikube"))
 
 
@@ -164,12 +166,15 @@ def test_commands_from_a_file_drive_any_cluster(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("", "is no driver file"),
+        ("", "is not a driver file"),
         ("a: [", "line 2 is not valid YAML"),
         ("nodes: {}", '"nodes" is unknown; a driver file has node, kubelet, link'),
-        ("node: {explode: x}", 'node has no verb "explode"; there is crash, stop'),
-        ("node: {crash: 5}", "node.crash: a command is a text"),
-        ("node: {crash: 'a {nodes}'}", r"cannot be used \(KeyError\('nodes'\)\); it may name \{node\}, \{context\}"),
+        ("node: {explode: x}", 'node has no verb "explode"; valid verbs: crash, stop'),
+        ("node: {crash: 5}", "node.crash: a command must be a string"),
+        (
+            "node: {crash: 'a {nodes}'}",
+            r"cannot be used \(KeyError\('nodes'\)\); available placeholders: \{node\}, \{context\}",
+        ),
         ('node: {crash: "a \'b"}', "No closing quotation"),
     ],
 )

@@ -42,7 +42,7 @@ def test_a_fault_is_shown_as_the_commands_that_make_it() -> None:
 def test_too_few_nodes_are_told_of() -> None:
     """Teaches: a warning if it can be played all the same, a refusal if a step is about a node that is not there."""
     found = plan("node-failure", present=1)
-    assert found.impossible == ["step 1 (at 60s): crash node-2: the cluster has no node to play node-2"]
+    assert found.impossible == ["step 1 (at 60s): crash node-2: the cluster has no node to map to node-2"]
     assert found.warnings == ["the scenario is for 3 nodes, the cluster has 1: placements may differ"]
     assert plan("scale-up-and-down", present=2).impossible == []
 
@@ -62,7 +62,7 @@ def test_what_minikube_cannot_do_with_the_driver_none_is_said_before_the_run(
 def test_a_lesson_says_why_a_real_cluster_cannot_play_it() -> None:
     """Teaches: the reason is read from the scenario."""
     why = [why_not_replayable(load_scenario(library()[name])) for name in ("crash-loop", "etcd-full", "zone-outage")]
-    assert why == ["", "it needs a control plane of several machines", "it needs nodes that are set up for it"]
+    assert why == ["", "it needs a highly available control plane", "it needs specially configured nodes"]
 
 
 @pytest.mark.parametrize(

@@ -90,9 +90,9 @@ async def test_nothing_is_written_elsewhere() -> None:
     client = client_of(echo)
     with pytest.raises(ForbiddenError, match='not to "kube-system"'):
         await client.delete(PODS, "a", "kube-system")
-    with pytest.raises(ForbiddenError, match="what concerns the whole cluster needs --allow-disruption"):
+    with pytest.raises(ForbiddenError, match="cluster-wide changes need --allow-disruption"):
         await client.merge_patch(NODES, "node-1", {"spec": {"unschedulable": True}})
-    with pytest.raises(ForbiddenError, match="this only looks on"):
+    with pytest.raises(ForbiddenError, match="this connection is read-only"):
         await client_of(echo, namespace="").create(PODS, {"metadata": {}}, "default")
     assert not echo.asked
 

@@ -42,9 +42,9 @@ def test_every_other_context_must_be_allowed_by_name(context: str) -> None:
 
 def test_a_name_for_playing_with_a_server_far_away_is_refused() -> None:
     """Teaches: a name is no proof; an address in the open net says more."""
-    with pytest.raises(RealClusterError, match=r"is not on this machine nor in a private network"):
+    with pytest.raises(RealClusterError, match=r"is neither on this machine nor in a private network"):
         check_context(access("kind-prod", "https://34.90.1.2:443"), ())
-    with pytest.raises(RealClusterError, match=r"is not on this machine nor in a private network"):
+    with pytest.raises(RealClusterError, match=r"is neither on this machine nor in a private network"):
         check_context(access("minikube", "https://api.shop.example"), ())
 
 

@@ -145,7 +145,7 @@ def test_a_draft_is_a_valid_scenario(tmp_path: Path) -> None:
 def test_where_nothing_happened_there_is_little_to_draft(tmp_path: Path) -> None:
     """Teaches: an empty namespace is a scenario, too."""
     loaded = load_scenario(draft("quiet", [{"t": 0, "meta": {}}, {"t": 5, "end": True}]).write(tmp_path / "quiet"))
-    assert [step.say for step in loaded.scenario.spec.steps] == ["Nothing was there, and nothing was done."]
+    assert [step.say for step in loaded.scenario.spec.steps] == ["The recording contains no objects and no actions."]
 
 
 def test_what_an_autoscaler_does_is_nobody_s_command() -> None:

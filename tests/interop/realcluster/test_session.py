@@ -150,7 +150,7 @@ def test_a_run_leaves_nothing_behind(tmp_path: Path) -> None:
             assert {(line["namespace"], line["name"]) for line in pods} == {("default", "hello")}
             assert [line["n"] for line in lines if "step" in line] == [0, 1]
             assert lines[-1]["end"]
-            assert [text for text in here.told if "node-1" in text] == ["clean up: node node-1 becomes what it was"]
+            assert [text for text in here.told if "node-1" in text] == ["clean up: restoring node node-1"]
 
     play(main)
 
@@ -197,7 +197,7 @@ def test_a_machine_that_joins_as_a_new_node_gets_back_what_it_had(tmp_path: Path
                 result = await session.play(loaded, plan, lambda _: None)
             await minikube
             assert result.ok
-            assert "node node-2 came back as a new one: it gets its labels, taints and cordon back" in here.told
+            assert "node node-2 rejoined as a new Node object: restoring its labels, taints and cordon" in here.told
             node = (await here.cluster.client.get(NODES, "node-2")).object
             assert "disk" not in node["metadata"]["labels"], "the run is over"
 
@@ -282,7 +282,7 @@ def test_a_plan_names_every_step_that_cannot_be_taken(tmp_path: Path) -> None:
             reasons = [why.partition(": ")[2] for why in plan.impossible]
             assert len(reasons) == 7, reasons
             assert [step.number for step in plan.steps if step.impossible] == list(range(7))
-            assert reasons[4] == "the fault crash of scheduler cannot be made on a real cluster"
+            assert reasons[4] == "the fault crash of scheduler cannot be injected into a real cluster"
 
     play(main)
 
@@ -320,7 +320,7 @@ def test_a_cluster_that_disappears_in_the_middle_is_given_up_and_the_commands_ar
             running = asyncio.ensure_future(here.play())
             await until(here.log.exists)
             await here.front.stop()
-            with pytest.raises(RealClusterError, match=r"has not answered for 0.2 s: the run is given up"):
+            with pytest.raises(RealClusterError, match=r"has not responded for 0.2 s: aborting the replay"):
                 await running
             namespace = next(
                 item.name for item in (await here.cluster.client.list(NAMESPACES)).items if "kubesim-" in item.name

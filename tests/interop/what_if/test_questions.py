@@ -96,7 +96,7 @@ async def test_a_drain_says_who_goes_where_and_who_finds_no_place(tmp_path: Path
     db = moves["StatefulSet"]
     assert (db.pod, db.successor, db.to_node, db.state) == ("default/db-0", "default/db-0", "", "Pending")
     assert db.why.startswith("0/3 nodes are available: 1 node(s) were unschedulable, 2 node(s) didn't match Pod's node")
-    assert answer.notes == ("1 Pods of DaemonSets (or static ones) stay",)
+    assert answer.notes == ("1 DaemonSet or static Pods stay",)
     assert not answer.ok
 
 
@@ -126,7 +126,7 @@ async def test_a_crash_takes_its_time(tmp_path: Path, sim: Any) -> None:
     assert web.seconds is not None
     assert 340 < web.seconds < 360
     assert (web.state, moves["StatefulSet"].state) == ("Ready", "Terminating")
-    assert "until then it is not replaced" in moves["StatefulSet"].why
+    assert "is not replaced, until its kubelet confirms" in moves["StatefulSet"].why
     assert answer.notes == ("1 DaemonSet or static Pods stay on the failed nodes",)
 
 
@@ -198,12 +198,15 @@ async def test_nobody_is_pushed_out_to_make_room(tmp_path: Path, sim: Any) -> No
 @pytest.mark.parametrize(
     ("question", "words"),
     [
-        (lambda cluster: drain(cluster, ("nowhere",), SECONDS), 'nodes "nowhere" not found; there are node-1, node-2'),
+        (
+            lambda cluster: drain(cluster, ("nowhere",), SECONDS),
+            'nodes "nowhere" not found; available nodes: node-1, node-2',
+        ),
         (lambda cluster: crash(cluster, ("nowhere",), SECONDS), 'nodes "nowhere" not found'),
         (lambda cluster: scale(cluster, "web", 2, "default", 60), '"web" cannot be scaled'),
         (lambda cluster: scale(cluster, "daemonset/agent", 2, "default", 60), "cannot be scaled"),
         (lambda cluster: scale(cluster, "deployment/x", 2, "default", 60), 'deployments.apps "x" not found'),
-        (lambda cluster: fit(cluster, [], None, as_many=True), "the file holds nothing that could be placed"),
+        (lambda cluster: fit(cluster, [], None, as_many=True), "the file contains nothing to schedule"),
     ],
 )
 async def test_senseless_questions_are_refused(tmp_path: Path, sim: Any, question: Any, words: str) -> None:

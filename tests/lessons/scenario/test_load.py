@@ -113,7 +113,7 @@ def test_a_missing_manifest_is_found_before_the_run(tmp_path: Path) -> None:
 def test_an_unknown_kubectl_verb_is_found_before_the_run(tmp_path: Path) -> None:
     """Teaches: only commands that change something are steps."""
     message = refused(tmp_path, "create deployment web", "scael deployment web")
-    assert 'unknown kubectl verb "scael"; did you mean "scale"? (there is annotate, api-' in message
+    assert 'unknown kubectl verb "scael"; did you mean "scale"? (available: annotate, api-' in message
 
 
 def test_steps_stand_in_order_of_time(tmp_path: Path) -> None:
@@ -176,7 +176,7 @@ def test_a_manifest_without_objects_is_found_before_the_run(tmp_path: Path) -> N
     """Teaches: an empty file is a mistake, as for kubectl."""
     (tmp_path / "empty.yaml").write_text("# nothing\n")
     message = refused(tmp_path, "create deployment web --image=nginx", "apply -f empty.yaml")
-    assert message.endswith("steps.0.kubectl: empty.yaml: there is no Kubernetes object in it")
+    assert message.endswith("steps.0.kubectl: empty.yaml: the file contains no Kubernetes objects")
 
 
 @pytest.mark.parametrize(

@@ -97,7 +97,7 @@ def _names(services: Iterable[str]) -> dict[str, str]:
             name = f"service-{name}".strip("-")
         if name in names.values():
             other = next(each for each, known in names.items() if known == name)
-            raise ComposeError(f'the services "{other}" and "{service}" would both be called "{name}"; rename one')
+            raise ComposeError(f'the services "{other}" and "{service}" would both be named "{name}"; rename one')
         names[service] = name
     return names
 

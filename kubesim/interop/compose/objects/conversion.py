@@ -65,8 +65,8 @@ ManifestDumper.add_representer(list, _sequence)
 
 READS_AN_ANSWER = re.compile(r"\b(curl|wget)\b[^|]*\|\s*(e?grep|jq)\b")
 MADE_UP_ANSWER = (
-    "its healthcheck reads the text of an answer. kubesim runs no real program and makes that text up, "
-    "so there it may never be ready; `curl -f URL` alone works in both"
+    "its healthcheck reads the body of a response, which kubesim only simulates, so the Pod may never become "
+    "Ready here; `curl -f URL` alone works in kubesim and in a real cluster"
 )
 
 
@@ -75,17 +75,17 @@ def convert(project: ComposeProject) -> Conversion:
     context = Context(project)
     objects: list[Object] = []
     for variable in project.unset:
-        context.say("", f"the variable {variable} is not set; it counts as empty")
+        context.say("", f"the variable {variable} is not set; using an empty string")
     for name, network in project.project.networks.items():
         if network is not None and network.internal:
-            context.say("", f"the network {name} is not internal any more; that takes a NetworkPolicy for egress")
+            context.say("", f"the network {name} is no longer internal; that requires an egress NetworkPolicy")
     report_project_losses(context)
     for name, service in project.services.items():
         kind = _kind(context, name)
         report_service_losses(context, name, kind)
         _report_build(context, name)
         if kind == INIT_CONTAINER:
-            context.say(name, "it runs as an init container of each Pod that waits for it")
+            context.say(name, "it runs as an init container in each Pod that depends on it")
             continue
         if service.healthcheck is not None and READS_AN_ANSWER.search(" ".join(service.healthcheck.test)):
             context.say(name, MADE_UP_ANSWER)
@@ -122,7 +122,7 @@ def workload(context: Context, name: str, objects: list[Object]) -> Object:
     replicas = service.scale if service.deploy.replicas is None else service.deploy.replicas
     kind = _kind(context, name)
     if kind == "Job":
-        context.say(name, "it is not started again when it ends, so it becomes a Job")
+        context.say(name, "it is not restarted when it exits, so it becomes a Job")
         count = {} if replicas in (None, 1) else {"completions": replicas, "parallelism": replicas}
         return manifest("batch/v1", "Job", own, spec={**count, **_attempts(service, pod), "template": template})
     selector = {"matchLabels": {"app": own}}
@@ -182,7 +182,7 @@ def _annotations(context: Context, name: str) -> dict[str, str]:
     given |= {**service.labels, **service.deploy.labels, **service.annotations}
     for key in given:
         if not ANNOTATION.fullmatch(key):
-            context.say(name, f'the label "{key}" is lost: Kubernetes does not take its name')
+            context.say(name, f'the label "{key}" is lost: it is not a valid Kubernetes label key')
     return {key: value or "" for key, value in given.items() if ANNOTATION.fullmatch(key)}
 
 
@@ -203,7 +203,10 @@ def services_of(context: Context, name: str) -> list[Object]:
             spec["type"] = "NodePort"
     else:
         spec["clusterIP"] = "None"
-        context.say(name, "no port is known, so the name leads to the Pod itself; `expose` would name the port")
+        context.say(
+            name,
+            "no port is known, so the Service is headless and resolves to the Pod's IP; declare the port with `expose`",
+        )
     if service.deploy.endpoint_mode == "dnsrr":
         spec = {"selector": spec["selector"], "clusterIP": "None", "ports": _ports(ports)} if ports else spec
     inner = {key: value for key, value in spec.items() if key != "type"}
@@ -236,7 +239,7 @@ def _aliases(context: Context, name: str) -> list[str]:
     for original in filter(None, (*found, service.container_name, service.hostname)):
         alias = dns_name(original)
         if not alias[:1].isalpha():
-            context.say(name, f'the DNS name "{original}" is lost: the name of a Service begins with a letter')
+            context.say(name, f'the DNS name "{original}" is lost: a Service name must start with a letter')
             continue
         owner = owners.get(alias) or context.aliases.setdefault(alias, name)
         if owner != name:

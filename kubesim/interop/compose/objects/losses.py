@@ -59,20 +59,20 @@ CONVERTED_TOP_LEVEL = {
 }
 DEFAULT_DRIVERS = ("bridge", "local")
 ADVICE = {
-    "blkio_config": "Kubernetes limits no disk traffic",
+    "blkio_config": "Kubernetes does not limit disk I/O",
     "cpu_shares": "use deploy.resources.reservations.cpus",
     "cpuset": "the kubelet's CPU manager chooses the cores",
     "deploy.placement.max_replicas_per_node": "use Pod anti-affinity or a topology spread constraint",
     "deploy.rollback_config": "`kubectl rollout undo` uses the update strategy",
     "devices": "a device plugin offers devices as resources",
-    "external_links": "a Service of the type ExternalName leads out of the cluster",
-    "gpus": "ask for a resource such as nvidia.com/gpu, which a device plugin offers",
+    "external_links": "use a Service of type ExternalName for hosts outside the cluster",
+    "gpus": "request a resource such as nvidia.com/gpu, which a device plugin offers",
     "healthcheck.start_period": "a failing readiness probe does not restart the container",
-    "logging": "containers write to standard output, `kubectl logs` shows it",
-    "oom_score_adj": "requests and limits decide who is killed first",
-    "pids_limit": "it is a setting of the kubelet",
+    "logging": "containers log to standard output, which `kubectl logs` shows",
+    "oom_score_adj": "requests and limits determine which container is OOM-killed first",
+    "pids_limit": "it is a kubelet setting",
     "runtime": "a RuntimeClass chooses the runtime",
-    "ulimits": "it is a setting of the container runtime",
+    "ulimits": "it is a container runtime setting",
     "volumes_from": "mount the same volumes in both services",
 }
 NO_NEW_PRIVILEGES = ("no-new-privileges", "no-new-privileges:true", "no-new-privileges=true")
@@ -142,7 +142,7 @@ def lost_container_values(service: Service) -> Iterator[str]:
         yield f'pull_policy "{service.pull_policy}" is lost'
     for key in ("entrypoint", "command"):
         if getattr(service, key) == []:
-            yield f"the empty {key} is lost: Kubernetes then uses that of the image"
+            yield f"the empty {key} is lost: Kubernetes then uses the image's default"
     for target, _, options in (text.partition(":") for text in service.tmpfs):
         if options:
             yield f'{target}: the tmpfs options "{options}" are lost'
@@ -157,7 +157,7 @@ def lost_container_values(service: Service) -> Iterator[str]:
 def lost_pod_values(service: Service, service_name: str) -> Iterator[str]:
     """Notes on the Pod's keys of which only some values are converted."""
     if service.network_mode not in ("", "bridge", "host"):
-        yield f'network_mode "{service.network_mode}" is lost: every Pod has an address of its own'
+        yield f'network_mode "{service.network_mode}" is lost: every Pod has its own IP address'
     for key in ("ipc", "pid"):
         if getattr(service, key) not in (None, "", "host", "private", "shareable"):
             yield f'{key} "{getattr(service, key)}" is lost'

@@ -158,7 +158,7 @@ def _security(context: Context, name: str) -> Object:
     numbers = {text: int(text) if text.isdigit() else SYSTEM_USERS.get(text) for text in (user, group) if text}
     for text, number in numbers.items():
         if number is None:
-            context.say(name, f'the user "{text}" is lost: Kubernetes knows users by number')
+            context.say(name, f'the user "{text}" is lost: Kubernetes needs a numeric user ID')
     identity = {"runAsUser": numbers.get(user), "runAsGroup": numbers.get(group)}
     capabilities = {
         "add": [each.removeprefix("CAP_") for each in service.cap_add],
@@ -184,7 +184,7 @@ def _host_aliases(context: Context, name: str) -> list[Object]:
     for host, addresses in context.services[name].extra_hosts.items():
         for address in addresses:
             if address == "host-gateway":
-                context.say(name, f'the host "{host}" is lost: a Pod does not know your machine')
+                context.say(name, f'the host "{host}" is lost: Pods have no hostname for your machine')
             else:
                 found.setdefault(address.strip("[]"), []).append(host)
     return [{"ip": address, "hostnames": hosts} for address, hosts in found.items()]
@@ -370,7 +370,7 @@ def _mount(context: Context, service: str, mount: Mount, found: Mounts, objects:
     elif mount.type == "bind":
         return _bind(context, service, mount, found, objects)
     else:
-        context.say(service, f"{mount.target}: a volume of the type {mount.type} has no counterpart")
+        context.say(service, f"{mount.target}: a volume of type {mount.type} has no Kubernetes equivalent")
         return False
     return True
 
@@ -387,7 +387,7 @@ def _claim_of_volume(context: Context, service: str, name: str, objects: list[Ob
     volume = context.found.project.volumes.get(name)
     claim = dns_name(volume.name if volume is not None and volume.name else name)
     if volume is not None and volume.external:
-        context.say(service, f'the PersistentVolumeClaim "{claim}" has to be there: the volume is external')
+        context.say(service, f'the PersistentVolumeClaim "{claim}" must already exist: the volume is external')
         return claim
     if volume is not None and volume.driver_opts:
         context.say(service, f"{name}: driver_opts are lost; the cluster's StorageClass provides the volume")
@@ -401,7 +401,7 @@ def _claim(context: Context, name: str, objects: list[Object]) -> None:
         objects,
         manifest("v1", "PersistentVolumeClaim", name, spec={"accessModes": ["ReadWriteOnce"], "resources": resources}),
     )
-    context.say("", f"volumes have {CLAIM_SIZE} each: Compose files name no size")
+    context.say("", f"each volume requests {CLAIM_SIZE}: Compose files do not specify a size")
 
 
 def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
@@ -409,13 +409,13 @@ def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: 
     path = Path(mount.source)
     build = context.services[service].build
     if build is not None and (path == Path(build.context) or path.is_relative_to(build.context)) and path.is_dir():
-        context.say(service, f"{mount.target}: {path.name}/ is not mounted; the image has the code")
+        context.say(service, f"{mount.target}: {path.name}/ is not mounted; the code is expected to be in the image")
         return False
     is_own = path.resolve().is_relative_to(context.found.folder.resolve())
     if not is_own and (path.suffix or mount.source.startswith(MACHINE_FOLDERS)):
         kept = {"readOnly": mount.read_only}
         found.add(_volume_name(mount.target), {"hostPath": {"path": mount.source}}, mount.target, **kept)
-        context.say(service, f"{mount.target}: {mount.source} is that of the node, not of your machine")
+        context.say(service, f"{mount.target}: {mount.source} is a path on the node, not on your machine")
         return True
     files = _text_files(path) if is_own else {}
     if files is None or not files:
@@ -424,7 +424,7 @@ def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: 
         found.add(claim, {"persistentVolumeClaim": {"claimName": claim}}, mount.target, readOnly=mount.read_only)
         if files is None and service == first:
             context.say(
-                service, f"{mount.target}: copy {path.name} there with `kubectl cp`; it is too much for a ConfigMap"
+                service, f"{mount.target}: copy {path.name} there with `kubectl cp`; it is too large for a ConfigMap"
             )
         return True
     name = context.file_name(path, f"{context.names[service]}-{dns_name(path.name) or 'files'}")
@@ -440,7 +440,7 @@ def _claim_of_folder(context: Context, service: str, mount: Mount) -> tuple[str,
     if len(users) == 1:
         return f"{context.names[service]}-{_volume_name(mount.target)}", service
     claim = context.file_name(path, f"shared-{dns_name(path.name) or 'files'}")
-    shared = f'{", ".join(users)} share {context.shown(mount.source)} as the claim "{claim}"'
+    shared = f'{", ".join(users)} share {context.shown(mount.source)} as the PersistentVolumeClaim "{claim}"'
     context.say("", f"{shared}; to run on different nodes they need ReadWriteMany instead of ReadWriteOnce")
     return claim, users[0]
 
@@ -476,9 +476,9 @@ def _mount_file(context: Context, kind: str, file: FileMount, found: Mounts, obj
         content = _content(context, shared.file, shared.environment, shared.content)
         add_once(objects, _file_object(kind, name, file.source, content))
     elif kind == "secrets":
-        context.say("", f'the Secret "{name}" has to be there, with the key "{file.source}": it is external')
+        context.say("", f'the Secret "{name}" must already exist, with the key "{file.source}": it is external')
     else:
-        context.say("", f'the ConfigMap "{name}" has to be there, with the key "{file.source}": it is external')
+        context.say("", f'the ConfigMap "{name}" must already exist, with the key "{file.source}": it is external')
     source = {"secretName": name} if kind == "secrets" else {"name": name}
     mode = {"defaultMode": file.mode} if file.mode is not None else {}
     volume = {"secret" if kind == "secrets" else "configMap": {**source, **mode}}

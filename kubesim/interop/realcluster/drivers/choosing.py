@@ -36,13 +36,13 @@ def choose(wanted: str, access: Access) -> Driver:
     if name == safety.KUBESIM:
         if not access.profile:
             raise RealClusterError(
-                f'context "{access.context}" was not made by `kubesim start`; choose another --driver'
+                f'context "{access.context}" was not created by `kubesim start`; choose another --driver'
             )
         folder = Path(access.profile)
         return Driver(name, KUBESIM, {"python": sys.executable, "profile": folder.name, "home": str(folder.parent)})
     if name in ("none", safety.DOCKER_DESKTOP) or wanted == "auto":
         return Driver("none", {}, {})
-    raise RealClusterError(f'there is no driver "{wanted}"; there is {", ".join(DRIVERS)}')
+    raise RealClusterError(f'there is no driver "{wanted}"; available drivers: {", ".join(DRIVERS)}')
 
 
 # The drivers for clusters that kind, k3d and `kubesim start` made, in their documented commands.
@@ -101,14 +101,16 @@ def read_templates(path: Path) -> Templates:
         place = f", line {mark.line + 1}" if mark is not None else ""
         raise RealClusterError(f"the driver file {path}{place} is not valid YAML") from None
     if not isinstance(content, dict) or not content:
-        raise RealClusterError(f"{path} is no driver file: it has {', '.join(VERBS)} with commands by verb")
+        raise RealClusterError(
+            f"{path} is not a driver file: expected the keys {', '.join(VERBS)}, each mapping verbs to commands"
+        )
     found: dict[tuple[str, str], tuple[str, ...]] = {}
     for what, commands in content.items():
         if what not in VERBS or not isinstance(commands, dict):
             raise RealClusterError(f'{path}: "{what}" is unknown; a driver file has {", ".join(VERBS)}')
         for verb, command in commands.items():
             if verb not in VERBS[what]:
-                raise RealClusterError(f'{path}: {what} has no verb "{verb}"; there is {", ".join(VERBS[what])}')
+                raise RealClusterError(f'{path}: {what} has no verb "{verb}"; valid verbs: {", ".join(VERBS[what])}')
             lines = tuple(command) if isinstance(command, list) else (command,)
             for line in lines:
                 check(line, f"{path}: {what}.{verb}")
@@ -119,11 +121,13 @@ def read_templates(path: Path) -> Templates:
 def check(line: Any, where: str) -> None:
     """Whether a template can be used."""
     if not isinstance(line, str) or not line.strip():
-        raise RealClusterError(f"{where}: a command is a text")
+        raise RealClusterError(f"{where}: a command must be a string")
     try:
         words = shlex.split(line)
         for word in words:
             word.format(**dict.fromkeys(FIELDS, "x"))
     except (KeyError, IndexError, ValueError) as error:
         fields = ", ".join(f"{{{field}}}" for field in FIELDS)
-        raise RealClusterError(f"{where}: {line!r} cannot be used ({error!r}); it may name {fields}") from None
+        raise RealClusterError(
+            f"{where}: {line!r} cannot be used ({error!r}); available placeholders: {fields}"
+        ) from None
