@@ -1,4 +1,5 @@
-"""Measures how true kubesim is: replays recordings of a real control plane, and counts what agrees.
+"""Measures kubesim's fidelity: replays recordings of a real control plane and counts the matches.
 
-The command `kubesim fidelity` and the tests use it; `kubesim` only names its command and the programs in `images`.
+`kubesim fidelity` and the tests use this package. `kubesim` refers to its command and to the programs in `images` only
+by name.
 """

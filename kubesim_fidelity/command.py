@@ -1,4 +1,4 @@
-"""`kubesim fidelity`: recordings of a real control plane, played again and counted."""
+"""`kubesim fidelity`: replays recordings of a real control plane and counts the matches."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ VALUE_LENGTH_MAX = 60
     context_settings={"help_option_names": ["-h", "--help"]},
 )
 def fidelity() -> None:
-    """Play recordings of a real control plane and count what agrees.
+    """Replay recordings of a real control plane and count the matches.
 
     \b
     Example:
@@ -76,9 +76,9 @@ def kubectl(
     verbose: bool,
     output: str,
 ) -> int:
-    """Play kubectl transcripts and say how many commands and cases are answered as the real cluster answered them.
+    """Replay kubectl transcripts and count the commands and cases whose output matches the real cluster's.
 
-    The commands of FILE run in bash, with the kubectl of this machine, against a fresh cluster of three hollow
+    The commands of FILE run in bash, with the installed kubectl, against a fresh cluster of three hollow
     nodes (or the one of --kubeconfig). Exit code 1 if anything differs.
 
     \b
@@ -117,9 +117,9 @@ def kubectl(
 @click.option("--verbose", "-v", is_flag=True, help="Show all differences, in full.")
 @output_option
 def scheduler(files: tuple[Path, ...], limit: int, *, verbose: bool, output: str) -> int:
-    """Decide recorded placements of a real kube-scheduler again and say how much agrees.
+    """Repeat recorded decisions of a real kube-scheduler and count the matches.
 
-    Compared are the node (any with the highest total is right), every plugin's score of every feasible node, the
+    It compares the node (any with the highest total is right), every plugin's score of every feasible node, the
     text of FailedScheduling, and the victims of preemption. Exit code 1 if anything differs.
 
     \b
@@ -150,7 +150,7 @@ def scheduler(files: tuple[Path, ...], limit: int, *, verbose: bool, output: str
 @click.option("--verbose", "-v", is_flag=True, help="Also show the lines that only kubesim has.")
 @click.option("--output", "-o", type=click.Choice(["text", "json"]), default="text", help="Output format.")
 def node(folder: Path, only: str, *, verbose: bool, output: str) -> int:
-    """Play Pods that were recorded on real nodes and say how many lines of their events and statuses agree.
+    """Replay Pods recorded on real nodes and compare their events and statuses.
 
     FOLDER has cases/NAME.yaml and timelines/NAME.json. Exit code 1 if a recorded line is missing.
 
@@ -182,7 +182,7 @@ def node(folder: Path, only: str, *, verbose: bool, output: str) -> int:
 
 
 def print_placements(differing: Sequence[StepResult], limit: int, verbose: bool) -> None:
-    """The first differences, a line each; in full two more, with both values."""
+    """Prints the first differences, one line each; in full mode, also both values."""
     shown = 0
     for result in differing:
         for difference in result.differences:
@@ -198,13 +198,13 @@ def print_placements(differing: Sequence[StepResult], limit: int, verbose: bool)
 
 
 def shorten(text: str) -> str:
-    """So much of a text that two fit on a line."""
+    """Truncates a text so that two fit on one line."""
     return text if len(text) <= VALUE_LENGTH_MAX else text[: VALUE_LENGTH_MAX - 1] + "…"
 
 
 @contextmanager
 def cluster(kubeconfig: Path | None) -> Iterator[Path]:
-    """The kubeconfig of the cluster to play on: one that is there, or one of our own for as long as this takes."""
+    """Provides the kubeconfig of the cluster to use: an existing one, or a temporary served cluster."""
     if kubeconfig is not None:
         yield kubeconfig
         return
@@ -241,7 +241,7 @@ def print_case(result: CaseResult, verbose: bool) -> None:
 
 
 def summarise(results: list[CaseResult], output: str) -> int:
-    """The totals; 1 if anything differs."""
+    """Prints the totals. Returns 1 if anything differs."""
     commands, identical = sum(result.commands for result in results), sum(result.identical for result in results)
     cases = sum(not result.differences for result in results)
     if output == "json":

@@ -1,10 +1,10 @@
-"""Pods that were recorded on real nodes, played again: which lines of their events and statuses agree.
+"""Replays Pods that were recorded on real nodes, and compares their events and statuses.
 
-A line is an event, a phase, the state of a container or a condition with a reason, without ids, addresses and the
-node that the scheduler drew. Each counts once however often it came, since the recorded machines were slow.
+A line is an event, a phase, a container state or a condition with a reason, without IDs, addresses or the node that the
+scheduler chose. Repeated lines count once, because the recorded machines were slow.
 
-The recording also says what was done beside the manifest, and that is done here, too: which images the nodes had,
-and when a Pod was deleted or got a debug container.
+The replay also reproduces the rest of the recorded setup: the images on the nodes, and when a Pod was deleted or got a
+debug container.
 """
 
 from __future__ import annotations
@@ -42,11 +42,11 @@ PLACEHOLDERS = (
 
 
 class CaseError(Exception):
-    """The folder cannot be read, or a manifest is refused."""
+    """The directory cannot be read, or a manifest is rejected."""
 
 
 class Entry(msgspec.Struct, frozen=True, rename="camel"):
-    """An event, or what changed in a status, `s` seconds after the Pod was made."""
+    """An event or a status change, `s` seconds after the Pod was created."""
 
     s: float
     status: dict[str, str | int | bool | None] = {}
@@ -104,7 +104,7 @@ def play(case: Case) -> list[PodResult]:
         raise CaseError(f"{case.name}: {error}") from None
     results = []
     for name, entries in case.timelines.items():
-        twin = name if name in ours else next((each for each in ours if plain(each) == plain(name)), "")
+        twin = name if name in ours else next((each for each in ours if normalize(each) == normalize(name)), "")
         real, played = lines_of(entries), lines_of(ours.pop(twin, []))
         only_real, only_ours = (tuple(line for line in a if line not in b) for a, b in ((real, played), (played, real)))
         results.append(PodResult(f"{case.name}/{name}", len(real), only_real, only_ours))
@@ -192,7 +192,7 @@ def status_of(status: Object) -> dict[str, str | int | bool | None]:
 
 
 def lines_of(entries: Sequence[Entry]) -> Mapping[str, None]:
-    """All that was said of a Pod, each once, in order."""
+    """The distinct lines for a Pod, in order."""
     lines, now = list[str](), dict[str, str | int | bool | None]()
     for entry in entries:
         if entry.event:
@@ -202,11 +202,11 @@ def lines_of(entries: Sequence[Entry]) -> Mapping[str, None]:
         lines.append(" ".join(f"{name}={now[name]}" for name in ("phase", "reason", "message") if now.get(name)))
         said = ((name, text) for name, text in entry.status.items() if name not in OF_POD)
         lines += [f"{name}: {text}" for name, text in said if text not in (None, "True", "False")]
-    return dict.fromkeys(plain(re.sub(r"; restarts \d+", "", line)) for line in lines)
+    return dict.fromkeys(normalize(re.sub(r"; restarts \d+", "", line)) for line in lines)
 
 
-def plain(text: str) -> str:
-    """A text without what differs from run to run."""
+def normalize(text: str) -> str:
+    """Removes the parts of a text that vary between runs."""
     for pattern, placeholder in PLACEHOLDERS:
         text = re.sub(pattern, placeholder, text)
     return text.strip()

@@ -1,4 +1,4 @@
-"""`kubesim fidelity timeline`: scenarios that were recorded on a real control plane, played again and compared."""
+"""`kubesim fidelity timeline`: replays scenarios recorded on a real control plane, and compares the changes."""
 
 from __future__ import annotations
 
@@ -73,11 +73,11 @@ def timeline(
     verbose: bool,
     output: str,
 ) -> int:
-    """Play the scenario of each recording on a simulated cluster and say which of its changes came out the same.
+    """Replay the scenario of each recording on a simulated cluster and compare the changes.
 
-    The steps run in bash with the kubectl of this machine against an HTTPS endpoint of the cluster. Virtual time
-    jumps from step to step, and passes as fast as real time while a command runs. Compared are all recorded changes,
-    in words, number, order and time (see docs/reference/recordings.md). Exit code 1 if anything differs.
+    The steps run in bash with the installed kubectl against an HTTPS endpoint of the cluster. Virtual time
+    jumps from step to step, and passes as fast as real time while a command runs. It compares all recorded changes,
+    by content, number, order and time (see docs/reference/recordings.md). Exit code 1 if anything differs.
 
     \b
     Example:
@@ -97,17 +97,17 @@ def timeline(
     if keep is not None:
         make_folder(keep, files)
     trials = []
-    for trial in played(files, seeds, "" if in_process else program, jobs, keep):
+    for trial in replay_all(files, seeds, "" if in_process else program, jobs, keep):
         trials.append(trial)
         if output == "text":
             print_trial(trial, verbose)
     return summarise(trials, output)
 
 
-def played(
+def replay_all(
     files: Sequence[Path], seeds: Sequence[int], program: str, jobs: int | None, keep: Path | None
 ) -> Iterator[Trial]:
-    """Plays all recordings, several at a time, and yields them in their order."""
+    """Replays all recordings in parallel, and yields the results in order."""
     workers = min(jobs or min(os.cpu_count() or 1, JOBS_MAX), len(files))
     if program:
         from kubesim.serve.service.certificates import ensure
@@ -127,7 +127,7 @@ def played(
 
 
 def make_folder(folder: Path, files: Sequence[Path]) -> None:
-    """Makes the folder; an error is reported before anything is played."""
+    """Creates the output directory, so that an error is reported before any replay."""
     if any((folder / file.name).resolve() == file.resolve() for file in files):
         raise click.ClickException(f"{folder} contains the input recordings; choose another output directory")
     if len({file.name for file in files}) < len(files):
@@ -141,7 +141,7 @@ def make_folder(folder: Path, files: Sequence[Path]) -> None:
 
 
 def play(file: Path, seeds: Sequence[int], program: str, certificates: Path, keep: Path | None) -> Trial:
-    """Plays one recording; our own goes to `keep`, if that is a folder."""
+    """Replays one recording, and writes kubesim's recording to the directory `keep` if it is given."""
     trial = play_with(file, seeds, program, certificates)
     if keep is not None:
         lines = b"".join(orjson.dumps(line) + b"\n" for line in trial.played)
@@ -182,7 +182,7 @@ def print_trial(trial: Trial, verbose: bool) -> None:
 
 
 def summarise(trials: Sequence[Trial], output: str) -> int:
-    """The totals; 1 if anything differs."""
+    """Prints the totals. Returns 1 if anything differs."""
     agreeing = sum(trial.agrees for trial in trials)
     entries = sum(trial.comparison.entries for trial in trials)
     agreed = sum(trial.comparison.count("agrees") for trial in trials)
@@ -195,7 +195,7 @@ def summarise(trials: Sequence[Trial], output: str) -> int:
 
 
 def as_object(trial: Trial) -> dict[str, object]:
-    """One recording, for programs."""
+    """The result for one recording, as JSON."""
     comparison = trial.comparison
     return {
         "name": trial.name,

@@ -101,7 +101,7 @@ def objects_of(access: Access, namespace: str = "") -> list[Object]:
     from kubesim.client.client import Client
     from kubesim.client.http import HttpTransport
     from kubesim.interop.importing import fetch
-    from kubesim.interop.realcluster.cluster_time import greet
+    from kubesim.interop.realcluster.cluster_time import get_server_version
     from kubesim.interop.realcluster.errors import RealClusterError
     from kubesim.sim import Simulation
 
@@ -110,7 +110,7 @@ def objects_of(access: Access, namespace: str = "") -> list[Object]:
     async def read(_: Simulation) -> int:
         transport = HttpTransport(access)
         try:
-            await greet(transport)
+            await get_server_version(transport)
             found.extend(await fetch(Client(transport, "kubesim-import"), namespace, print_message))
         finally:
             await transport.close()

@@ -19,7 +19,7 @@ from kubesim.cli.run import write_trace
 
 if TYPE_CHECKING:
     from kubesim.client.kubeconfig import Access
-    from kubesim.interop.realcluster.namespace_recording import Attached
+    from kubesim.interop.realcluster.namespace_recording import NamespaceRecording
     from kubesim.interop.realcluster.session import Options
     from kubesim.sim import Simulation
 
@@ -91,7 +91,7 @@ def attach(
     from kubesim.interop.realcluster.scenario_draft import draft
     from kubesim.sim.real_time import run_in_wall_time
 
-    async def main(sim: Simulation) -> Attached:
+    async def main(sim: Simulation) -> NamespaceRecording:
         ending = sim.loop.create_future()
         for number in (signal.SIGINT, signal.SIGTERM):
             sim.loop.add_signal_handler(number, end, ending)

@@ -1,7 +1,8 @@
-"""A kubectl of our own: the words, columns and exit codes of the real one, through any `Client`.
+"""The built-in kubectl: the messages, columns and exit codes of the real one, over any `Client`.
 
-verbs.txt is the table of verbs and flags. `command` parses a line by it, and `kubectl` gives the verb a `Session`, in
-which `builder` finds the objects and `printing` shows them. A `Terminal` is the machine, a `Front` the server.
+verbs.txt is the table of verbs and flags. `command` parses a command line with it, and `kubectl` calls the verb with a
+`Session`. In a verb, `builder` resolves the objects and `printing` prints them. A `Terminal` provides local I/O, and a
+`Front` the connection to the API server.
 """
 
 from kubesim.kubectl.command import Command, parse_command

@@ -1,7 +1,9 @@
-"""`kubectl apply` and `diff`: make objects say what their manifests say.
+"""`kubectl apply` and `diff`: update objects to match their manifests.
 
-On the client's side, the last applied manifest is kept in an annotation, and `patches` compares it with the new one and
-with the live object. With --server-side the manifest is sent as it is, and managedFields remember who owns what.
+Client-side apply stores the last applied manifest in an annotation, and `patches` computes a three-way merge from it,
+the new manifest and the live object. With --server-side the manifest is sent unchanged, and managedFields track who
+owns each field.
+
 Upstream: k8s.io/kubectl/pkg/cmd/apply and diff, k8s.io/client-go/util/csaupgrade. Left out: ApplySets.
 """
 
@@ -24,10 +26,10 @@ from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, MERGE_PATCH
 from kubesim.kubectl import patches
 from kubesim.kubectl.builder import (
     Info,
-    continuing,
+    continue_on_error,
     from_files,
     info_of,
-    listed,
+    list_objects,
     matching,
     read,
     resource_of,
@@ -93,7 +95,7 @@ async def apply(session: Session) -> None:
         raise KubectlError("no objects passed to apply")
     session.failures[:] = [(0, error) for _, error in session.failures]  # Those of reading are printed first.
     for info in infos:
-        with continuing(session, info):
+        with continue_on_error(session, info):
             obj, outcome = await apply_one(session, info)
             applied.append(obj)
             if printer.format in ("", "name"):
@@ -138,7 +140,7 @@ def _check(session: Session) -> None:
 
 
 async def apply_manifest(session: Session, manifest: Object) -> str:
-    """Applies an object that comes from no file, and returns the line for it."""
+    """Applies an object that does not come from a file, and returns the line to print."""
     info = await info_of(session, Document(manifest, ""))
     return f"{info.text} {(await apply_one(session, info))[1]}"
 
@@ -232,12 +234,12 @@ async def _send_patch(session: Session, live: Info, patch: Object, modified: Obj
 
 
 async def _delete(session: Session, info: Info, *, waits: bool) -> None:
-    from kubesim.kubectl.delete import delete_one, delete_options, until_gone  # Few runs need it.
+    from kubesim.kubectl.delete import delete_one, delete_options, wait_for_deletion  # Few runs need it.
 
     options = delete_options(session, int(session.command.flag("grace-period")))
     deleted = await delete_one(session, info, options, is_quiet=True)
     if waits:
-        await until_gone(session, [deleted], session.command.seconds("timeout"))
+        await wait_for_deletion(session, [deleted], session.command.seconds("timeout"))
 
 
 # -- on the server ------------------------------------------------------------------------------------
@@ -343,7 +345,7 @@ async def _left_over(session: Session, resources: list[Resource], applied: list[
     found: list[Info] = []
     for namespace in [*sorted(namespaces - {""}), ""]:
         for resource in (row for row in resources if row.namespaced == bool(namespace)):
-            found += await listed(session, Info(resource, namespace, ""))
+            found += await list_objects(session, Info(resource, namespace, ""))
     return [
         info
         for info in found
@@ -394,7 +396,7 @@ async def write_last_applied(session: Session, info: Info) -> Object:
 
 
 async def diff(session: Session) -> int:
-    """Prints what apply would change, as the server's dry run tells it. 1 means differences, 2 an error."""
+    """Prints what apply would change, using a server-side dry run. Exit code 1 means differences, and 2 an error."""
     session.options = replace(session.options, dry_run=True)
     texts = []
     try:

@@ -1,6 +1,7 @@
-"""`kubectl auth` and `kubectl certificate`: who one is, what one may, and who gets a certificate.
+"""`kubectl auth` and `kubectl certificate`: identity, permissions and certificate approval.
 
-Each question is an object that is created and never stored: the answer is its status.
+`whoami` and `can-i` create a review object that is never stored; its status is the answer.
+
 Upstream: k8s.io/kubectl/pkg/cmd/auth and certificates, k8s.io/component-helpers/auth/rbac/reconciliation.
 """
 
@@ -14,7 +15,7 @@ from kubesim.api import resources as kinds
 from kubesim.api.errors import AlreadyExistsError, ForbiddenError, NotFoundError
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
-from kubesim.kubectl.builder import Info, continuing, discover, from_files, has_files, matching, select
+from kubesim.kubectl.builder import Info, continue_on_error, discover, from_files, has_files, matching, select
 from kubesim.kubectl.describe.access import RULE_COLUMNS, rule_rows
 from kubesim.kubectl.describe.lines import Fields, bracketed
 from kubesim.kubectl.errors import KubectlError
@@ -107,7 +108,7 @@ async def _list_rules(session: Session) -> None:
 
 
 async def reconcile(session: Session) -> None:
-    """Makes Roles and bindings grant at least what a file says. Unlike `apply` it can change a binding's role."""
+    """Makes Roles and bindings grant at least what a file specifies. Unlike `apply`, it can change a binding's role."""
     if not has_files(session):
         raise KubectlError("must specify one of -f and -k")
     if session.command.arguments:
@@ -117,7 +118,7 @@ async def reconcile(session: Session) -> None:
     printer = Printer(session, is_typed=True)
     for info in await from_files(session):
         if info.resource.group == kinds.ROLES.group:
-            with continuing(session, info):
+            with continue_on_error(session, info):
                 await _reconcile(session, info, printer)
 
 
@@ -211,7 +212,7 @@ def _in_go(item: Object, part: str) -> str:
 
 
 async def decide(session: Session) -> None:
-    """`certificate approve` and `deny`: a condition on the request. A controller signs what is approved."""
+    """`certificate approve` and `deny`: adds a condition to the request. A controller signs approved requests."""
     names = session.command.arguments
     verb = session.command.verb.path[-1]
     decision, opposite = ("Approved", "Denied") if verb == "approve" else ("Denied", "Approved")
@@ -231,7 +232,7 @@ async def decide(session: Session) -> None:
             await session.send("update", *info[:3], decided, subresource="approval")
 
     for info in await select(session, [name if "/" in name else f"csr/{name}" for name in names]):
-        with continuing(session, info):
+        with continue_on_error(session, info):
             if info.resource != kinds.CERTIFICATE_SIGNING_REQUESTS:
                 got = f"{info.resource.kind}.{info.resource.group}".removesuffix(".")
                 raise KubectlError(f"can only handle CertificateSigningRequest.certificates.k8s.io objects, got {got}")

@@ -1,6 +1,7 @@
-"""The objects that a command line means: `deploy web`, `pod/a svc/b`, `pods -l app=web`, `-f web.yaml`.
+"""Resolves the objects of a command line: `deploy web`, `pod/a svc/b`, `pods -l app=web`, `-f web.yaml`.
 
-A built-in kind is known without asking; any other word is looked up in the server's discovery.
+Built-in kinds are resolved locally; any other name is looked up in the server's discovery API.
+
 Upstream: k8s.io/cli-runtime/pkg/resource/builder.go and visitor.go, k8s.io/client-go/restmapper.
 """
 
@@ -77,24 +78,24 @@ class Info(NamedTuple):
 async def select(
     session: Session, words: Sequence[str], *, all_by_default: bool = False, reads: bool = True, latest: bool = True
 ) -> list[Info]:
-    """The objects that `words`, the selectors and -f mean. One that cannot be read is noted with `session.fail`.
+    """The objects selected by `words`, the selectors and -f. Read errors are recorded with `session.fail`.
 
-    `all_by_default`: a kind without names means all its objects. Without `reads`, a named object is not read; without
-    `latest`, the object of a file stays as the file has it.
+    With `all_by_default`, a kind without names selects all its objects. Without `reads`, named objects are not fetched.
+    Without `latest`, an object from a file is not replaced by its live version.
     """
     found: list[Info] = []
     latest = latest and not session.command.switch("local")
     for info in await named(session, words, all_by_default=all_by_default):
-        with continuing(session, info):
+        with continue_on_error(session, info):
             if info.is_collection:
-                found += await listed(session, info)
+                found += await list_objects(session, info)
             else:
                 found.append(await read(session, info) if reads and (latest or not info.source) else info)
     return found
 
 
 async def named(session: Session, words: Sequence[str], *, all_by_default: bool = False) -> list[Info]:
-    """What a command line names, objects or collections, without reading any from the server."""
+    """The objects or collections that a command line names, without fetching them."""
     command = session.command
     has_selector = bool(selectors(session) != Options())
     if command.switch("local") and (words or not has_files(session)):
@@ -149,23 +150,23 @@ def _kinds_and_names(words: Sequence[str]) -> list[tuple[str, str]]:
 
 
 def selectors(session: Session) -> Options:
-    """What -l and --field-selector ask of a list. A --selector without -l is that of the object to be made."""
+    """The list options for -l and --field-selector. A --selector without -l belongs to the object being created."""
     command = session.command
     flag = command.verb.flags.get("selector")
     labels = command.flag("selector") if flag is None or flag.short else ""
     return Options(label_selector=labels, field_selector=command.flag("field-selector"))
 
 
-async def listed(session: Session, info: Info) -> list[Info]:
+async def list_objects(session: Session, info: Info) -> list[Info]:
     """The objects of a collection."""
-    with listing(session, info):
+    with list_error_context(session, info):
         items = (await session.client.list(info.resource, info.namespace, selectors(session))).items
     return [Info(info.resource, item.namespace, item.name, item.object, place=info.place) for item in items]
 
 
 @contextmanager
-def listing(session: Session, info: Info) -> Iterator[None]:
-    """Adds to the refusal of a list what was asked for."""
+def list_error_context(session: Session, info: Info) -> Iterator[None]:
+    """Adds the requested resource and selectors to the error of a failed list."""
     try:
         yield
     except (BadRequestError, NotFoundError) as error:
@@ -177,7 +178,7 @@ def listing(session: Session, info: Info) -> Iterator[None]:
 
 
 async def read(session: Session, info: Info) -> Info:
-    """The same with its object as the server has it now."""
+    """Returns the `Info` with the live object from the server."""
     if not info.name:
         raise KubectlError("resource name may not be empty")
     part = session.command.flag("subresource")
@@ -200,8 +201,8 @@ async def check_namespace(session: Session, info: Info) -> None:
 
 
 @contextmanager
-def continuing(session: Session, info: Info | Document, doing: str = "") -> Iterator[None]:
-    """What goes wrong with one object does not stop the others. A step ends, with the file and line of the field."""
+def continue_on_error(session: Session, info: Info | Document, doing: str = "") -> Iterator[None]:
+    """Records an error for one object and continues with the others. A step fails instead, with file and line."""
     try:
         yield
     except FAILURES as error:
@@ -230,12 +231,12 @@ def has_files(session: Session) -> bool:
 
 
 async def from_files(session: Session) -> list[Info]:
-    """The objects of -f and -k that -l chooses."""
+    """The objects of -f and -k that match -l."""
     command = session.command
     selector = parsed_selector(selectors(session).label_selector)
     infos: list[Info] = []
     for document in _kustomized(session) if command.flag("kustomize") else await documents(session):
-        with continuing(session, document):
+        with continue_on_error(session, document):
             if selector.matches(document.object["metadata"].get("labels")):
                 infos.append(await info_of(session, document, infos))
     return infos
@@ -261,7 +262,7 @@ def parsed_selector(text: str) -> Selector:
 
 
 async def info_of(session: Session, document: Document, earlier: Sequence[Info] = ()) -> Info:
-    """A document with its resource and namespace. In a step, an `earlier` one may define its kind."""
+    """A document with its resource and namespace. In a step, an `earlier` document may define its kind."""
     obj, source, place, manifest = document
     name = obj["metadata"].get("name") or ""
     namespace = obj["metadata"].get("namespace") or ""
@@ -297,7 +298,7 @@ async def resource_for(session: Session, word: str) -> Resource:
 
 
 async def resources_for(session: Session, word: str) -> list[Resource]:
-    """The same, or the resources of a category such as `all`."""
+    """Like `resource_for`, but also expands categories such as `all`."""
     row = matching(SERVED, word) or matching(await discover(session), word)
     if row is not None:
         return [row]
@@ -313,7 +314,7 @@ async def resources_for(session: Session, word: str) -> list[Resource]:
 
 
 def matching(rows: Iterable[Resource], word: str) -> Resource | None:
-    """The first row that a word means. The beginning of a group is enough: `ingresses.networking`."""
+    """The first resource that matches a name. A prefix of the group is enough: `ingresses.networking`."""
     name, _, group = word.lower().partition(".")
     for row in rows:
         is_named = name in (row.plural, row.singular, row.kind.lower()) or name in row.short_names

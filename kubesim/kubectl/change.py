@@ -17,7 +17,7 @@ from kubesim.api.meta import field, merged, with_fields
 from kubesim.api.stored import Object
 from kubesim.api.validation.metadata import label_value
 from kubesim.api.wire import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
-from kubesim.kubectl.builder import Info, continuing, has_files
+from kubesim.kubectl.builder import Info, continue_on_error, has_files
 from kubesim.kubectl.documents import from_yaml
 from kubesim.kubectl.errors import KubectlError, aggregate, quoted
 from kubesim.kubectl.patches import PATCH_TYPES, patched
@@ -27,11 +27,11 @@ from kubesim.kubectl.wait import deadline, in_time
 from kubesim.kubectl.writing import (
     CHANGE_CAUSE,
     NO_RESOURCE,
-    chosen,
+    is_local_only,
     names_and_changes,
     new,
+    objects_to_change,
     record,
-    stays_here,
     with_cause,
 )
 
@@ -52,10 +52,10 @@ async def patch(session: Session) -> None:
         raise KubectlError(f"patch needs -p with {'a list of operations' if patch_type == JSON_PATCH else 'an object'}")
     if command.switch("local") and command.arguments:
         raise KubectlError("cannot specify --local and server resources")
-    for info in await chosen(session, command.arguments, needs_objects=False):
-        with continuing(session, info):
+    for info in await objects_to_change(session, command.arguments, needs_objects=False):
+        with continue_on_error(session, info):
             try:
-                if stays_here(session):
+                if is_local_only(session):
                     obj = patched(info.object, content, patch_type)
                 else:
                     obj = await session.send("patch", *info[:3], content, subresource=part, patch_type=patch_type)
@@ -97,7 +97,7 @@ async def label(session: Session) -> None:
 
 
 async def annotate(session: Session) -> None:
-    """The same for annotations."""
+    """`key=value` sets an annotation, `key-` removes it."""
     await _change_metadata(session, "annotation", _annotated)
 
 
@@ -109,7 +109,7 @@ def _labeled(session: Session, info: Info, changes: Changes) -> str:
     if session.is_step:
         return "labeled" if any(value is not None for value in changes.values()) else "unlabeled"
     for key in (key for key, value in changes.items() if value is None and key not in present):
-        session.out("" if stays_here(session) else f"label {quoted(key)} not found.\n")
+        session.out("" if is_local_only(session) else f"label {quoted(key)} not found.\n")
     removals = {value is None for key, value in changes.items() if present.get(key) != value}
     return (
         "modified"
@@ -148,13 +148,13 @@ async def _change_metadata(session: Session, what: str, outcome: Callable[[Sessi
         raise KubectlError(NO_RESOURCE)
     if not changes and not lists:
         raise KubectlError(f"at least one {what} update is required")
-    infos = await chosen(session, names, needs_objects=lists or not command.switch("overwrite"))
+    infos = await objects_to_change(session, names, needs_objects=lists or not command.switch("overwrite"))
     is_single = len(infos) <= 1 and not command.switch("all") and not command.flag("selector")
     if version and not is_single:
         raise KubectlError("--resource-version may only be used with a single resource")
     patch = with_fields({"metadata": {f"{what}s": changes}}, {"resourceVersion": version or None}, "metadata")
     for info in infos:
-        with continuing(session, info):
+        with continue_on_error(session, info):
             done = outcome(session, info, changes)
             obj = merged(info.object, patch)
             if lists:
@@ -162,7 +162,7 @@ async def _change_metadata(session: Session, what: str, outcome: Callable[[Sessi
                 lines = [f"{key}={value}\n" for key, value in sorted(obj["metadata"][f"{what}s"].items())]
                 session.out("".join(lines) if is_single else " ".join([head, *lines]))
                 continue
-            if not stays_here(session):
+            if not is_local_only(session):
                 obj = await session.send("patch", *info[:3], with_cause(session, patch), patch_type=MERGE_PATCH)
             printer.print(obj, done)
 
@@ -189,19 +189,19 @@ def _changes(words: Sequence[str], what: str) -> Changes:
 
 
 async def scale(session: Session) -> None:
-    """Sets one number, through the subresource `scale`."""
+    """Sets the number of replicas through the `scale` subresource."""
     command = session.command
     printer = Printer(session)
     replicas = int(command.flag("replicas"))
     if replicas < 0 and not session.is_step:
         raise KubectlError("The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0")
-    infos = await chosen(session, command.arguments, needs_objects=False)
+    infos = await objects_to_change(session, command.arguments, needs_objects=False)
     if not infos and not session.failures and not session.is_step:
         raise KubectlError("no objects passed to scale")
     if command.flag("resource-version") and len(infos) > 1:
         raise KubectlError("cannot use --resource-version with multiple resources")
     for info in infos:
-        if not stays_here(session):
+        if not is_local_only(session):
             patch = {**await _precondition(session, info), "spec": {"replicas": replicas}}
             await session.send("patch", *info[:3], patch, subresource="scale", patch_type=MERGE_PATCH)
             await record(session, info)

@@ -1,6 +1,6 @@
-"""Reading a kubectl command line: its verb, its flags, and the words between them.
+"""Parses a kubectl command line into its verb, flags and arguments.
 
-Upstream: github.com/spf13/cobra and pflag, whose complaints these are.
+Upstream: github.com/spf13/cobra and pflag, whose error messages it uses.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ class Command(msgspec.Struct, frozen=True):
 
 
 def parse_command(line: str) -> Command:
-    """Reads the command line of a step, and says in one sentence what is wrong with it."""
+    """Parses the command line of a step. Errors are a single sentence."""
     words = split(line)
     if not words:
         raise KubectlError("the command is empty; for example: kubectl scale deployment/web --replicas=3")
@@ -94,7 +94,7 @@ def parse_command(line: str) -> Command:
 
 
 def in_one_sentence(error: KubectlError, verb: Verb) -> str:
-    """An error for the author of a step, who has no help to be pointed to: with the nearest flag, or an example."""
+    """Rewords an error for the author of a step, with the closest flag or an example instead of a pointer to --help."""
     words, points, _ = str(error).removeprefix("error: ").partition("\nSee 'kubectl")
     if (name := words.removeprefix("unknown flag: --")) != words:
         return unknown(f"flag --{name}", name, sorted(verb.flags))
@@ -113,7 +113,7 @@ def split(line: str) -> list[str]:
 
 
 def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) -> Command:
-    """Reads the words behind `kubectl`. `tolerated` are flags that are taken though the verb does not have them."""
+    """Parses the words after `kubectl`. `tolerated` flags are accepted even if the verb does not have them."""
     # A byte that is not UTF-8 reaches Python as half a character. Only the value of a key can hold it.
     parts = [
         part if part.startswith("--from-literal=") else re.sub("[\ud800-\udfff]", "\ufffd", part) for part in parts
@@ -150,7 +150,7 @@ def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) 
 
 
 def find_verb(parts: Sequence[str]) -> tuple[Verb, list[str], str]:
-    """The verb, all other words, and the first word that is neither flag nor verb. Flags may stand before a verb."""
+    """The verb, all other words, and the first word that is neither flag nor verb. Flags may precede a verb."""
     verb = root()
     others = list(parts)
     at = 0
@@ -224,7 +224,7 @@ def is_number(text: str) -> bool:
 
 
 def seconds_of(text: str) -> float:
-    """`90s`, `1m30s`; ValueError in Go's words."""
+    """Parses `90s` or `1m30s`. Raises ValueError with Go's message."""
     if text == "0":
         return 0
     from kubesim.api.cron import duration_seconds  # With time zones, which few commands need.
@@ -233,7 +233,7 @@ def seconds_of(text: str) -> float:
 
 
 def suggestions(verb: Verb, word: str) -> str:
-    """The lines of "Did you mean this?" for a word that is no verb below `verb`; "" if none is near."""
+    """The "Did you mean this?" lines for an unknown subcommand of `verb`; "" if none is similar."""
     word = word.lower()
     near = [
         name
@@ -283,7 +283,7 @@ def targets(words: tuple[str, ...]) -> list[tuple[Resource, str]]:
 
 
 def unknown(what: str, word: str, known: Sequence[str]) -> str:
-    """A sentence for something unknown, with the nearest known word."""
+    """An error message for an unknown name, suggesting the closest known one."""
     import difflib
 
     near = difflib.get_close_matches(word, known, n=1)

@@ -1,7 +1,9 @@
-"""What the last word of a command line may become: a verb, a flag, a kind, or a name that the cluster knows.
+"""Completes the last word of a command line: a verb, a flag, a kind or an object name.
 
-The student's shell asks `completions`. Other shells run `kubectl __complete WORDS`, which answers as the real one does,
-a word a line and then a directive. Upstream: k8s.io/kubectl/pkg/util/completion.
+The student shell calls `completions`. Other shells run `kubectl __complete WORDS`, which prints one candidate per line
+and then a directive, like the real kubectl.
+
+Upstream: k8s.io/kubectl/pkg/util/completion.
 """
 
 from __future__ import annotations
@@ -81,7 +83,7 @@ async def for_scripts(program: Program, words: Sequence[str], terminal: Terminal
 
 
 async def completions(program: Program, words: Sequence[str], terminal: Terminal) -> list[str] | None:
-    """What the last of the words behind `kubectl` may become; None: the name of a file."""
+    """The candidates for the last word after `kubectl`; None means to complete a file name."""
     *before, last = words
     verb = find_verb(before)[0]
     head = ""

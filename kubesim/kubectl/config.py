@@ -1,7 +1,9 @@
-"""`kubectl config`: reads and changes the kubeconfig. No server is asked.
+"""`kubectl config`: reads and changes the kubeconfig, without contacting a server.
 
-A context joins a cluster, a user and a namespace. Of several files, an entry is changed in the one that has it, and a
-new one goes to the first. Upstream: k8s.io/kubectl/pkg/cmd/config, k8s.io/client-go/tools/clientcmd/config.go.
+A context combines a cluster, a user and a namespace. With several files, an entry is updated in the file that defines
+it, and a new entry is added to the first file.
+
+Upstream: k8s.io/kubectl/pkg/cmd/config, k8s.io/client-go/tools/clientcmd/config.go.
 """
 
 from __future__ import annotations
@@ -77,7 +79,7 @@ def _minified(config: Object, name: str) -> Object:
 
 
 async def current_context(session: Session) -> None:
-    """Its name."""
+    """Prints the name of the current context."""
     if not session.config.get(CURRENT):
         raise KubectlError("current-context is not set")
     session.say(session.config[CURRENT])
@@ -119,7 +121,7 @@ async def use_context(session: Session) -> None:
 
 
 async def set_context(session: Session) -> None:
-    """Makes a context, or changes fields of one."""
+    """Creates or updates a context."""
     command = session.command
     if command.switch("current") == bool(command.arguments):
         both = "you cannot specify both a context name and --current"
@@ -133,7 +135,7 @@ async def set_context(session: Session) -> None:
 
 
 async def set_cluster(session: Session) -> None:
-    """Makes a cluster, or changes fields of one. It has an authority or is not checked, never both."""
+    """Creates or updates a cluster. A CA and --insecure-skip-tls-verify are mutually exclusive."""
     command, (name,) = session.command, _arguments(session.command, 1)
     authority = command.flag("certificate-authority")
     is_insecure = command.switch("insecure-skip-tls-verify")
@@ -148,7 +150,7 @@ async def set_cluster(session: Session) -> None:
 
 
 async def set_credentials(session: Session) -> None:
-    """Makes a user, or changes fields of one. It has a token or a password, never both."""
+    """Creates or updates a user. A token and a password are mutually exclusive."""
     command, (name,) = session.command, _arguments(session.command, 1)
     has_token = bool(command.flag("token"))
     has_password = bool(command.flag("username") or command.flag("password"))
@@ -182,7 +184,7 @@ def _given(session: Session, section: str, name: str) -> Object:
 
 
 async def rename_context(session: Session) -> None:
-    """The current context stays the current one."""
+    """Renames a context, and updates current-context if it refers to it."""
     old, new = _arguments(session.command, 2)
     context = entry_of(session.config, "context", old)
     cannot = f"cannot rename the context {quoted(old)}"

@@ -1,4 +1,4 @@
-"""`kubectl cp`: the API cannot copy, so this runs `tar` in the container. An image without tar cannot be copied from.
+"""`kubectl cp`: the API has no copy operation, so this runs `tar` in the container, which must have it.
 
 Upstream: k8s.io/kubectl/pkg/cmd/cp.
 """
@@ -83,7 +83,7 @@ async def _fetch(session: Session, pod: Object, there: str, here: str) -> None:
 
 
 def unpack(session: Session, packed: bytes, there: str, here: str) -> None:
-    """Writes what is below `there` in an archive to `here`. The container chose its names: none may lead elsewhere."""
+    """Extracts `there` from an archive to `here`. The names come from the container, so none may escape `here`."""
     with tarfile.open(fileobj=BytesIO(packed), mode="r:") as archive:
         for entry in archive:
             below = posixpath.relpath(f"/{entry.name}", f"/{there.lstrip('/')}")

@@ -1,7 +1,9 @@
-"""`kubectl create`: of files, and of workloads, Services, Ingresses and policies from flags.
+"""`kubectl create`: from files, and from flags for workloads, Services, Ingresses and policies.
 
-A form is a function from the command and the name to an object; `creates` makes a verb of it. ConfigMaps and Secrets
-are in create_data.py, roles in create_rbac.py. Upstream: k8s.io/kubectl/pkg/cmd/create.
+A form is a function that builds an object from the command and a name; `creates` turns it into a verb. ConfigMaps and
+Secrets are in create_data.py, and roles in create_rbac.py.
+
+Upstream: k8s.io/kubectl/pkg/cmd/create.
 """
 
 from __future__ import annotations
@@ -15,7 +17,7 @@ from kubesim.api.services import LAST_APPLIED
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import port_or_name
 from kubesim.api.validation.metadata import dns_subdomain
-from kubesim.kubectl.builder import Info, continuing, from_files, select
+from kubesim.kubectl.builder import Info, continue_on_error, from_files, select
 from kubesim.kubectl.command import Command, is_number
 from kubesim.kubectl.encoding import in_go_order, to_json
 from kubesim.kubectl.errors import KubectlError, quoted
@@ -25,13 +27,13 @@ from kubesim.kubectl.writing import (
     amounts_in,
     annotated,
     check_files,
-    failing,
-    filled,
+    error_prefix,
+    is_local_only,
     new,
+    omit_empty,
     pairs,
     post,
     selector_in,
-    stays_here,
     typed,
     with_cause,
     with_saved_config,
@@ -55,12 +57,12 @@ async def create(session: Session) -> None:
 
             await edit_and_create(session, info, printer)
             continue
-        with continuing(session, info, "creating"):
+        with continue_on_error(session, info, "creating"):
             printer.print(await post(session, info, with_saved_config(session, info.object)), "created")
 
 
 def creates(failure: str = "") -> Callable[[Form], Callable[[Session], Awaitable[None]]]:
-    """Makes a verb of a form. `failure` stands between "failed to create" and a refusal."""
+    """Turns a form into a verb. `failure` is inserted between "failed to create" and the server's error."""
     return lambda form: lambda session: create_one(session, form(session, name_of(session.command)), failure)
 
 
@@ -76,7 +78,7 @@ def name_of(command: Command) -> str:
 async def create_one(session: Session, obj: Object, failure: str = "", done: str = "created") -> None:
     """Creates an object that was made from flags, and prints it."""
     printer = Printer(session, is_typed=True)
-    with failing(session, failure and f"failed to create {failure}"):
+    with error_prefix(session, failure and f"failed to create {failure}"):
         printer.print(await send_new(session, obj), done)
 
 
@@ -85,10 +87,10 @@ async def send_new(session: Session, obj: Object) -> Object:
     resource = resources.resource_of(obj)
     obj = with_cause(session, obj)
     if resource.namespaced and not session.is_step:
-        obj = with_fields(obj, filled(namespace=session.command.flag("namespace")), "metadata")
+        obj = with_fields(obj, omit_empty(namespace=session.command.flag("namespace")), "metadata")
     if session.command.switch("save-config"):
         obj = annotated(obj, LAST_APPLIED, to_json(in_go_order(typed(resource, obj)), sort=False) + "\n")
-    if stays_here(session):
+    if is_local_only(session):
         return typed(resource, obj)
     return await post(session, Info(resource, session.namespace if resource.namespaced else "", ""), obj)
 
@@ -121,7 +123,7 @@ def deployment(session: Session, name: str) -> Object:
         for image in images
     ]
     for first in containers[:1]:
-        first.update(filled(ports=port >= 0 and [{"containerPort": port}], command=command.rest))
+        first.update(omit_empty(ports=port >= 0 and [{"containerPort": port}], command=command.rest))
     spec = {
         "replicas": command.number("replicas"),
         "selector": {"matchLabels": labels},
@@ -167,7 +169,7 @@ def cron_job(session: Session, name: str) -> Object:
 
 
 def _job_spec(command: Command, name: str, restart: str) -> Object:
-    container = filled(name=name, image=command.flag("image"), command=command.rest)
+    container = omit_empty(name=name, image=command.flag("image"), command=command.rest)
     return {"template": {"spec": {"containers": [container], "restartPolicy": restart}}}
 
 
@@ -185,8 +187,8 @@ async def service(session: Session) -> None:
         raise KubectlError("at least one tcp port specifier must be provided")
     if kind == "ExternalName" and dns_subdomain(external):
         raise KubectlError(f"invalid service external name {external}")
-    ports = [_service_port(text) | filled(nodePort=command.number("node-port")) for text in command.values("tcp")]
-    spec = filled(ports=ports, selector={"app": name}, clusterIP=address, type=kind, externalName=external)
+    ports = [_service_port(text) | omit_empty(nodePort=command.number("node-port")) for text in command.values("tcp")]
+    spec = omit_empty(ports=ports, selector={"app": name}, clusterIP=address, type=kind, externalName=external)
     await create_one(session, new(resources.SERVICES, name, {"labels": {"app": name}}, spec=spec), f"{kind} service:")
 
 
@@ -230,12 +232,12 @@ def ingress(session: Session, name: str) -> Object:
         if has_tls and (host or secret):
             secrets.setdefault(host, secret)
     tls = [
-        filled(hosts=[host for host in secrets if host and secrets[host] == secret], secretName=secret)
+        omit_empty(hosts=[host for host in secrets if host and secrets[host] == secret], secretName=secret)
         for secret in dict.fromkeys(secrets.values())
     ]
-    rules = [filled(host=host, http={"paths": each}) for host, each in paths.items()]
+    rules = [omit_empty(host=host, http={"paths": each}) for host, each in paths.items()]
     notes = pairs(command.values("annotation"), "annotation {} is invalid and should be in format key=[value]")
-    spec = filled(
+    spec = omit_empty(
         ingressClassName=command.flag("class"), defaultBackend=default and _backend(default), tls=tls, rules=rules
     )
     return new(resources.INGRESSES, name, {"annotations": notes}, spec=spec)
@@ -256,7 +258,7 @@ def quota(session: Session, name: str) -> Object:
     """A ResourceQuota."""
     hard = amounts_in(session.command.flag("hard"))
     scopes = session.command.flag("scopes")
-    return new(resources.RESOURCE_QUOTAS, name, spec=filled(hard=hard, scopes=scopes and scopes.split(",")))
+    return new(resources.RESOURCE_QUOTAS, name, spec=omit_empty(hard=hard, scopes=scopes and scopes.split(",")))
 
 
 @creates("poddisruptionbudgets:")

@@ -1,4 +1,4 @@
-"""`kubectl create configmap` and `create secret`; kustomize's generators make theirs the same way.
+"""`kubectl create configmap` and `create secret`. The kustomize generators use the same functions.
 
 Upstream: create_configmap.go and create_secret*.go in k8s.io/kubectl/pkg/cmd/create, k8s.io/kubectl/pkg/util/hash.
 """
@@ -18,7 +18,7 @@ from kubesim.kubectl.create import creates
 from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.errors import KubectlError, quoted
 from kubesim.kubectl.session import Session
-from kubesim.kubectl.writing import check_variable, filled, new, pairs
+from kubesim.kubectl.writing import check_variable, new, omit_empty, pairs
 
 Entries = Iterable[tuple[str, bytes]]
 DOCKER_KEY = ".dockerconfigjson"
@@ -49,7 +49,7 @@ def registry_secret(session: Session, name: str) -> Object:
             "either --from-file or the combination of --docker-username, --docker-password and "
             "--docker-server is required"
         )
-    login = filled(
+    login = omit_empty(
         username=user, password=password, email=email, auth=b64encode(f"{user}:{password}".encode()).decode()
     )
     data = list(entries(session, files, (), ())) or [
@@ -120,8 +120,8 @@ def _named(session: Session, obj: Object) -> Object:
 
 
 def content_hash(obj: Object, name: str) -> str:
-    """Ten letters that change with the content of a ConfigMap or Secret, and spell no words."""
-    more = {"type": obj.get("type", "")} if obj["kind"] == "Secret" else filled(binaryData=obj.get("binaryData"))
+    """A ten-character hash of the content of a ConfigMap or Secret, encoded so that it cannot spell words."""
+    more = {"type": obj.get("type", "")} if obj["kind"] == "Secret" else omit_empty(binaryData=obj.get("binaryData"))
     text = to_json({"kind": obj["kind"], "name": name, "data": obj.get("data", ""), **more})
     return hashlib.sha256(text.encode()).hexdigest()[:10].translate(str.maketrans("013ae", "ghkmt"))
 

@@ -12,7 +12,7 @@ from kubesim.kubectl.create import create_one, creates, name_of
 from kubesim.kubectl.errors import KubectlError, PlainError
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
-from kubesim.kubectl.writing import failing, filled, labels_in, new, subjects_of
+from kubesim.kubectl.writing import error_prefix, labels_in, new, omit_empty, subjects_of
 
 VERBS = ("*", "get", "delete", "list", "create", "update", "patch", "watch", "proxy", "deletecollection")
 URL_VERBS = ("*", "get", "post", "put", "delete", "patch", "head", "options")
@@ -56,7 +56,7 @@ async def role(session: Session) -> None:
         group, plural = await _resource_in(session, word, verbs)
         groups.setdefault(group, {})[plural] = None
     rules = [
-        filled(verbs=verbs, apiGroups=[group], resources=list(groups[group]), resourceNames=names)
+        omit_empty(verbs=verbs, apiGroups=[group], resources=list(groups[group]), resourceNames=names)
         for group in sorted(groups)
     ]
     await create_one(session, new(resource, name, rules=rules + ([_url_rule(verbs, urls)] if urls else [])))
@@ -108,7 +108,7 @@ def service_account(_session: Session, name: str) -> Object:
 
 
 async def token(session: Session) -> None:
-    """Asks for a token of a ServiceAccount; nothing is stored."""
+    """Requests a token for a ServiceAccount; nothing is stored."""
     command = session.command
     printer = Printer(session, is_typed=True)
     account = name_of(session.command)
@@ -125,10 +125,10 @@ async def token(session: Session) -> None:
     ):
         if is_wrong:
             raise KubectlError(words)
-    bound = kind and filled(kind=kind, apiVersion="v1", name=name, uid=uid)
-    spec = filled(audiences=command.values("audience"), expirationSeconds=int(seconds), boundObjectRef=bound)
+    bound = kind and omit_empty(kind=kind, apiVersion="v1", name=name, uid=uid)
+    spec = omit_empty(audiences=command.values("audience"), expirationSeconds=int(seconds), boundObjectRef=bound)
     request = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "metadata": {}, "spec": spec}
-    with failing(session, "failed to create token:"):
+    with error_prefix(session, "failed to create token:"):
         answer = await session.send(
             "create", SERVICE_ACCOUNTS, session.namespace, account, request, subresource="token"
         )

@@ -41,7 +41,7 @@ NOT_ROOT = (
 
 
 async def debug(session: Session) -> None:
-    """Makes the container, and with -i attaches to it."""
+    """Creates the debug container, and attaches to it with -i."""
     command = session.command
     _check(command, has_target=bool(command.arguments) or has_files(session))
     if command.flag("target"):

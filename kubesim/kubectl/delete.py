@@ -10,7 +10,7 @@ from contextlib import suppress
 from kubesim.api.errors import ApiError, ForbiddenError, MethodNotSupportedError, NotFoundError
 from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
-from kubesim.kubectl.builder import Info, continuing, from_files, read, select
+from kubesim.kubectl.builder import Info, continue_on_error, from_files, read, select
 from kubesim.kubectl.command import BOOLEANS
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.printing import DRY_RUN, Printer
@@ -43,10 +43,10 @@ async def delete(session: Session) -> None:
     deleted = []
     for info in infos:
         was_listed = bool(info.object) and not info.source  # Then its owner's deletion may have taken it meanwhile.
-        with continuing(session, info, "deleting"), suppress(*[NotFoundError] * was_listed):
+        with continue_on_error(session, info, "deleting"), suppress(*[NotFoundError] * was_listed):
             deleted.append(await delete_one(session, info, options))
     if command.switch("wait") and not (session.is_step or session.dry_run or session.failures):
-        await until_gone(session, deleted, command.seconds("timeout"))
+        await wait_for_deletion(session, deleted, command.seconds("timeout"))
 
 
 def _grace(session: Session) -> int:
@@ -90,7 +90,7 @@ def delete_options(session: Session, grace: int) -> Object:
 
 
 async def delete_one(session: Session, info: Info, options: Object, *, is_quiet: bool = False) -> Info:
-    """Deletes an object and says so; returns it with the server's answer."""
+    """Deletes an object and prints that. Returns it with the server's response."""
     if not info.name:
         raise KubectlError("resource name may not be empty")
     answer = {} if session.dry_run == "client" else await session.send("delete", *info[:3], options)
@@ -102,8 +102,8 @@ async def delete_one(session: Session, info: Info, options: Object, *, is_quiet:
     return info._replace(object=answer)
 
 
-async def until_gone(session: Session, deleted: list[Info], seconds: float) -> None:
-    """Waits for the end of what `delete_one` returned. Who may delete but not watch does not wait."""
+async def wait_for_deletion(session: Session, deleted: list[Info], seconds: float) -> None:
+    """Waits until the deleted objects are gone. A user who may delete but not watch does not wait."""
     end = deadline(seconds)
     for info in deleted:
         with suppress(ForbiddenError, MethodNotSupportedError):
@@ -118,7 +118,7 @@ async def _gone(session: Session, info: Info) -> None:
 
 
 async def replace(session: Session) -> None:
-    """Puts the objects of files in the place of the live ones."""
+    """Replaces live objects with those from files."""
     command = session.command
     printer = Printer(session)
     check_files(session)
@@ -130,7 +130,7 @@ async def replace(session: Session) -> None:
             f"--{'timeout' if command.seconds('timeout') else 'grace-period'} must have --force specified"
         )
     for info in await from_files(session):
-        with continuing(session, info, "replacing"):
+        with continue_on_error(session, info, "replacing"):
             obj = with_saved_config(session, info.object)
             if session.dry_run != "client":
                 if not obj["metadata"].get("resourceVersion"):
@@ -150,9 +150,9 @@ async def _replace_by_force(session: Session, printer: Printer) -> None:
         return
     options = delete_options(session, int(session.command.flag("grace-period")) or 1)
     for info in infos:
-        with continuing(session, info, "deleting"), suppress(NotFoundError):
+        with continue_on_error(session, info, "deleting"), suppress(NotFoundError):
             deleted.append(await delete_one(session, info, options))
-    await until_gone(session, deleted, session.command.seconds("timeout") or REPLACE_SECONDS)
+    await wait_for_deletion(session, deleted, session.command.seconds("timeout") or REPLACE_SECONDS)
     for info in infos:
-        with continuing(session, info):
+        with continue_on_error(session, info):
             printer.print(await post(session, info, with_saved_config(session, info.object)), "replaced")

@@ -1,6 +1,7 @@
-"""Reading what -f names, with the real kubectl's words for what is wrong with it.
+"""Reads the files of -f, with the real kubectl's error messages.
 
-A step of a scenario reads through `manifests` instead, whose errors name file and line.
+A scenario step uses `manifests` instead, whose errors name the file and line.
+
 Upstream: k8s.io/cli-runtime/pkg/resource/visitor.go, k8s.io/kubectl/pkg/validation.
 """
 
@@ -20,7 +21,7 @@ from kubesim.api.go_json import syntax_error
 from kubesim.api.regexp.limited import matching_names
 from kubesim.api.stored import Object
 from kubesim.kubectl.command import Command
-from kubesim.kubectl.errors import KubectlError, PlainError, aggregate, words_of
+from kubesim.kubectl.errors import KubectlError, PlainError, aggregate, format_errors
 from kubesim.kubectl.manifests import Manifest, encoding_of, json_pieces, read_manifests
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import StepTerminal, Terminal
@@ -88,7 +89,7 @@ def _paths(command: Command, terminal: Terminal) -> list[str]:
         except KubectlError as error:
             missing.append(error)
     if missing:
-        raise missing[0] if len(missing) == 1 else PlainError(words_of(missing))
+        raise missing[0] if len(missing) == 1 else PlainError(format_errors(missing))
     if not paths:
         raise KubectlError(f"error reading [{' '.join(names)}]: recognized file extensions are [{' '.join(SUFFIXES)}]")
     return paths
@@ -145,7 +146,7 @@ def _no_json(text: str) -> str:
 
 
 def from_yaml(text: str) -> Any:
-    """One document; ValueError in the words of Go's reader, which counts the lines of parser errors from 0."""
+    """Parses one document. Raises ValueError with Go's message, which counts lines from 0 for parser errors."""
     try:
         return next(go_yaml.load_all(text), None)
     except yaml.MarkedYAMLError as error:
@@ -158,7 +159,7 @@ def from_yaml(text: str) -> Any:
 
 
 def validate(content: Any, source: str) -> None:
-    """The little that kubectl checks itself; the fields are the server's to check."""
+    """kubectl's own minimal validation; the server validates the fields."""
     problems = ["invalid object to validate"]
     if isinstance(content, dict):
         problems = [

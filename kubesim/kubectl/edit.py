@@ -1,6 +1,8 @@
-"""`kubectl edit`: objects go to the user's editor, and what comes back is sent as a patch.
+"""`kubectl edit`: opens objects in the user's editor, and sends the changes as a patch.
 
-What the server finds invalid opens the editor again, with the reasons at the top, until nothing is changed any more.
+If the server rejects the result as invalid, the editor reopens with the errors at the top, until the user saves without
+a change.
+
 Upstream: k8s.io/kubectl/pkg/cmd/util/editor/editoptions.go.
 """
 
@@ -36,7 +38,7 @@ Save = Callable[[Object], Awaitable[None]]
 
 
 class RejectedError(KubectlError):
-    """The user can mend this in the editor."""
+    """An error that the user can fix in the editor."""
 
 
 async def edit(session: Session) -> None:

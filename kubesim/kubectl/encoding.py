@@ -1,6 +1,7 @@
-"""JSON and YAML to the byte as Go writes them, since scripts and diffs depend on it.
+"""Writes JSON and YAML byte for byte as Go does, because scripts and diffs depend on it.
 
-Go's YAML writer is a port of libyaml, so only the order of keys and the choice of quotes are made here.
+Go's YAML emitter is a port of libyaml, so only key order and quoting are implemented here.
+
 Upstream: encoding/json, go.yaml.in/yaml/v2 (encode.go, sorter.go), sigs.k8s.io/yaml/kyaml.
 """
 
@@ -92,7 +93,7 @@ def _compare_keys(left: str, right: str) -> int:
 
 
 def to_kyaml(value: Any) -> str:
-    """KYAML: the part of YAML in which indentation means nothing and every text is quoted."""
+    """KYAML: the subset of YAML in which indentation is insignificant and every string is quoted."""
     return f"---\n{_kyaml(value, '')}\n"
 
 

@@ -1,4 +1,4 @@
-"""The errors of kubectl, and the words in which it prints them.
+"""kubectl's errors, and how it prints them.
 
 KubectlError              "error: …"
 ├── PlainError            printed as it is
@@ -36,8 +36,8 @@ class RefusedError(KubectlError):
 FAILURES = (KubectlError, ApiError, TransportError)
 
 
-def words_of(errors: Sequence[Exception]) -> str:
-    """What kubectl prints when it ends with these errors."""
+def format_errors(errors: Sequence[Exception]) -> str:
+    """The text that kubectl prints when it exits with these errors."""
     if len(errors) > 1:
         return "".join(f"{_of_server(error) or error}\n" for error in errors)
     error = errors[0]
@@ -75,7 +75,7 @@ def _invalid(error: InvalidError) -> str:
 
 
 def with_source(error: Exception, doing: str, source: str) -> Exception:
-    """The error, with `error when creating "web.yaml": ` before its words."""
+    """Prefixes the error's message with `error when creating "web.yaml": `."""
     if not source:
         return error
     words = f"error when {doing} {quoted(source)}: {error}"

@@ -1,4 +1,4 @@
-"""`kubectl events`: unlike `get events` it sorts by time, and can keep to one object.
+"""`kubectl events`: unlike `get events`, it sorts by time and can filter by object.
 
 Upstream: k8s.io/kubectl/pkg/cmd/events.
 """

@@ -54,7 +54,7 @@ async def explain(session: Session) -> None:
 
 
 class Explainer:
-    """Makes text of the schemas of one document, which refer to each other by name."""
+    """Formats the schemas of one OpenAPI document, which refer to each other by name."""
 
     def __init__(self, schemas: Object, *, is_recursive: bool) -> None:
         self._schemas = schemas

@@ -1,4 +1,4 @@
-"""`kubectl get`. The server makes the cells of a table; kubectl adds namespace, kind and labels, and aligns them.
+"""`kubectl get`. The server returns a Table; kubectl adds namespace, kind and labels, and aligns the columns.
 
 Upstream: k8s.io/kubectl/pkg/cmd/get, k8s.io/cli-runtime/pkg/printers/tableprinter.go.
 """
@@ -25,7 +25,7 @@ from kubesim.api.session import STDOUT
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, NO_OPTIONS, Options, Request
 from kubesim.kubectl import builder
-from kubesim.kubectl.builder import Info, continuing
+from kubesim.kubectl.builder import Info, continue_on_error
 from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.printing import Columns, Printer, escaped, list_of
@@ -57,7 +57,7 @@ async def get(session: Session) -> None:
         if len(infos) != 1:
             await (_print_tables(session, infos) if printer.format in TABLES else _print_objects(session, infos, show))
             raise KubectlError("you may only watch a single resource or type of resource at a time")
-        with continuing(session, infos[0]), suppress(TimeoutError):
+        with continue_on_error(session, infos[0]), suppress(TimeoutError):
             async with asyncio.timeout(session.way.timeout_seconds or None):
                 await _watch(session, infos[0], None if printer.format in TABLES else show)
     elif printer.format in TABLES:
@@ -88,7 +88,7 @@ def _check(session: Session, output: str, *, watches: bool) -> None:
 
 
 async def raw(session: Session) -> None:
-    """`--raw` of get, create, replace and delete: sends the file of -f to a path, and prints the answer as it comes."""
+    """`--raw` for get, create, replace and delete: sends the file of -f to a path, and streams the response."""
     command = session.command
     url = command.flag("raw")
     files = command.values("filename")
@@ -114,7 +114,7 @@ async def raw(session: Session) -> None:
 async def _print_objects(session: Session, infos: list[Info], show: Callable[[Object], None]) -> None:
     objects: list[Object] = []
     for info in infos:
-        with continuing(session, info):
+        with continue_on_error(session, info):
             objects += _items(info, await _fetch(session, info, as_table=False))
     is_folder = any(session.terminal.list_folder(name) is not None for name in session.command.values("filename"))
     is_single = len(infos) == 1 and not infos[0].is_collection and not is_folder
@@ -129,7 +129,7 @@ async def _print_tables(session: Session, infos: list[Info]) -> None:
     command = session.command
     tables: list[tuple[Info, Object]] = []
     for info in infos:
-        with continuing(session, info):
+        with continue_on_error(session, info):
             answer = await _fetch(session, info, as_table=True)
             if answer["kind"] == "Table" or _items(info, answer):
                 tables.append((info, _sorted(_as_table(session, info, answer), command.flag("sort-by"))))
@@ -206,7 +206,7 @@ async def _fetch(session: Session, info: Info, *, as_table: bool) -> Object:
     """An object, a list or a Table; the pages of a long list as one."""
     if session.program.make_front is None:
         if info.is_collection:
-            return list_of([each.object for each in await builder.listed(session, info)])
+            return list_of([each.object for each in await builder.list_objects(session, info)])
         return (await builder.read(session, info)).object
     if not info.is_collection:
         if not info.name:
@@ -221,7 +221,7 @@ async def _fetch(session: Session, info: Info, *, as_table: bool) -> Object:
     options = replace(builder.selectors(session), limit=session.command.number("chunk-size") or 0)
     found: list[Object] = []
     while True:
-        with builder.listing(session, info):
+        with builder.list_error_context(session, info):
             page = decode(await (await _open(session, "list", info, options, as_table=as_table)).body())
         key = "rows" if page["kind"] == "Table" else "items"
         found += page[key] or ()
@@ -265,7 +265,7 @@ def _plain_table(session: Session, objects: Sequence[Object]) -> Object:
 
 
 class Rows:
-    """Makes the rows that are printed from the Tables of one resource; the heads come before the first."""
+    """Formats the rows of the Tables of one resource, with the header before the first row."""
 
     def __init__(self, session: Session, info: Info, *, with_kind: bool) -> None:
         command = session.command
@@ -308,7 +308,7 @@ def _cell(value: Any) -> str:
 
 
 class CustomColumns:
-    """Prints objects as `-o custom-columns=NAME:.metadata.name` says, or a file with a line of heads and of paths."""
+    """Prints objects for `-o custom-columns=NAME:.metadata.name`, or for a file with headers and paths."""
 
     def __init__(self, session: Session, spec: str, *, is_file: bool) -> None:
         if not spec:

@@ -39,11 +39,11 @@ Variables = ChainMap[str, Any]
 
 
 class TemplateError(Exception):
-    """A template cannot be read, or does not fit the object."""
+    """A template cannot be parsed or executed."""
 
 
 class Term(NamedTuple):
-    """A token, and where it stands; for one in parentheses, `inner` is what they hold."""
+    """A token and its position. For a parenthesized term, `inner` is its content."""
 
     kind: str
     text: str

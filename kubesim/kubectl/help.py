@@ -1,4 +1,4 @@
-"""`kubectl help` and `--help`, from the table of verbs. The texts are our own, and shorter than the real ones."""
+"""`kubectl help` and `--help`, generated from the table of verbs. The texts are shorter than the real ones."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ ABOUT = "kubectl controls a Kubernetes cluster through its API server. This kube
 
 
 async def show(session: Session) -> int:
-    """`VERB --help`, and a verb that needs another one behind it."""
+    """`VERB --help`, also shown for a verb whose subcommand is missing."""
     command = session.command
     is_asked = command.switch("help") or not command.verb.path
     (session.out if is_asked else session.err)(help_of(command.verb))
@@ -35,7 +35,7 @@ async def options(session: Session) -> None:
 
 
 def help_of(verb: Verb) -> str:
-    """What a verb does, its examples, the verbs below it, its flags."""
+    """The help text of a verb: its summary, examples, subcommands and flags."""
     sections = {
         "Examples": "".join(f"  kubectl {example}\n" for example in verb.lines("$")),
         "Available Commands": Columns().text([(f"  {name}", each.summary) for name, each in verb.children.items()]),

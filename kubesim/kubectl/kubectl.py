@@ -1,10 +1,10 @@
-"""`Kubectl`: takes a command line and has its verb carried out.
+"""`Kubectl`: parses a command line and runs its verb.
 
     output = await kubectl("get pods -o wide")        as at a terminal: the text, and `output.objects`
     code = await kubectl.main(words, terminal)        as a program: streams and an exit code
     lines = await kubectl.run("delete pod web")       as a step of a scenario or test
 
-What a verb needs is imported when it runs, so a cluster that uses none pays for none.
+A verb's module is imported on first use, which keeps startup fast.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from kubesim.api.session import STDERR, STDOUT
 from kubesim.api.stored import Object
 from kubesim.client.client import Client
 from kubesim.kubectl.command import Command, in_one_sentence, parse_command, parse_words, split
-from kubesim.kubectl.errors import FAILURES, KubectlError, words_of
+from kubesim.kubectl.errors import FAILURES, KubectlError, format_errors
 from kubesim.kubectl.login import entry_of, own_config
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import StepTerminal, Terminal
@@ -120,7 +120,7 @@ class Kubectl:
         except FAILURES as error:
             last, code = [error], error.code if isinstance(error, KubectlError) else 1
         errors = [error for _, error in sorted(failures, key=lambda failure: failure[0])] + last
-        if errors and (text := words_of(errors)):
+        if errors and (text := format_errors(errors)):
             terminal.write(STDERR, text.encode(errors="surrogateescape"))
         return code or int(bool(errors))
 

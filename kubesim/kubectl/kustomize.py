@@ -1,7 +1,9 @@
-"""A small kustomize, for `-k` and `kubectl kustomize`: bases and overlays, generators, patches, names, labels, images.
+"""A small kustomize for `-k` and `kubectl kustomize`: overlays, generators, patches, names, labels and images.
 
-A kustomization gathers objects and changes them in a fixed order. When an object is renamed, the fields that refer to
-it follow. Upstream: sigs.k8s.io/kustomize. Left out, and refused by name: replacements, vars, plugins, Helm, URLs.
+A kustomization collects objects and transforms them in a fixed order. When an object is renamed, references to it are
+updated.
+
+Upstream: sigs.k8s.io/kustomize. Left out, and rejected with an error: replacements, vars, plugins, Helm, URLs.
 """
 
 from __future__ import annotations
@@ -28,7 +30,7 @@ from kubesim.kubectl.encoding import to_yaml
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.patches import patched
 from kubesim.kubectl.session import Session
-from kubesim.kubectl.writing import annotations_of, filled
+from kubesim.kubectl.writing import annotations_of, omit_empty
 
 FILES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 DEPRECATED = {
@@ -77,7 +79,7 @@ KUSTOMIZATIONS_MAX = 200  # In one build. Bases that each use the next one twice
 
 @dataclass
 class Item:
-    """An object on its way through the kustomizations, and the names that it had before."""
+    """An object being transformed, and its previous names."""
 
     object: Object
     needs_hash: bool = False
@@ -100,7 +102,7 @@ class Item:
 
 
 async def kustomize(session: Session) -> None:
-    """Prints what a kustomization makes."""
+    """Builds a kustomization and prints its objects."""
     if len(session.command.arguments) > 1:
         raise KubectlError("specify one path to kustomization.yaml")
     session.objects += build(session, "".join(session.command.arguments) or ".")
@@ -183,7 +185,7 @@ def _read_plan(session: Session, folder: str) -> tuple[str, Object]:
                 f"# Warning: '{key}' is deprecated. Please use '{DEPRECATED[key]}' instead. "
                 "Run 'kustomize edit fix' to update your Kustomization automatically.\n"
             )
-    return f"{folder}/{name}", filled(**plan)
+    return f"{folder}/{name}", omit_empty(**plan)
 
 
 def _load(session: Session, folder: str, name: str) -> Iterator[Any]:
@@ -218,10 +220,10 @@ def _generate(session: Session, folder: str, kind: str, wish: Object, items: lis
     literals = [re.sub(r"""(?s)^([^=]*=)(["'])(.*)\2$""", r"\1\3", text) for text in wish.get("literals", ())]
     data = entries(session, files, literals, env_files, folder)
     obj = config_map_of(name, data) if kind == "ConfigMap" else secret_of(name, data, wish.get("type", "Opaque"))
-    metadata = filled(
+    metadata = omit_empty(
         namespace=wish.get("namespace"), labels=options.get("labels"), annotations=options.get("annotations")
     )
-    obj = with_fields(obj, metadata, "metadata") | filled(immutable=options.get("immutable"))
+    obj = with_fields(obj, metadata, "metadata") | omit_empty(immutable=options.get("immutable"))
     base = next((item for item in items if item.object["kind"] == kind and name in item.names), None)
     if (base is None) != (behavior == "create"):
         why = "exists; behavior must be merge or replace" if base else "does not exist; cannot merge or replace"
@@ -353,7 +355,7 @@ def _with_present_names(items: list[Item], key: str, value: Object) -> Object:
         alike = [item for item in items if item.object["kind"] == kind and value[name] in item.names]
         if meant := min(alike, key=lambda item: item.name != value[name], default=None):
             home = key == "subjects" and meta.field(meant.object, "metadata.namespace")
-            value = {**value, name: meant.name, **filled(namespace=home)}
+            value = {**value, name: meant.name, **omit_empty(namespace=home)}
     return value
 
 

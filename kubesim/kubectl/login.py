@@ -1,4 +1,4 @@
-"""Which cluster a command talks to, and as whom: the kubeconfig, with the flags of the command line over it.
+"""Selects the cluster and user for a command, from the kubeconfig and the flags that override it.
 
 Upstream: k8s.io/client-go/tools/clientcmd/client_config.go.
 """
@@ -38,7 +38,7 @@ def own_config(namespace: str) -> Object:
 
 
 def read_config(terminal: Terminal, paths: list[str]) -> Object:
-    """Kubeconfig files as one; of two entries with one name the first counts. A missing file is empty."""
+    """Merges kubeconfig files; the first entry with a name wins. A missing file counts as empty."""
     config: Object = {"apiVersion": "v1", "kind": "Config", "clusters": [], "contexts": [], "users": []}
     for path in paths:
         try:
@@ -106,11 +106,13 @@ def _with_files(entry: Object, folder: str, name: str, terminal: Terminal) -> Ob
                 entry[f"{key}-data"] = b64encode(terminal.read_file(posixpath.join(folder, path))).decode()
             except OSError as error:
                 what = key.replace("client-certificate", "client-cert")
-                raise KubectlError(f"unable to read {what} {path} for {name} due to {unopened(path, error)}") from None
+                raise KubectlError(
+                    f"unable to read {what} {path} for {name} due to {open_error(path, error)}"
+                ) from None
     return entry
 
 
-def unopened(path: str, error: OSError) -> str:
-    """Why a file cannot be read, in Go's words."""
+def open_error(path: str, error: OSError) -> str:
+    """Go's error message for a file that cannot be read."""
     why = "no such file or directory" if isinstance(error, FileNotFoundError) else str(error.strerror or error).lower()
     return f"open {path}: {why}"

@@ -1,4 +1,4 @@
-"""`kubectl logs`. The apiserver has none: it asks the kubelet of the Pod's node.
+"""`kubectl logs`. The API server stores no logs; it fetches them from the kubelet on the Pod's node.
 
 Upstream: k8s.io/kubectl/pkg/cmd/logs.
 """
@@ -14,7 +14,7 @@ from kubesim.api.errors import ApiError, NotFoundError
 from kubesim.api.resources import PODS
 from kubesim.api.session import STDOUT
 from kubesim.api.stored import Object
-from kubesim.kubectl.builder import Info, listed
+from kubesim.kubectl.builder import Info, list_objects
 from kubesim.kubectl.command import Command
 from kubesim.kubectl.errors import KubectlError, quoted
 from kubesim.kubectl.pods import container_of, pods_of, targets
@@ -29,7 +29,7 @@ LINES_WITH_SELECTOR = 10
 
 
 async def logs(session: Session) -> None:
-    """Prints logs one after the other; with -f side by side."""
+    """Prints logs in sequence, or concurrently with -f."""
     command = session.command
     name = _container_named(command)
     options = _options(command)
@@ -93,7 +93,7 @@ def _options(command: Command) -> Object:
 
 async def _pods(session: Session) -> list[Object]:
     if session.command.flag("selector"):
-        if not (found := await listed(session, Info(PODS, session.namespace, ""))):
+        if not (found := await list_objects(session, Info(PODS, session.namespace, ""))):
             session.err(f"No resources found in {session.namespace} namespace.\n")
         return [info.object for info in found]
     try:

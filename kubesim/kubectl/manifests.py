@@ -1,7 +1,7 @@
-"""Manifests: files with Kubernetes objects, and the line on which each object and each field stands.
+"""Reads manifests, and keeps the line number of each object and field for error messages.
 
-Everything that kubectl takes is taken: YAML, JSON objects one after the other, lists of any kind, UTF-8 and, with a
-byte-order mark, UTF-16 as Windows PowerShell writes it.
+It accepts everything that kubectl accepts: YAML, concatenated JSON objects, lists of any kind, UTF-8, and UTF-16 with a
+byte-order mark as Windows PowerShell writes it.
 
 Upstream: k8s.io/cli-runtime/pkg/resource/visitor.go, k8s.io/apimachinery/pkg/util/yaml/decoder.go.
 """
@@ -45,7 +45,7 @@ class ManifestError(Exception):
 
 
 class Manifest(NamedTuple):
-    """One object of a manifest, and where it stands."""
+    """One object of a manifest, and its location."""
 
     object: Object
     source: str
@@ -114,7 +114,7 @@ def encoding_of(data: bytes) -> str:
 
 
 def parse_manifests(text: str, source: str = "manifest") -> list[Manifest]:
-    """All objects in a text; a list of objects is taken apart. ManifestError names `source` and the line."""
+    """All objects in a text, with lists flattened. A ManifestError names `source` and the line."""
     nodes, contents = compose(text, source, Loader)
     return [found for node, content in zip(nodes, contents, strict=True) for found in _objects(node, content, source)]
 

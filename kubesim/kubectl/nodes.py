@@ -19,11 +19,11 @@ from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.metadata import label_value, qualified_name
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH, Options
-from kubesim.kubectl.builder import Info, continuing, matching, resource_for, select
+from kubesim.kubectl.builder import Info, continue_on_error, matching, resource_for, select
 from kubesim.kubectl.errors import KubectlError, PlainError, aggregate
 from kubesim.kubectl.printing import DRY_RUN, Printer
 from kubesim.kubectl.session import Session
-from kubesim.kubectl.writing import annotations_of, filled, names_and_changes, stays_here
+from kubesim.kubectl.writing import annotations_of, is_local_only, names_and_changes, omit_empty
 from kubesim.sim import Tasks
 from kubesim.sim.clock import parse_timestamp_ns
 
@@ -63,7 +63,7 @@ async def taint(session: Session) -> None:
         raise KubectlError("at least one resource name must be specified since 'all' parameter is not set")
     is_mixed = (command.switch("overwrite") or (added and removed)) and not session.is_step
     for info in await _nodes(session, names[1:]):
-        with continuing(session, info):
+        with continue_on_error(session, info):
             node = await _set_in_spec(session, info, {"taints": _changed_taints(session, info, added, removed) or None})
             printer.print(node, "modified" if is_mixed else "tainted" if added else "untainted")
 
@@ -77,7 +77,7 @@ def _taint_in(text: str, *, needs_effect: bool) -> Object:
         raise ValueError(f"invalid taint spec: {text}, {'; '.join(problems)}")
     if ":" in effect or (needs_effect and not effect):
         raise ValueError(f"invalid taint spec: {text}")
-    return filled(key=key, value=value, effect=effect)
+    return omit_empty(key=key, value=value, effect=effect)
 
 
 def _check_taints(session: Session, added: list[Object], removed: list[Object]) -> None:
@@ -117,7 +117,7 @@ async def _nodes(session: Session, names: Sequence[str]) -> list[Info]:
 
 
 async def _set_in_spec(session: Session, node: Info, fields: Object) -> Object:
-    if stays_here(session):
+    if is_local_only(session):
         return with_fields(node.object, fields, "spec")
     return await session.send("patch", *node[:3], {"spec": fields}, patch_type=STRATEGIC_MERGE_PATCH)
 
@@ -146,7 +146,7 @@ async def _cordon(session: Session, verb: str) -> list[Info]:
 
 
 async def drain(session: Session) -> None:
-    """Cordons, then evicts all that may go; returns when they are gone."""
+    """Cordons nodes and evicts their Pods. Returns when the Pods are gone."""
     pending: dict[str, list[str]] = {}
     for node in await _cordon(session, "cordon"):
         pods, problems = await _leaving(session, node.name)
@@ -249,7 +249,7 @@ async def _evict(session: Session, pod: Stored) -> str | Exception:
 async def _ask_to_leave(session: Session, pod: Stored, doing: str) -> None:
     grace = int(session.command.flag("grace-period"))
     options = {"gracePeriodSeconds": grace} if grace >= 0 else {}
-    if session.command.switch("disable-eviction") and not stays_here(session):
+    if session.command.switch("disable-eviction") and not is_local_only(session):
         await session.send("delete", PODS, pod.namespace, pod.name, options)
         return
     eviction = {
@@ -260,8 +260,8 @@ async def _ask_to_leave(session: Session, pod: Stored, doing: str) -> None:
     while True:
         session.say(f"evicting pod {pod.key}{DRY_RUN[session.dry_run]}")
         try:
-            if not stays_here(session):
-                body = eviction | filled(deleteOptions=options)
+            if not is_local_only(session):
+                body = eviction | omit_empty(deleteOptions=options)
                 await session.send("create", PODS, pod.namespace, pod.name, body, subresource="eviction")
             return
         except TooManyRequestsError as error:

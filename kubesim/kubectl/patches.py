@@ -1,7 +1,8 @@
-"""Making patches: what to send so that one object becomes another.
+"""Computes patches that turn one object into another.
 
-`apply` compares three objects. What the manifest has and the live object lacks is set; what the last applied manifest
-had and this one lacks is removed; the rest, which others have written, stays. `edit` and `set` compare two.
+`apply` uses a three-way merge: it sets the fields of the manifest that differ from the live object, removes fields that
+were only in the last applied manifest, and keeps fields that others have written. `edit` and `set` compare two objects.
+
 Upstream: CreateThreeWayMergePatch in k8s.io/apimachinery/pkg/util/strategicpatch, and jsonmergepatch beside it.
 """
 
@@ -22,7 +23,7 @@ PATCH_TYPES = {"json": JSON_PATCH, "merge": MERGE_PATCH, "strategic": STRATEGIC_
 
 
 def patch_type_of(resource: Resource) -> str:
-    """Only of a built-in kind is it known how its lists merge."""
+    """The patch type for a kind. Strategic merge needs a schema, which only built-in kinds have."""
     return MERGE_PATCH if resource.custom else STRATEGIC_MERGE_PATCH
 
 
@@ -32,7 +33,7 @@ def two_way(before: Object, after: Object) -> Object:
 
 
 def three_way(original: Object, modified: Object, current: Object) -> Object:
-    """The patch that gives `current` what `modified` has, and takes what only `original` had."""
+    """The patch that applies `modified` to `current`, and removes the fields that only `original` had."""
     return _of_maps(original, modified, current, Schema.load().kind(current["apiVersion"], current["kind"]))
 
 

@@ -1,4 +1,4 @@
-"""Which Pod and which container a command means: `web-0`, `deployment/web`, `-c app`.
+"""Resolves the Pod and container of a command: `web-0`, `deployment/web`, `-c app`.
 
 Upstream: k8s.io/kubectl/pkg/polymorphichelpers, pkg/util/podutils and pkg/cmd/util/podcmd.
 """
@@ -33,7 +33,7 @@ async def targets(session: Session, words: Sequence[str]) -> list[Info]:
 
 
 async def pods_of(session: Session, info: Info, doing: str) -> list[Object]:
-    """A Pod itself, or those that an object selects, the one first that has been ready longest. Waits for one."""
+    """The Pod itself, or the Pods that an object selects, longest Ready first. Waits until there is one."""
     if info.resource == PODS:
         return [info.object]
     kind = info.resource.kind
@@ -72,7 +72,7 @@ def _rank(pod: Object) -> tuple[bool, int, bool, bool, str, str]:
 
 
 async def first_pod(session: Session, namespace: str, options: Options, holds: Callable[[Object], bool]) -> Object:
-    """Watches Pods until one is as wanted."""
+    """Watches Pods until one satisfies the condition."""
     while True:
         with closing(await session.client.watch(PODS, namespace, options)) as stream:
             while events := await stream.next():

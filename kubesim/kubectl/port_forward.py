@@ -1,6 +1,7 @@
-"""`kubectl port-forward`: a local port leads to one Pod, through apiserver and kubelet.
+"""`kubectl port-forward`: forwards a local port to one Pod, through the API server and the kubelet.
 
-Of a Service it takes one Pod and stays with it: no kube-proxy is involved, so nothing is balanced.
+For a Service it picks one Pod and keeps using it. kube-proxy is not involved, so there is no load balancing.
+
 Upstream: k8s.io/kubectl/pkg/cmd/portforward, k8s.io/client-go/tools/portforward.
 """
 

@@ -23,11 +23,11 @@ PADDING = 3
 
 
 class Printer:
-    """Prints objects as -o says; without it, `deployment.apps/web created`. Make it before anything is written.
+    """Prints objects in the -o format, by default as `deployment.apps/web created`. Create it before any write.
 
-    `default` is the format without -o, `others` are those that the verb prints itself. JSON has sorted keys, unless
-    `is_typed`: where the real verb holds a Go struct, the keys stand in the order of its fields. A few real verbs
-    do not say "(dry run)"; for them `tells_dry_run` is off.
+    `default` is the format without -o, and `others` are formats that the verb prints itself. JSON keys are sorted
+    unless `is_typed`: where the real verb prints a Go struct, keys are in field order. `tells_dry_run` is off for the
+    few real verbs that do not print "(dry run)".
     """
 
     def __init__(
@@ -108,7 +108,7 @@ def without_managers(obj: Object) -> Object:
 
 
 class Columns:
-    """Aligns rows of cells. A column never gets narrower, so that the lines of a watch stand below each other."""
+    """Aligns rows of cells. Columns never shrink, so that the rows of a watch stay aligned."""
 
     def __init__(self) -> None:
         self._widths: list[int] = []
@@ -141,5 +141,5 @@ def aligned(text: str, padding: int = 2, remembered: list[int] | None = None) ->
 
 
 def escaped(text: str) -> str:
-    """A text of the cluster that cannot steer the terminal."""
+    """Escapes control characters, so that text from the cluster cannot control the terminal."""
     return text.replace("\x1b", "^[").replace("\r", "\\r")

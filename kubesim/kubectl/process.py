@@ -1,4 +1,4 @@
-"""kubectl as a process of this machine: its real streams, files, editor and kubeconfig."""
+"""Runs kubectl as an operating system process, with real streams, files, editor and kubeconfig."""
 
 from __future__ import annotations
 
@@ -134,7 +134,7 @@ class ProcessTerminal(Terminal):
 
 @contextmanager
 def raw_terminal(*, is_terminal: bool) -> Iterator[None]:
-    """Every key goes to the shell, which echoes it."""
+    """Puts the terminal into raw mode, so that the shell receives and echoes every key."""
     if not is_terminal:
         yield
         return

@@ -1,7 +1,7 @@
-"""The front of an apiserver in another process.
+"""A `Front` for an API server in another process.
 
-Importing aiohttp takes longer than a whole `kubectl get pods` may. So a plain request is written to a socket here, as
-HTTP/1.0, whose answer ends with its connection; WebSockets and proxies go through `HttpTransport`.
+Importing aiohttp would dominate the run time of `kubectl get pods`. So plain requests are written directly to a socket
+as HTTP/1.0, where closing the connection ends the response. WebSockets and proxies use `HttpTransport`.
 """
 
 from __future__ import annotations
@@ -151,7 +151,7 @@ def _refusal(code: int, body: bytes) -> ApiError:
 
 
 def access_of(login: Login, own: Access | None) -> Access:
-    """A login in the form that connections are made from."""
+    """Converts a `Login` to the settings for a connection."""
     file = Path("the kubeconfig")
     cluster = {key: str(value) if isinstance(value, bool) else value for key, value in login.cluster.items()}
     try:

@@ -1,6 +1,7 @@
-"""`kubectl rollout`. The server knows no rollout: kubectl reads it from the status, and undoes it with an old template.
+"""`kubectl rollout`. The API has no rollout object: kubectl reads the status, and restores old templates.
 
-A Deployment's old templates are in its ReplicaSets, those of DaemonSets and StatefulSets in ControllerRevisions.
+A Deployment's old templates are in its ReplicaSets; those of DaemonSets and StatefulSets are in ControllerRevisions.
+
 Upstream: k8s.io/kubectl/pkg/cmd/rollout, and k8s.io/kubectl/pkg/polymorphichelpers.
 """
 
@@ -17,12 +18,12 @@ from kubesim.api.resources import CONTROLLER_REVISIONS, DAEMON_SETS, DEPLOYMENTS
 from kubesim.api.services import DEPLOYMENT_REVISION, LAST_APPLIED, RESTARTED_AT
 from kubesim.api.stored import Object
 from kubesim.api.wire import JSON_PATCH, STRATEGIC_MERGE_PATCH
-from kubesim.kubectl.builder import Info, continuing, has_files, select
+from kubesim.kubectl.builder import Info, continue_on_error, has_files, select
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.wait import deadline, in_time, until
-from kubesim.kubectl.writing import CHANGE_CAUSE, annotated, annotations_of, failing, stays_here, typed
+from kubesim.kubectl.writing import CHANGE_CAUSE, annotated, annotations_of, error_prefix, is_local_only, typed
 from kubesim.sim.clock import format_seconds
 
 ROLLED_OUT = (DEPLOYMENTS, DAEMON_SETS, STATEFUL_SETS)
@@ -59,7 +60,7 @@ async def status(session: Session) -> None:
     if session.is_step and not {"watch", "timeout"} & command.flags.keys():
         return
     for info in await _workloads(session):
-        with continuing(session, info):
+        with continue_on_error(session, info):
             if info.resource not in ROLLED_OUT:
                 raise KubectlError(f"no status viewer has been implemented for {_kind(info)}")
             async with in_time(deadline(command.seconds("timeout"))):
@@ -137,7 +138,7 @@ async def pause(session: Session) -> None:
     printer = Printer(session, is_typed=True)
     pauses = session.command.words[1] == "pause"
     for info in await _workloads(session, reads=not session.is_step):
-        with continuing(session, info):
+        with continue_on_error(session, info):
             if info.resource != DEPLOYMENTS:
                 raise _refusal(info, f"{'pausing' if pauses else 'resuming'} is not supported")
             if not session.is_step and bool(field(info.object, "spec.paused")) == pauses:
@@ -148,10 +149,10 @@ async def pause(session: Session) -> None:
 
 
 async def restart(session: Session) -> None:
-    """Writes the time into the template, which makes it a new one. A step writes the revision, which needs no clock."""
+    """Triggers a rollout by writing the time into the template. A step writes the revision, which needs no clock."""
     printer = Printer(session, is_typed=True)
     for info in await _workloads(session):
-        with continuing(session, info):
+        with continue_on_error(session, info):
             if info.resource not in ROLLED_OUT:
                 raise _refusal(info, "restarting is not supported")
             stamp = f"revision-{info.object['metadata']['resourceVersion']}"
@@ -174,7 +175,7 @@ def _refusal(info: Info, words: str) -> KubectlError:
 
 
 async def _set_in_spec(session: Session, info: Info, fields: Object) -> Object:
-    with failing(session, "failed to patch:"):
+    with error_prefix(session, "failed to patch:"):
         return await session.send("patch", *info[:3], {"spec": fields}, patch_type=STRATEGIC_MERGE_PATCH)
 
 
@@ -186,7 +187,7 @@ async def history(session: Session) -> None:
     printer = Printer(session, is_typed=True)
     wanted = session.command.number("revision")
     for info in await _workloads(session):
-        with continuing(session, info):
+        with continue_on_error(session, info):
             revisions = await _revisions(session, info, "history viewer")
             if wanted and wanted not in revisions:
                 raise KubectlError("unable to find the specified revision")
@@ -207,12 +208,12 @@ async def history(session: Session) -> None:
 
 
 async def undo(session: Session) -> None:
-    """Puts an older template back; by default the one before the present."""
+    """Rolls back to an earlier template, by default the previous revision."""
     printer = Printer(session, is_typed=True)
     if session.is_step:
         session.options = replace(session.options, field_manager="kubectl-rollout")
     for info in await _workloads(session):
-        with continuing(session, info):
+        with continue_on_error(session, info):
             if LAST_APPLIED in annotations_of(info.object):
                 session.warn(WAS_APPLIED.format(f"{info.resource.plural}/{info.name}"))
             printer.print(info.object, await _roll_back(session, info, int(session.command.flag("to-revision"))))
@@ -228,7 +229,7 @@ async def _roll_back(session: Session, info: Info, wanted: int) -> str:
         none = f'no rollout history found for deployment "{info.name}"'
         raise KubectlError(none if is_deployment else "no last revision to roll back to")
     old = revisions[wanted or list(revisions)[-2]]
-    if stays_here(session):
+    if is_local_only(session):
         return ("" if is_deployment else "will roll back to ") + _described(_template(old))
     if info.object["spec"].get("paused") and not session.is_step:
         raise KubectlError(
@@ -245,7 +246,7 @@ async def _roll_back(session: Session, info: Info, wanted: int) -> str:
         values = {"/spec/template": template, "/metadata/annotations": notes}
         patch = [{"op": "replace", "path": path, "value": value} for path, value in values.items()]
         patch_type = JSON_PATCH
-    with failing(session, f"failed restoring revision {wanted}:"):
+    with error_prefix(session, f"failed restoring revision {wanted}:"):
         await session.send("patch", row, info.namespace, info.name, patch, patch_type=patch_type)
     return "rolled back"
 

@@ -1,4 +1,4 @@
-"""`kubectl run`, `expose` and `autoscale`: a Pod from flags, and a Service or an autoscaler for what is there.
+"""`kubectl run`, `expose` and `autoscale`: create a Pod, a Service or a HorizontalPodAutoscaler from flags.
 
 Upstream: the packages of these names in k8s.io/kubectl/pkg/cmd.
 """
@@ -15,7 +15,7 @@ from kubesim.api.meta import field
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, PODS, SERVICES, resource_of
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
-from kubesim.kubectl.builder import Info, continuing, select
+from kubesim.kubectl.builder import Info, continue_on_error, select
 from kubesim.kubectl.command import Command, is_number
 from kubesim.kubectl.create import create_one, int_or_text, send_new
 from kubesim.kubectl.delete import delete_one, delete_options
@@ -25,7 +25,7 @@ from kubesim.kubectl.patches import PATCH_TYPES, patched
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.wait import deadline, has_condition, in_time, until
-from kubesim.kubectl.writing import filled, labels_in, new, pairs, stays_here, typed
+from kubesim.kubectl.writing import is_local_only, labels_in, new, omit_empty, pairs, typed
 
 # What can be exposed: where its selector stands, and what is said if it has none.
 SELECTORS = {
@@ -39,7 +39,7 @@ SERVICE_NAME_LENGTH_MAX = 63
 
 
 async def run(session: Session) -> None:
-    """Makes a bare Pod, and attaches to it if asked to."""
+    """Creates a bare Pod, and optionally attaches to it."""
     command = session.command
     printer = Printer(session, is_typed=True)
     attaches = command.switch("attach" if "attach" in command.flags else "stdin")
@@ -93,12 +93,14 @@ def _check_run(session: Session, *, attaches: bool) -> None:
 
 def _pod(command: Command) -> Object:
     name, *words = *command.arguments, *command.rest
-    container = {"name": name, "image": command.flag("image"), "resources": {}} | filled(
+    container = {"name": name, "image": command.flag("image"), "resources": {}} | omit_empty(
         ports=command.flag("port") and [{"containerPort": _number(command.flag("port"))}],
         **{"command" if command.switch("command") else "args": words},
-        env=[filled(name=key, value=value) for key, value in pairs(command.values("env"), "invalid env: {}").items()],
+        env=[
+            omit_empty(name=key, value=value) for key, value in pairs(command.values("env"), "invalid env: {}").items()
+        ],
         imagePullPolicy=command.flag("image-pull-policy"),
-        securityContext=filled(privileged=command.switch("privileged")),
+        securityContext=omit_empty(privileged=command.switch("privileged")),
         stdin=command.switch("stdin"),
         stdinOnce=command.switch("stdin") and not command.switch("leave-stdin-open"),
         tty=command.switch("tty"),
@@ -161,9 +163,9 @@ def _has_ended(pod: Object) -> bool:
 
 
 async def expose(session: Session) -> None:
-    """Makes a Service with the selector, the ports and the labels of an object."""
+    """Creates a Service with the selector, ports and labels of an object."""
     for info in await select(session, session.command.arguments, latest=False):
-        with continuing(session, info):
+        with continue_on_error(session, info):
             await create_one(session, _overridden(session.command, _service(session.command, info)), done="exposed")
 
 
@@ -183,7 +185,7 @@ def _service(command: Command, info: Info) -> Object:
         raise KubectlError("couldn't find port via --port flag or introspection")
     if command.flag("session-affinity") not in ("", "None", "ClientIP"):
         raise KubectlError(f"unknown session affinity: {command.flag('session-affinity')}")
-    spec = filled(
+    spec = omit_empty(
         ports=ports,
         selector=selector,
         clusterIP=command.flag("cluster-ip"),
@@ -209,7 +211,7 @@ def _ports(command: Command, obj: Object) -> list[Object]:
         for protocol in protocols:
             name = f"port-{at}-{protocol.lower()}" if len(protocols) > 1 else f"port-{at}" if len(numbers) > 1 else ""
             target = int_or_text(command.flag("target-port")) or number
-            ports.append(filled(name=name, protocol=protocol, port=number, targetPort=target))
+            ports.append(omit_empty(name=name, protocol=protocol, port=number, targetPort=target))
     return ports
 
 
@@ -217,7 +219,7 @@ def _ports(command: Command, obj: Object) -> list[Object]:
 
 
 async def autoscale(session: Session) -> None:
-    """Makes a HorizontalPodAutoscaler."""
+    """Creates a HorizontalPodAutoscaler."""
     command = session.command
     least, most, percent = (int(command.flag(name)) for name in ("min", "max", "cpu-percent"))
     if most < 1:
@@ -226,12 +228,12 @@ async def autoscale(session: Session) -> None:
         raise KubectlError(f"--max=MAXPODS must be larger or equal to --min=MINPODS, max: {most}, min: {least}")
     if percent > 0 and command.flag("cpu"):
         raise KubectlError("--cpu-percent and --cpu are mutually exclusive")
-    wanted = filled(cpu=f"{percent}%" if percent > 0 else command.flag("cpu"), memory=command.flag("memory"))
+    wanted = omit_empty(cpu=f"{percent}%" if percent > 0 else command.flag("cpu"), memory=command.flag("memory"))
     metrics = [
         {"type": "Resource", "resource": {"name": name, "target": _target(name, text)}} for name, text in wanted.items()
     ]
     for info in await select(session, command.arguments, latest=False):
-        with continuing(session, info):
+        with continue_on_error(session, info):
             row = info.resource
             if "scale" not in row.subresources:
                 raise KubectlError(
@@ -239,9 +241,9 @@ async def autoscale(session: Session) -> None:
                     f"Resource={row.plural} in discovery information"
                 )
             target = {"kind": row.kind, "name": info.name, "apiVersion": row.api_version}
-            spec = filled(scaleTargetRef=target, minReplicas=max(least, 0), maxReplicas=most, metrics=metrics)
+            spec = omit_empty(scaleTargetRef=target, minReplicas=max(least, 0), maxReplicas=most, metrics=metrics)
             made = new(HORIZONTAL_POD_AUTOSCALERS, command.flag("name") or info.name, spec=spec)
-            await create_one(session, made, done="created" if stays_here(session) else "autoscaled")
+            await create_one(session, made, done="created" if is_local_only(session) else "autoscaled")
 
 
 def _target(name: str, text: str) -> Object:

@@ -1,4 +1,4 @@
-"""What a server says of itself: `version`, `api-versions`, `api-resources`, `cluster-info`.
+"""Information about the server: `version`, `api-versions`, `api-resources` and `cluster-info`.
 
 Upstream: k8s.io/kubectl/pkg/cmd/version, apiresources and clusterinfo.
 """
@@ -62,7 +62,7 @@ async def _versions(session: Session) -> list[tuple[str, Object]]:
 
 
 async def api_versions(session: Session) -> None:
-    """What `apiVersion` may say."""
+    """Lists the API versions that the server supports."""
     versions = [f"{group}/{each['version']}".removeprefix("/") for group, each in await _versions(session)]
     session.say("\n".join(sorted(versions)))
 

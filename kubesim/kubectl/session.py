@@ -1,7 +1,9 @@
-"""One run of one command: all that its verb works with.
+"""The context of one kubectl command, which is passed to its verb.
 
-A verb is `async def verb(session)`. It reads `session.command`, asks `session.client`, prints with `say`, and raises
-what goes wrong; it may return an exit code. Upstream: the Factory in k8s.io/kubectl/pkg/cmd/util.
+A verb is `async def verb(session)`. It reads `session.command`, calls `session.client`, prints with `say` and raises
+errors. It may return an exit code.
+
+Upstream: the Factory in k8s.io/kubectl/pkg/cmd/util.
 """
 
 from __future__ import annotations
@@ -26,7 +28,7 @@ from kubesim.api.wire import Options, Request, Response, Transport, WatchStream
 from kubesim.client.client import Client
 from kubesim.kubectl.command import BOOLEANS, Command, seconds_of
 from kubesim.kubectl.errors import KubectlError
-from kubesim.kubectl.login import context_of, login_of, read_config, unopened
+from kubesim.kubectl.login import context_of, login_of, open_error, read_config
 from kubesim.kubectl.terminal import Terminal
 from kubesim.sim.clock import date_of, wall_now
 
@@ -36,7 +38,7 @@ OWN_USER = {"client-certificate-data": OWN_CERTIFICATE, "client-key-data": OWN_C
 
 
 class Program(Protocol):
-    """What outlives a command: `Kubectl`."""
+    """The state that outlives a command; implemented by `Kubectl`."""
 
     client: Client
     config: Object
@@ -51,7 +53,7 @@ class Session:
         self.command = command
         self.terminal = terminal
         self.is_step = is_step
-        self.way = Way(self)
+        self.way = SessionTransport(self)
         own = program.client
         manager = command.flag("field-manager") if "field-manager" in command.verb.flags else own.field_manager
         self.client = Client(self.way, own.name, own.credential, field_manager=manager)
@@ -101,14 +103,14 @@ class Session:
         try:
             return self.terminal.read_file(path)
         except OSError as error:
-            raise KubectlError(problem + unopened(path, error)) from None
+            raise KubectlError(problem + open_error(path, error)) from None
 
     def write_file(self, path: str, data: bytes) -> None:
         """Writes a file; else a KubectlError."""
         try:
             self.terminal.write_file(path, data)
         except OSError as error:
-            raise KubectlError(unopened(path, error)) from None
+            raise KubectlError(open_error(path, error)) from None
 
     # -- the kubeconfig -------------------------------------------------------------------------------
 
@@ -196,8 +198,8 @@ class Session:
         return "" if word == "none" else word
 
 
-class Way:
-    """The transport of a session: prints the server's warnings, and obeys --request-timeout and -v."""
+class SessionTransport:
+    """The transport of a session: prints the server's warnings, and implements --request-timeout and -v."""
 
     def __init__(self, session: Session) -> None:
         self._session = session

@@ -15,7 +15,7 @@ from kubesim.api.regexp.limited import matching_names
 from kubesim.api.resources import CONFIG_MAPS, SECRETS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH
-from kubesim.kubectl.builder import NOTHING_NAMED, Info, continuing, has_files, resource_for
+from kubesim.kubectl.builder import NOTHING_NAMED, Info, continue_on_error, has_files, resource_for
 from kubesim.kubectl.errors import KubectlError, quoted
 from kubesim.kubectl.patches import two_way
 from kubesim.kubectl.printing import Printer
@@ -24,13 +24,13 @@ from kubesim.kubectl.writing import (
     NO_RESOURCE,
     amounts_in,
     check_variable,
-    chosen,
-    failing,
-    filled,
+    error_prefix,
+    is_local_only,
     names_and_changes,
+    objects_to_change,
+    omit_empty,
     pairs,
     selector_in,
-    stays_here,
     subjects_of,
     typed,
     with_cause,
@@ -46,14 +46,14 @@ async def _update(
 ) -> None:
     """Changes every object. Of one that stays as it is, most forms say nothing."""
     printer = Printer(session, is_typed=True)
-    for info in await chosen(session, names):
-        with continuing(session, info):
+    for info in await objects_to_change(session, names):
+        with continue_on_error(session, info):
             before = typed(info.resource, info.object)
             obj = with_cause(session, change(info._replace(object=before)))
             if obj == before and not session.is_step and what not in ("selector", "serviceaccount"):
                 continue
-            if not stays_here(session):
-                with failing(session, failure and f"failed to patch {failure}"):
+            if not is_local_only(session):
+                with error_prefix(session, failure and f"failed to patch {failure}"):
                     obj = await session.send("patch", *info[:3], two_way(before, obj), patch_type=STRATEGIC_MERGE_PATCH)
             printer.print(obj, f"{what} updated")
 
@@ -123,7 +123,7 @@ async def image(session: Session) -> None:
 async def resources(session: Session) -> None:
     """`set resources deployment/web --requests=cpu=200m`."""
     command = session.command
-    wanted = filled(requests=amounts_in(command.flag("requests")), limits=amounts_in(command.flag("limits")))
+    wanted = omit_empty(requests=amounts_in(command.flag("requests")), limits=amounts_in(command.flag("limits")))
     if not wanted:
         raise KubectlError("you must specify an update to requests or limits (in the form of --requests/--limits)")
 
@@ -163,7 +163,7 @@ async def selector(session: Session) -> None:
                 f"{{{each['key']} {each['operator']} [{' '.join(each.get('values', ()))}]}}" for each in expressions
             )
             raise KubectlError(f"match expression [{shown}] not supported on this object")
-        obj = with_fields(info.object, filled(resourceVersion=version), "metadata")
+        obj = with_fields(info.object, omit_empty(resourceVersion=version), "metadata")
         return with_fields(obj, {"selector": wanted.get("matchLabels")}, "spec")
 
     await _update(session, names, change, "selector", "")
@@ -213,7 +213,7 @@ async def env(session: Session) -> None:
             session, names, lambda info: _with_containers(info, containers(info)), "env", "env update to pod template:"
         )
         return
-    for info in await chosen(session, names):
+    for info in await objects_to_change(session, names):
         for container in containers(info):
             session.say(f"# {info.resource.kind} {info.name}, container {container['name']}")
             for variable in container.get("env", ()):
@@ -232,7 +232,7 @@ async def _variables(session: Session, words: list[str]) -> tuple[dict[str, Obje
     )
     if any(name in values for name in removed):
         raise KubectlError("can not both modify and remove the same environment variable in the same command")
-    added = {check_variable(name): filled(value=value) for name, value in values.items()}
+    added = {check_variable(name): omit_empty(value=value) for name, value in values.items()}
     if command.values("keys") and not command.flag("from"):
         raise KubectlError("when specifying --keys, a configmap or secret must be provided with --from")
     if command.flag("from"):
@@ -281,7 +281,7 @@ async def _line_of(session: Session, info: Info, container: Object, variable: Ob
     if kind in REFERENCES:
         origin = f"{REFERENCES[kind].singular} {source['name']}, key {source['key']}"
         value = None
-        with continuing(session, info):
+        with continue_on_error(session, info):
             holder = await session.send("get", REFERENCES[kind], session.namespace, source["name"]) if resolves else {}
             value = holder.get("data", {}).get(source["key"])
         if value and kind == "secretKeyRef":

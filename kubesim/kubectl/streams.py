@@ -1,4 +1,4 @@
-"""`kubectl exec` and `kubectl attach`: the terminal's streams, joined to those of a process in a container.
+"""`kubectl exec` and `kubectl attach`: connect the terminal to a process in a container.
 
 Upstream: k8s.io/kubectl/pkg/cmd/exec and attach, k8s.io/client-go/tools/remotecommand.
 """
@@ -19,7 +19,7 @@ from kubesim.kubectl.logs import read_log
 from kubesim.kubectl.pods import container_of, first_pod, pods_of, targets
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import Terminal
-from kubesim.kubectl.writing import failing
+from kubesim.kubectl.writing import error_prefix
 from kubesim.sim import Tasks
 
 DETACH = b"\x10\x11"  # ^P ^Q
@@ -59,7 +59,7 @@ async def run_in(
 
 
 async def attach(session: Session) -> None:
-    """Joins the process that a container runs already."""
+    """Attaches to the running main process of a container."""
     words = session.command.arguments
     if not words:
         raise KubectlError("at least 1 argument is required for attach")
@@ -134,17 +134,17 @@ def _has_terminal(session: Session) -> bool:
 async def _join(session: Session, pod: Object, how: str, options: Object, terminal: Terminal) -> None:
     metadata = pod["metadata"]
     tty = options["tty"]
-    with failing(session, "unable to upgrade connection:"):
+    with error_prefix(session, "unable to upgrade connection:"):
         process = await session.client.connect(
             metadata["name"], how, metadata["namespace"], stdout=True, stderr=not tty, **options
         )
-    await carry(process, terminal, stdin=options["stdin"], tty=tty, may_detach=tty and how == "attach")
+    await relay_streams(process, terminal, stdin=options["stdin"], tty=tty, may_detach=tty and how == "attach")
 
 
-async def carry(
+async def relay_streams(
     process: channels.Session, terminal: Terminal, *, stdin: bool, tty: bool, may_detach: bool = False
 ) -> None:
-    """Carries both directions until the process has ended; its last word is a Status."""
+    """Copies data in both directions until the process exits and its Status arrives."""
     last_word = b""
     with closing(process), terminal.raw() if tty else nullcontext():
         async with Tasks("kubectl") as tasks:

@@ -1,4 +1,4 @@
-"""Output that the user shapes: -o jsonpath and go-template, and the order of --sort-by.
+"""Custom output: -o jsonpath, -o go-template and --sort-by.
 
 Upstream: k8s.io/cli-runtime/pkg/printers/{jsonpath,template}.go, k8s.io/kubectl/pkg/cmd/get/sorter.go.
 """
@@ -96,7 +96,7 @@ def values_at(obj: Object, path: str) -> list[Any]:
 
 
 def sort_order(objects: Sequence[Object], path: str) -> list[int]:
-    """The places of objects, sorted by a field. Those that lack it come first."""
+    """The indexes of the objects, sorted by a field. Objects without the field come first."""
     path = relaxed(path)
     found = [values_at(obj, path)[:1] for obj in objects]
     if objects and not any(found):

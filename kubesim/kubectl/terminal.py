@@ -1,7 +1,9 @@
-"""What kubectl needs of the machine that it runs on: streams, files, environment, an editor.
+"""kubectl's interface to its environment: streams, files, variables and an editor.
 
-`Terminal` is the one seam. As it is, it serves programs: output is collected, and files are those of the disk.
-`kubesim kubectl` and the student's shell override what differs for them. Upstream: genericiooptions.IOStreams.
+The base class `Terminal` is for programs: it collects the output and uses the real file system. `kubesim kubectl` and
+the student shell subclass it.
+
+Upstream: genericiooptions.IOStreams.
 """
 
 from __future__ import annotations
@@ -94,7 +96,7 @@ class Terminal:
 
 
 class StepTerminal(Terminal):
-    """For a step of a scenario, which may be a stranger's: it writes no file, and reads none outside of its folder.
+    """The terminal of a scenario step, which may be untrusted: it cannot write files or read outside its directory.
 
     Only the manifests of -f may be elsewhere, with the user's `consent`.
     """

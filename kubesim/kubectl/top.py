@@ -1,4 +1,4 @@
-"""`kubectl top`: what nodes and Pods use, as metrics-server has last measured it.
+"""`kubectl top`: the CPU and memory usage of nodes and Pods, as last measured by metrics-server.
 
 Upstream: k8s.io/kubectl/pkg/cmd/top and pkg/metricsutil.
 """
@@ -23,7 +23,7 @@ MEMORY = "MEMORY(bytes)"
 
 
 class Usage(NamedTuple):
-    """In nano cores and in bytes. The names are the words of --sort-by."""
+    """Usage in nanocores and bytes. The field names are the values of --sort-by."""
 
     cpu: int
     memory: int

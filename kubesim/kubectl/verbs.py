@@ -98,7 +98,7 @@ class Verb:
 
 @cache
 def root() -> Verb:
-    """The verb above all verbs. The flags of an entry are read when it is first used."""
+    """The root of the verb tree. The flags of a verb are parsed on first use."""
     groups: dict[str, Verb] = {}
     top = Verb("", "", groups)
     text = Path(__file__).with_suffix(".txt").read_text(encoding="utf-8")

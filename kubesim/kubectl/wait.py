@@ -1,4 +1,4 @@
-"""`kubectl wait`, and the waiting of other verbs. It is the loop's time that passes: virtual time in a simulation.
+"""`kubectl wait`, and waiting in other verbs. Timeouts use the event loop's clock, which may be virtual.
 
 Upstream: k8s.io/kubectl/pkg/cmd/wait, and UntilWithSync in k8s.io/client-go/tools/watch.
 """
@@ -18,7 +18,7 @@ from kubesim.api.go_text import go_text
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.api.wire import BOOKMARK, DELETED, Options
-from kubesim.kubectl.builder import Info, continuing, listed, named, read, select
+from kubesim.kubectl.builder import Info, continue_on_error, list_objects, named, read, select
 from kubesim.kubectl.errors import KubectlError, quoted
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
@@ -49,7 +49,7 @@ async def wait(session: Session) -> None:
         raise KubectlError("no matching resources found")
     for info in infos:
         name = f"{info.resource.plural}/{info.name}"
-        with continuing(session, info):
+        with continue_on_error(session, info):
             for holds in conditions:
                 obj = info.object
                 if not seconds and not holds(obj):
@@ -68,7 +68,9 @@ async def _existing(session: Session, end: float | None, *, waits: bool) -> list
             found: list[list[Info]] = []
             for info in wanted:
                 with suppress(NotFoundError):
-                    found.append(await listed(session, info) if info.is_collection else [await read(session, info)])
+                    found.append(
+                        await list_objects(session, info) if info.is_collection else [await read(session, info)]
+                    )
             if not waits or (len(found) == len(wanted) and any(found)):
                 return [info for infos in found for info in infos]
             if not session.command.seconds("timeout"):
@@ -96,7 +98,7 @@ def _condition(word: str) -> Holds:
 
 
 def has_condition(name: str, status: str, obj: Object) -> bool:
-    """Whether a condition has a status, both in lower case. What was observed of an older generation does not count."""
+    """Whether a condition has a status, both in lower case. Conditions from an older generation are ignored."""
     for condition in field(obj, "status.conditions") or ():
         if str(field(condition, "type")).lower() == name:
             observed = condition.get("observedGeneration", obj["status"].get("observedGeneration"))
@@ -117,7 +119,7 @@ def _has_value(path: str, wanted: str, obj: Object) -> bool:
 
 
 async def until(session: Session, info: Info, holds: Holds) -> Object:
-    """Watches one object until `holds`, and returns it. Waits on while the apiserver is away."""
+    """Watches one object until `holds`, and returns it. Keeps waiting while the API server is unavailable."""
     options = Options(field_selector=f"metadata.name={info.name}")
     is_first = True
     while True:

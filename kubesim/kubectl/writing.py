@@ -1,4 +1,4 @@
-"""What the verbs that write have in common: the annotations that they leave, and how they read their arguments."""
+"""Helpers for verbs that write objects: annotations, retries and argument parsing."""
 
 from __future__ import annotations
 
@@ -30,18 +30,18 @@ TRIES_ON_CONFLICT = 5
 NO_RESOURCE = "one or more resources must be specified as <resource> <name> or <resource>/<name>"
 
 
-async def chosen(session: Session, words: Sequence[str], *, needs_objects: bool = True) -> list[Info]:
-    """The objects to change. A step that need not see them does not read them: its write is its only request."""
+async def objects_to_change(session: Session, words: Sequence[str], *, needs_objects: bool = True) -> list[Info]:
+    """The objects to change. A step skips reading them where it can, so that the write is its only request."""
     command = session.command
     check_all(session)
     if command.switch("local") and session.dry_run == "server":
         raise KubectlError("cannot specify --local and --dry-run=server - did you mean --dry-run=client?")
-    reads = needs_objects or not session.is_step or stays_here(session) or bool(command.flag("output"))
+    reads = needs_objects or not session.is_step or is_local_only(session) or bool(command.flag("output"))
     return [info if reads else info._replace(object={}) for info in await select(session, words, reads=reads)]
 
 
 def check_all(session: Session) -> None:
-    """Refuses --all beside a selector."""
+    """Rejects --all combined with a selector."""
     command = session.command
     for flag in ("selector", "field-selector"):
         if command.switch("all") and command.flag(flag) and not session.is_step:
@@ -51,21 +51,21 @@ def check_all(session: Session) -> None:
 
 
 def check_files(session: Session) -> None:
-    """For a verb that takes nothing but files."""
+    """Validates the arguments of a verb that accepts only files."""
     if session.command.arguments:
         raise session.command.misused(f"Unexpected args: [{' '.join(session.command.arguments)}]")
     if not has_files(session):
         raise KubectlError("must specify one of -f and -k")
 
 
-def stays_here(session: Session) -> bool:
-    """Whether nothing is to be sent."""
+def is_local_only(session: Session) -> bool:
+    """Whether the command must not send its change to the server."""
     return session.dry_run == "client" or session.command.switch("local")
 
 
 @contextmanager
-def failing(session: Session, words: str) -> Iterator[None]:
-    """Puts `words` before a refusal, which then is no "Error from server" any more. A step gets the ApiError."""
+def error_prefix(session: Session, words: str) -> Iterator[None]:
+    """Prefixes an API error with `words` instead of "Error from server". A step gets the ApiError."""
     try:
         yield
     except ApiError as error:
@@ -75,7 +75,7 @@ def failing(session: Session, words: str) -> Iterator[None]:
 
 
 async def retry_on_conflict(session: Session, info: Info, write: Callable[[Info], Awaitable[Answer]]) -> Answer:
-    """Calls `write`, and after a conflict again with the object as it is then. The last conflict is raised."""
+    """Calls `write`, and retries with the latest object after a conflict. The last conflict is raised."""
     for _ in range(TRIES_ON_CONFLICT - 1):
         with suppress(ConflictError):
             return await write(info)
@@ -94,13 +94,13 @@ def annotated(obj: Object, key: str, value: str | None) -> Object:
 
 
 def with_last_applied(manifest: Object) -> Object:
-    """The manifest with itself in its annotation."""
+    """The manifest with a copy of itself in the last-applied-configuration annotation."""
     bare = annotated(manifest, LAST_APPLIED, None)
     return annotated(bare, LAST_APPLIED, to_json(bare) + "\n")
 
 
 def with_saved_config(session: Session, obj: Object) -> Object:
-    """What --save-config and --record make of an object. The annotation of an earlier apply is kept up to date."""
+    """Applies --save-config and --record to an object. An existing last-applied annotation is kept up to date."""
     saves = session.command.switch("save-config") or LAST_APPLIED in annotations_of(obj)
     return with_cause(session, with_last_applied(obj) if saves else obj)
 
@@ -123,11 +123,11 @@ async def record(session: Session, info: Info) -> None:
 def new(resource: Resource, name: str, metadata: Object | None = None, **fields: Any) -> Object:
     """An object to be created."""
     head = {"apiVersion": resource.api_version, "kind": resource.kind}
-    return {**head, "metadata": {"name": name, **filled(**metadata or {})}, **filled(**fields)}
+    return {**head, "metadata": {"name": name, **omit_empty(**metadata or {})}, **omit_empty(**fields)}
 
 
-def filled(**fields: Any) -> Object:
-    """Those fields that are not empty, as Go's `omitempty` has it."""
+def omit_empty(**fields: Any) -> Object:
+    """The fields that are not empty, like Go's `omitempty`."""
     return {name: list(value) if isinstance(value, tuple) else value for name, value in fields.items() if value}
 
 
@@ -208,10 +208,10 @@ def selector_in(text: str) -> Object:
         if operator == "=":
             labels[key] = values[0]
         elif operator in OPERATORS:
-            expressions.append(filled(key=key, operator=operator, values=sorted(values)))
+            expressions.append(omit_empty(key=key, operator=operator, values=sorted(values)))
         else:
             raise KubectlError(f'"{operator}" is not a valid label selector operator')
-    return filled(matchLabels=labels, matchExpressions=expressions)
+    return omit_empty(matchLabels=labels, matchExpressions=expressions)
 
 
 def subjects_of(session: Session, namespace: str = "") -> list[Object]:
@@ -231,7 +231,7 @@ def subjects_of(session: Session, namespace: str = "") -> list[Object]:
 
 
 def check_variable(name: str) -> str:
-    """The name of an environment variable, if it is one by kubectl's rule, which is stricter than the server's."""
+    """Validates the name of an environment variable by kubectl's rule, which is stricter than the server's."""
     if not re.fullmatch(VARIABLE, name):
         raise KubectlError(
             f'"{name}" is not a valid key name: a valid environment variable name must consist of alphabetic '

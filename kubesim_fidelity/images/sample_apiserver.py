@@ -1,8 +1,10 @@
-"""Kubernetes' sample apiserver: an API of its own, the group wardle.example.com with Flunders and Fischers.
+"""Kubernetes' sample API server, which serves the group wardle.example.com with Flunders and Fischers.
 
-An APIService makes the cluster's apiserver pass its requests on to the Pod that runs it; then `kubectl get flunders`
-works as with built-in kinds. What it stores is gone with the container. Upstream: k8s.io/sample-apiserver. Left out:
-the etcd beside it, v1beta1, admission, watches, field selectors, strategic and JSON patches, server-side apply.
+An APIService makes the cluster's API server forward requests to the Pod that runs it, so `kubectl get flunders` works
+as for built-in kinds. Its data is lost when the container exits.
+
+Upstream: k8s.io/sample-apiserver. Left out: the etcd beside it, v1beta1, admission, watches, field selectors, strategic
+and JSON patches, server-side apply.
 """
 
 from __future__ import annotations
@@ -33,11 +35,11 @@ UNKNOWN_METHOD = "the server does not allow this method on the requested resourc
 
 
 class RefusalError(Exception):
-    """A request cannot be done: the code, the reason, and the words of the Status."""
+    """A request is rejected, with the code, reason and message of the Status."""
 
 
 class Target(NamedTuple):
-    """What a path names; without a name, all of a kind."""
+    """The target of a path: one object, or without a name a collection."""
 
     plural: str
     namespace: str

@@ -1,4 +1,4 @@
-"""Plays transcripts with the built-in kubectl: each case in the student's shell, on a cluster in virtual time."""
+"""Replays transcripts with the built-in kubectl. Each case runs in the student shell, in virtual time."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from kubesim.cluster import SimCluster
 from kubesim.kubectl.shell import StudentShell
 from kubesim.kubectl.terminal import Terminal
 from kubesim.sim import run
-from kubesim_fidelity.kubectl.player import POLL_SECONDS, STEP_SECONDS, TIMED_OUT, filled, in_namespace
+from kubesim_fidelity.kubectl.player import POLL_SECONDS, STEP_SECONDS, TIMED_OUT, fill_placeholders, in_namespace
 from kubesim_fidelity.kubectl.transcripts import Answer, Case, Command
 
 NODES = ("node-1", "node-2", "node-3")
@@ -23,7 +23,7 @@ START_SECONDS = 0.1  # What a process of the real kubectl takes before its first
 
 
 def play_case(case: Case) -> list[Answer]:
-    """The answers to a case's commands, in order."""
+    """The outputs of a case's commands, in order."""
     return run(partial(_play, case))
 
 
@@ -40,7 +40,7 @@ async def _play(case: Case) -> list[Answer]:
 
         shell = StudentShell(
             kubectl,
-            files={name: filled(case, NODES, text) for name, text in case.files.items()},
+            files={name: fill_placeholders(case, NODES, text) for name, text in case.files.items()},
             variables={"NS": case.home_namespace},
             programs={"kubectl": started, "python3": _python},
         )
@@ -49,7 +49,7 @@ async def _play(case: Case) -> list[Answer]:
 
 async def _answer(shell: StudentShell, case: Case, command: Command) -> Answer:
     """Runs one command, again and again if it says what its output must become."""
-    now, fill = asyncio.get_running_loop().time, partial(filled, case, NODES)
+    now, fill = asyncio.get_running_loop().time, partial(fill_placeholders, case, NODES)
     enough = now() + command.wait
     while True:
         try:

@@ -1,4 +1,4 @@
-"""Which commands of a case were answered as the real control plane answered them."""
+"""Compares the output of each command in a case with the output recorded on a real control plane."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ LINES_SHOWN = 40
 
 
 class Difference(msgspec.Struct, frozen=True):
-    """One command whose answer differs: in what (rc, stdout, stderr), and line by line."""
+    """A command whose result differs: which parts (rc, stdout, stderr), and the diff."""
 
     cmd: str
     fields: tuple[str, ...]
@@ -24,7 +24,7 @@ class Difference(msgspec.Struct, frozen=True):
 
 
 class CaseResult(msgspec.Struct, frozen=True):
-    """How one case came out. `commands` counts those that are compared."""
+    """The result of one case. `commands` is the number of compared commands."""
 
     id: str
     group: str
@@ -40,7 +40,7 @@ class CaseResult(msgspec.Struct, frozen=True):
 def compare_case(
     case: Case, answers: Sequence[Answer], *, recorded_nodes: Iterable[str], nodes: Iterable[str]
 ) -> CaseResult:
-    """Holds our answers against the recorded ones, both in normal form."""
+    """Compares kubesim's outputs with the recorded ones, after normalizing both."""
     theirs, ours = NormalForm(recorded_nodes), NormalForm(nodes)
     compared, differences = 0, []
     for command, recorded, answer in zip(case.commands, case.results, answers, strict=True):
@@ -210,7 +210,7 @@ class NormalForm:
 
 
 def placeholder_of(owner: dict[str, Any], key: str) -> str | None:
-    """What stands for a field whose value is the cluster's own affair."""
+    """The placeholder for a field whose value differs between clusters."""
     value = owner[key]
     if key == "nodePort" and isinstance(value, int):
         return "<NP>"

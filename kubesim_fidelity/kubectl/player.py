@@ -1,7 +1,7 @@
 """Runs the commands of transcripts with the real kubectl against any cluster.
 
-Each case has a folder, a kubeconfig and a namespace of its own, so that several can run side by side. Whatever a
-command starts ends with it.
+Each case has its own directory, kubeconfig and namespace, so that cases can run in parallel. Processes that a command
+starts are killed when it exits.
 """
 
 from __future__ import annotations
@@ -34,11 +34,11 @@ AGAIN = re.compile("AlreadyExists|being deleted")
 
 
 class PlayerError(Exception):
-    """The cluster or a program that is needed is not there."""
+    """The cluster or a required program is not available."""
 
 
 class Player:
-    """Plays cases on the cluster of a kubeconfig's current context. A context manager: it has a folder to remove."""
+    """Replays cases on a kubeconfig's current context. As a context manager, it removes its temporary directory."""
 
     def __init__(self, kubeconfig: Path, kubectl: str = "kubectl") -> None:
         program = shutil.which(kubectl)
@@ -100,7 +100,7 @@ class Player:
         for name, text in case.files.items():
             path = work / name
             path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(filled(case, self.nodes, text), encoding="utf-8")
+            path.write_text(fill_placeholders(case, self.nodes, text), encoding="utf-8")
             if path.suffix == ".sh":
                 path.chmod(0o755)
         try:
@@ -114,7 +114,7 @@ class Player:
         end = wall_now() + timedelta(seconds=case.timeout)
         answers = [self._command(case, command, env, work, end) for command in case.commands]
         for line in case.cleanup:
-            self._shell(filled(case, self.nodes, line), env, work)
+            self._shell(fill_placeholders(case, self.nodes, line), env, work)
         if not case.no_namespace:
             self._shell(f"kubectl delete namespace {case.home_namespace} --wait=false", env, work)
         return answers
@@ -138,11 +138,14 @@ class Player:
         enough = wall_now() + timedelta(seconds=min(left, command.wait))
         while True:
             left = max(1.0, (end - wall_now()).total_seconds())
-            line, stdin = filled(case, self.nodes, command.cmd), filled(case, self.nodes, command.stdin)
+            line, stdin = (
+                fill_placeholders(case, self.nodes, command.cmd),
+                fill_placeholders(case, self.nodes, command.stdin),
+            )
             answer = self._shell(line, env, work, stdin=stdin, seconds=left)
             if command.until is None or wall_now() > enough:
                 return answer
-            if re.search(filled(case, self.nodes, command.until), answer.stdout, re.MULTILINE):
+            if re.search(fill_placeholders(case, self.nodes, command.until), answer.stdout, re.MULTILINE):
                 return answer
             Event().wait(POLL_SECONDS)
 
@@ -175,8 +178,8 @@ class Player:
         return Answer(code, out.decode(errors="replace"), err.decode(errors="replace"))
 
 
-def filled(case: Case, nodes: tuple[str, ...], text: str) -> str:
-    """A text of a case without its placeholders."""
+def fill_placeholders(case: Case, nodes: tuple[str, ...], text: str) -> str:
+    """Replaces the placeholders in a text of a case."""
 
     def value(match: re.Match[str]) -> str:
         if match[1] == "ID":

@@ -1,4 +1,4 @@
-"""Makes docs/reference/kubectl.md: the verbs and flags of the built-in kubectl, and where it differs."""
+"""Generates docs/reference/kubectl.md: the verbs, flags and differences of the built-in kubectl."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from kubesim.kubectl.verbs import Verb, root
 
 
 class Known(NamedTuple):
-    """A difference from the recordings: a piece of its diff, its reason, and its case once for each command."""
+    """A known difference: a fragment of its diff, the reason, and the case name once per affected command."""
 
     sign: str
     reason: str

@@ -1,9 +1,9 @@
-"""The file format of kubectl transcripts: cases, their commands, and what a real cluster answered.
+"""The file format of kubectl transcripts: cases, their commands, and the output on a real cluster.
 
-A case has a namespace of its own (`p-ID`), files in its working directory and commands that run one after the
-other in bash. `{ID}`, `{NS}` and `{NODE1}` in commands and files stand for the case, its namespace and the first
-node. A command may say what of its output counts: `until` repeats it until the output matches, `sort` says that
-the order of lines means nothing, `grep` and `drop` choose lines, `managed` keeps managedFields.
+A case has its own namespace (`p-ID`), files in its working directory, and commands that run in order in bash. In
+commands and files, `{ID}`, `{NS}` and `{NODE1}` stand for the case, its namespace and the first node. A command can
+control how its output is compared: `until` repeats it until the output matches, `sort` ignores the order of lines,
+`grep` and `drop` filter lines, and `managed` keeps managedFields.
 """
 
 from __future__ import annotations
@@ -21,11 +21,11 @@ UNTIL_SECONDS = 10.0
 
 
 class TranscriptError(Exception):
-    """The file holds no transcripts, or none that were asked for."""
+    """The file contains no transcripts, or none that match."""
 
 
 class Answer(msgspec.Struct, frozen=True):
-    """What came of one command; `rc` is "timeout" if it did not end."""
+    """The result of one command; `rc` is "timeout" if it did not exit."""
 
     rc: int | str
     stdout: str = ""
@@ -33,7 +33,7 @@ class Answer(msgspec.Struct, frozen=True):
 
 
 class Command(msgspec.Struct, frozen=True):
-    """One line of bash, and what of its output counts."""
+    """One line of bash, and how its output is compared."""
 
     cmd: str
     stdin: str = ""
@@ -69,14 +69,14 @@ class Case(msgspec.Struct, frozen=True):
 
 
 class Meta(msgspec.Struct, frozen=True):
-    """Where the transcripts were made."""
+    """Where the transcripts were recorded."""
 
     nodes: tuple[str, ...] = ()
     versions: dict[str, str] = {}
 
 
 class Transcripts(msgspec.Struct, frozen=True):
-    """A file of them."""
+    """The content of a transcript file."""
 
     meta: Meta
     cases: tuple[Case, ...]

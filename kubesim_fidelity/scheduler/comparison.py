@@ -1,4 +1,4 @@
-"""Where a placement of ours and the real one agree, and where not."""
+"""Compares kubesim's scheduling decision for a Pod with the recorded one."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ KINDS = ("decisions", "scores", "messages", "preemptions")
 
 
 class Placement(msgspec.Struct, frozen=True):
-    """What we decided for one Pod.
+    """kubesim's scheduling decision for one Pod.
 
-    `feasible` are the nodes that are possible as things stand, `best` those that may be chosen; `scores` and `totals`
-    are as in `Expected`. `message`, `nominated` and `victims` tell what came of a Pod that found none; `as_good` holds
-    every (node, victims) that preemption could have chosen by chance.
+    `feasible` are the nodes that pass the filters, and `best` those that may be chosen; `scores` and `totals` are as in
+    `Expected`. `message`, `nominated` and `victims` describe an unschedulable Pod. `as_good` has every (node, victims)
+    that preemption could have chosen at random.
     """
 
     feasible: frozenset[str] = frozenset()
@@ -39,7 +39,7 @@ class Difference(msgspec.Struct, frozen=True):
 
 
 class StepResult(msgspec.Struct, frozen=True):
-    """How one placement came out. `compared` and `agreed` count by kind."""
+    """The result of one placement. `compared` and `agreed` are counts by kind."""
 
     seed: int
     pod: str
@@ -71,7 +71,7 @@ class Tally:
 
 
 def compare(seed: int, pod: str, real: Expected, ours: Placement, *, fits_after: bool) -> StepResult:
-    """Holds a placement against the recorded one.
+    """Compares a placement with the recorded one.
 
     `fits_after` says whether the recorded node would be chosen once the recorded victims have left.
     """

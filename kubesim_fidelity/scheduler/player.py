@@ -1,6 +1,6 @@
-"""Places the Pods of a recording, one after another, and compares each placement with the real one.
+"""Schedules the Pods of a recording in order, and compares each placement with the real one.
 
-After each comparison the recorded outcome is made true, so that one difference does not cause the next.
+After each comparison the recorded outcome is applied, so that one difference does not cause others.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ def play(recording: Recording, *, columns: bool = False) -> Iterator[StepResult]
 
 
 def place(world: World, pod: PodInfo) -> Placement:
-    """What the scheduler would do with one Pod, and everything that it would say about it."""
+    """The scheduler's decision for one Pod, with its scores and messages."""
     decision = world.decide(pod)
     if decision.node:
         assert decision.evaluation is not None, "a node was chosen from an evaluation"

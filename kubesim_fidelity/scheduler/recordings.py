@@ -1,6 +1,6 @@
-"""The file format of recorded placements: one random cluster a line, and what kube-scheduler did with its Pods.
+"""The file format of recorded placements: one random cluster per line, and kube-scheduler's decisions in it.
 
-A line holds `objects` (created first) and `steps`: a Pod each, with what became of it. See `Expected`.
+A line has `objects`, which are created first, and `steps`, each a Pod with its outcome. See `Expected`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""The cluster of one recording: its objects as an apiserver would serve them, and the scheduler's own components.
+"""The cluster of one recording: its objects as an API server would serve them, and the scheduler's components.
 
-Nothing runs here. Cache, snapshot, plugins and algorithm are those of the scheduler; only the informers are filled by
-hand instead of by watches.
+No task runs here. The cache, snapshot, plugins and algorithm are the scheduler's own, but the informers are filled
+directly instead of by watches.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ CREATED = "2026-01-01T00:00:00Z"
 
 
 class World:
-    """A cluster that Pods can be placed in. `columns` asks for the scheduler's quick form, whatever the size."""
+    """A cluster to schedule Pods in. `columns` forces the scheduler's fast path, whatever the cluster's size."""
 
     def __init__(self, objects: Iterable[Object], *, columns: bool = False) -> None:
         self.cache = SchedulerCache()

@@ -1,7 +1,7 @@
-"""Runs the shell lines of a recorded scenario as they are: bash, with the kubectl of this machine.
+"""Runs the shell lines of a recorded scenario unchanged, in bash with the installed kubectl.
 
-A process lives in real time. While one runs, virtual time passes as fast as real time; when none is left it jumps
-again. What a line has started ends with the scenario.
+Processes run in real time. While one runs, virtual time advances at the speed of real time; otherwise it jumps to the
+next event. All processes are killed when the scenario ends.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ READ_BYTES = 65536
 
 
 class Bash:
-    """Runs lines in one folder and environment. A context manager: leaving it kills what still runs."""
+    """Runs lines in one directory and environment. On exit, this context manager kills the remaining processes."""
 
     def __init__(self, loop: SimLoop, folder: Path, environment: Mapping[str, str]) -> None:
         self._loop = loop
@@ -113,7 +113,7 @@ class Bash:
 
 
 def real_shell(serve: Serve, program: KubectlProgram) -> Opener:
-    """What plays the lines of a scenario with the real kubectl."""
+    """Opens a shell that runs the lines of a scenario with the real kubectl."""
 
     @asynccontextmanager
     async def opened(cluster: SimCluster, folder: Path, namespace: str) -> AsyncIterator[Commands]:
@@ -130,7 +130,7 @@ def real_shell(serve: Serve, program: KubectlProgram) -> Opener:
 
 
 def environment_of(home: Path, namespace: str) -> dict[str, str]:
-    """As the recorder's: $KUBECTL is kubectl with its cluster and namespace."""
+    """The same environment as in the recording: $KUBECTL is kubectl with its cluster and namespace."""
     path = f"{home / 'bin'}{os.pathsep}{os.environ.get('PATH', '/usr/local/bin:/usr/bin:/bin')}"
     return {
         "PATH": path,

@@ -1,8 +1,8 @@
-"""As much of a shell as the recorded scenarios need: kubectl commands, and names that other commands print.
+"""Emulates the subset of bash that the recorded scenarios use: kubectl commands and command substitution.
 
-A step is a line of bash. It knows `;`, `$(kubectl get … -o name | head -1)`, arrays made of such names, what a file
-keeps of one object (`> FILE`, `$(cat FILE)`), and `bash FILE` for a script that is one loop over them. Commands that
-only look are left out, and one that the apiserver refuses is no reason to stop, as in any shell.
+A step is one line of bash. Supported are `;`, `$(kubectl get … -o name | head -1)`, arrays of such names, saving one
+object to a file (`> FILE`, `$(cat FILE)`), and `bash FILE` for a script with a single loop. Read-only commands are
+skipped. As in any shell, a command that the API server rejects does not stop the line.
 """
 
 from __future__ import annotations
@@ -32,11 +32,11 @@ LOOKING_TWICE = {("rollout", "status"), ("rollout", "history")}
 
 
 class ShellError(Exception):
-    """A command line that cannot be played."""
+    """A command line cannot be emulated."""
 
 
 class Shell:
-    """Runs the lines of one scenario; arrays live from line to line."""
+    """Runs the lines of one scenario; arrays persist between lines."""
 
     def __init__(self, kubectl: Kubectl) -> None:
         self._kubectl = kubectl

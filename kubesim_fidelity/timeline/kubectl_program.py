@@ -1,8 +1,8 @@
-"""The kubectl of this machine, as a scenario may call it.
+"""Adapts the installed kubectl to the command lines of recorded scenarios.
 
-The recordings were made with a kubectl of v1.34 or later. An older one does not know how `autoscale` is told its
-target since then (`--cpu=50%`, before: `--cpu-percent=50`), and takes a YAML file that begins with a brace for JSON.
-Both are put into the old words before it reads them; nothing else is changed.
+The recordings used kubectl v1.34 or later. Older versions lack `autoscale --cpu=50%` (they have `--cpu-percent=50`),
+and parse a YAML file that starts with a brace as JSON. Only these two things are translated for them.
+
 Upstream: KEP-2702 (autoscale), k8s.io/apimachinery/pkg/util/yaml (`GuessJSONStream`).
 """
 
@@ -33,11 +33,11 @@ exec 'KUBECTL' "${words[@]}"
 
 
 class KubectlMissingError(Exception):
-    """A program that is needed to play scenarios is not there."""
+    """A program required to replay scenarios is missing."""
 
 
 class KubectlProgram:
-    """A kubectl: where it is and how old."""
+    """The path and version of a kubectl."""
 
     def __init__(self, name: str = "kubectl") -> None:
         found = shutil.which(name)
@@ -81,7 +81,7 @@ def version_of(program: Path) -> tuple[int, int]:
 
 
 def is_json(text: str) -> bool:
-    """Whether it is what it looks like."""
+    """Whether a text that starts with a brace is valid JSON."""
     try:
         json.loads(text)
     except ValueError:

@@ -1,9 +1,8 @@
-"""Plays the scenario of a recorded timeline on a simulated cluster, and returns our recording of it.
+"""Replays the scenario of a recorded timeline on a simulated cluster, and returns kubesim's recording of it.
 
-The recording carries its scenario: shell lines with kubectl, and nodes that are killed and started. It was made on
-hollow nodes in a namespace of its own; so is ours. Virtual time 0 of the play is the date at which the recording
-began, so whatever looks at a calendar sees the same one. What chance decided there it decides here
-(`recorded_chance`).
+A recording includes its scenario: shell lines with kubectl, and nodes that are killed and started. Like the original,
+the replay uses hollow nodes and a separate namespace. Virtual time 0 is the date at which the recording began, so
+date-dependent behavior matches. Random choices are taken from the recording (`RecordedChance`).
 """
 
 from __future__ import annotations
@@ -50,11 +49,11 @@ FAILED = 1
 
 
 class TimelineError(Exception):
-    """The recording holds something that cannot be played."""
+    """The recording contains something that cannot be replayed."""
 
 
 class Commands(Protocol):
-    """What runs the shell lines of a scenario: a shell, or something that passes for one."""
+    """Runs the shell lines of a scenario, in a real or an emulated shell."""
 
     async def run(self, line: str) -> tuple[int, str]:
         """Runs one line; exit code and output."""
@@ -66,16 +65,16 @@ Opener = Callable[[SimCluster, Path, str], AbstractAsyncContextManager[Commands]
 
 @asynccontextmanager
 async def emulated(cluster: SimCluster, _folder: Path, _namespace: str) -> AsyncIterator[Commands]:
-    """As much of a shell and of kubectl as the published recordings need, in this process."""
+    """Opens an in-process emulation of the shell and kubectl, sufficient for the published recordings."""
     yield Shell(cluster.kubectl)
 
 
 async def play_timeline(
     recording: Sequence[Object], *, seed: int = 1, opener: Opener = emulated, as_recorded: bool = True
 ) -> list[Object]:
-    """Plays the scenario in the first line of `recording` on the running SimLoop; returns the lines of our own.
+    """Replays the scenario in the first line of `recording` on the running SimLoop, and returns the new recording.
 
-    `opener` makes what runs the shell lines. `as_recorded`: chance draws what it drew in the recording.
+    `opener` creates the shell. With `as_recorded`, random choices are taken from the recording.
     """
     meta = recording[0]["meta"]
     scenario = meta["scenario"]
@@ -98,10 +97,10 @@ async def play_timeline(
 
 
 def loop_phase(recording: Sequence[Object]) -> tuple[float, float]:
-    """The period of a loop that showed in the recording, and a moment at which it ran.
+    """The period of a control loop that is visible in the recording, and one time at which it ran.
 
-    Pod garbage is collected every 20 s, and every 5 s the node controller looks; when they began is chance. All begin
-    with the controller manager, so one tells of the others.
+    The Pod garbage collector runs every 20 s and the node lifecycle controller every 5 s. Both start with the
+    controller manager, so the phase of one gives the phase of the other.
     """
     for line in recording:
         if (
@@ -116,7 +115,7 @@ def loop_phase(recording: Sequence[Object]) -> tuple[float, float]:
 
 
 def recorded_nodes(recording: Sequence[Object]) -> list[NodeConfig]:
-    """The machines that were there when the recording began."""
+    """The nodes that existed when the recording began."""
     return [
         NodeConfig(
             name=line["name"],
@@ -281,7 +280,7 @@ IN_FLIGHT_SECONDS = 1.0  # A name that was given out and has not appeared by the
 
 
 class RecordedChance(Chance):
-    """Draws what the recording drew. `follow` the cluster before the first draw that matters."""
+    """Repeats the random choices of the recording. Call `follow` before the first choice that matters."""
 
     def __init__(self, seed: int, lines: Iterable[Object]) -> None:
         super().__init__(seed)
@@ -369,7 +368,7 @@ DEFAULT_RULE: Object = {"run_after": 0.3, "end_after": None}
 
 
 class FakeNode:
-    """One such node. Give `heard` every change of a Pod, and run `run`."""
+    """A fake node of the recording. Call `heard` for every change of a Pod, and run `run`."""
 
     def __init__(self, client: Client, clock: Clock, name: str, tasks: Tasks) -> None:
         self.name = name

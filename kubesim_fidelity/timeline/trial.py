@@ -1,4 +1,4 @@
-"""One recording put to the test: read, played, compared, and told."""
+"""Reads one recording, replays it and compares the result."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ OUTPUT_SHOWN = 160
 
 
 class Trial(msgspec.Struct, frozen=True):
-    """How one recording came out. `notes` are what a reader should know beside the differences."""
+    """The result for one recording. `notes` are remarks besides the differences."""
 
     name: str
     seed: int
@@ -65,7 +65,7 @@ def scenario_of(lines: Sequence[Any]) -> Object | None:
 
 
 def attempt(lines: Sequence[Object], seed: int, opener: Opener = emulated) -> Trial:
-    """Plays a recording in a simulation of its own. One that breaks off has played nothing: all of it is missing."""
+    """Replays a recording in a new simulation. If the replay fails, all recorded changes count as missing."""
     scenario = lines[0]["meta"]["scenario"]
     try:
         played = run(lambda: play_timeline(lines, seed=seed, opener=opener))
@@ -80,7 +80,7 @@ def attempt(lines: Sequence[Object], seed: int, opener: Opener = emulated) -> Tr
 
 
 def best_attempt(lines: Sequence[Object], seeds: Sequence[int], opener: Opener = emulated) -> Trial:
-    """The first play that agrees, or else the one that is nearest."""
+    """The first replay that matches, or else the closest one."""
     best: Trial | None = None
     for seed in seeds:
         trial = attempt(lines, seed, opener)

@@ -10,7 +10,7 @@ import pytest
 from kubesim.api.resources import CERTIFICATE_SIGNING_REQUESTS, CONFIG_MAPS
 from kubesim.api.wire import JSON_PATCH, Request, Response
 from kubesim.cluster import SimCluster
-from kubesim.kubectl.session import Way
+from kubesim.kubectl.session import SessionTransport
 from tests.kubectl.random_objects import create_random
 
 pytestmark = pytest.mark.cluster(nodes=0)
@@ -25,15 +25,15 @@ def interfere(cluster: SimCluster, monkeypatch: pytest.MonkeyPatch) -> Interfere
     """Has another client label the object just before the first `times` requests of kubectl that are `chosen`."""
 
     def arrange(chosen: Callable[[Request], bool], times: int) -> None:
-        send, turns = Way.request, iter(range(1, times + 1))
+        send, turns = SessionTransport.request, iter(range(1, times + 1))
 
-        async def request(way: Way, request: Request) -> Response:
+        async def request(way: SessionTransport, request: Request) -> Response:
             if chosen(request) and (turn := next(turns, 0)):
                 patch = {"metadata": {"labels": {"turn": str(turn)}}}
                 await cluster.client.merge_patch(request.resource, request.name, patch, request.namespace)
             return await send(way, request)
 
-        monkeypatch.setattr(Way, "request", request)
+        monkeypatch.setattr(SessionTransport, "request", request)
 
     return arrange
 

@@ -1,7 +1,7 @@
-"""Compose files as Kubernetes objects: `kubesim compose`.
+"""Converts Compose files to Kubernetes objects: `kubesim compose`.
 
-`project` reads the files as Docker Compose does: variables, several files, `extends`, `include`, profiles. `objects`
-turns the result into manifests, and says what cannot be carried over.
+`project` reads the files as Docker Compose does, with variables, multiple files, `extends`, `include` and profiles.
+`objects` turns the result into manifests and reports what cannot be converted.
 """
 
 from kubesim.interop.compose.errors import ComposeError

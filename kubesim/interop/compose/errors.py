@@ -1,7 +1,7 @@
-"""What can be wrong with a Compose file."""
+"""The error for an invalid Compose file."""
 
 from __future__ import annotations
 
 
 class ComposeError(Exception):
-    """A Compose file cannot be used; each line of the message names a file, a line and what is wrong there."""
+    """A Compose file is invalid. Each line of the message names a file, a line and the problem."""

@@ -1,4 +1,4 @@
-"""Variables in a Compose file (`$NAME`, `${NAME}` and its longer forms), and the .env files that set them.
+"""Interpolates variables in a Compose file (`$NAME`, `${NAME}` and its longer forms), and reads .env files.
 
 | form | value |
 |---|---|
@@ -7,7 +7,9 @@
 | `${NAME:+text}`, `${NAME+text}` | text if NAME is not empty; if it is set |
 | `$$` | a dollar sign |
 
-The text may hold variables itself. Upstream: compose-spec/compose-go, template/template.go.
+The text may itself contain variables.
+
+Upstream: compose-spec/compose-go, template/template.go.
 """
 
 from __future__ import annotations
@@ -26,11 +28,11 @@ Variables = Mapping[str, str]
 
 
 class InterpolationError(ValueError):
-    """A variable is written in a way that means nothing, or one that is required is missing."""
+    """A variable reference is malformed, or a required variable is missing."""
 
 
 def interpolate(text: str, variables: Variables, unset: Callable[[str], object] = lambda _: None) -> str:
-    """The text with its variables replaced; `unset` hears of each that has neither a value nor a default."""
+    """Replaces the variables in a text. `unset` is called for each that has neither a value nor a default."""
     parts = []
     at = 0
     while (dollar := text.find("$", at)) >= 0:

@@ -1,4 +1,4 @@
-"""A whole Compose project: its files merged, `extends` and `include` followed, the services of the chosen profiles."""
+"""Loads a Compose project: merges its files, resolves `extends` and `include`, and applies profiles."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ OVERRIDE = "!override"
 
 
 class Loader(StrictLoader):
-    """YAML as Compose reads it: `yes` and `on` are text."""
+    """Reads YAML as Compose does: `yes` and `on` are strings."""
 
     yaml_implicit_resolvers = resolvers(SCALARS | {"bool": "true|True|TRUE|false|False|FALSE"})
 
 
 class ComposeFile(msgspec.Struct, frozen=True):
-    """What a file says, in the long form and without what it leaves out."""
+    """The content of one file in long form, without defaults."""
 
     path: Path
     document: Manifest
@@ -46,7 +46,7 @@ class ComposeFile(msgspec.Struct, frozen=True):
 def read_compose_file(
     document: Manifest, folder: Path, variables: Variables, unset: Callable[[str], object]
 ) -> ComposeFile:
-    """Reads a document whose relative paths begin at `folder`; ComposeError has a line for all that is wrong."""
+    """Reads a document whose paths are relative to `folder`. A ComposeError has one line per problem."""
     tags = dict(_tags(document.node, ()))
     try:
         raw = _interpolated(_without(document.object, tags), document, variables, unset)
@@ -118,7 +118,7 @@ def _interpolated(data: Any, document: Manifest, variables: Variables, unset: Ca
 
 
 def resolve_paths(data: dict[str, Any], folder: Path) -> None:
-    """Makes the paths of a file absolute, since files of several folders can be merged."""
+    """Makes the paths in a file absolute, because files from different directories can be merged."""
 
     def absolute(path: str) -> str:
         return path if WINDOWS_PATH.match(path) else os.path.normpath(folder / os.path.expanduser(path))
@@ -146,7 +146,7 @@ OVERRIDES = tuple(f"{stem}.override.{end}" for stem in ("compose", "docker-compo
 
 
 class ComposeProject(msgspec.Struct, frozen=True):
-    """What the files say together."""
+    """The merged content of a project's files."""
 
     name: str
     folder: Path
@@ -157,7 +157,7 @@ class ComposeProject(msgspec.Struct, frozen=True):
 
 
 def default_files(folder: Path, environment: Variables | None = None, env_files: Sequence[Path] = ()) -> list[Path]:
-    """The files of COMPOSE_FILE; else the Compose file of a folder or the nearest above, and one that overrides it."""
+    """The files of COMPOSE_FILE, or else the nearest Compose file in or above a directory, with its override file."""
     variables = _variables(env_files or _dot_env(folder), environment or {})
     if named := variables.get("COMPOSE_FILE"):
         return [folder / name for name in named.split(variables.get("COMPOSE_PATH_SEPARATOR") or os.pathsep)]
@@ -173,12 +173,12 @@ def default_files(folder: Path, environment: Variables | None = None, env_files:
 def load_project(
     files: Sequence[Path], environment: Mapping[str, str], env_files: Sequence[Path] = (), profiles: Sequence[str] = ()
 ) -> ComposeProject:
-    """Reads and checks a project; later files change what earlier ones say. ComposeError says all that is wrong."""
+    """Reads and validates a project; later files override earlier ones. A ComposeError lists all problems."""
     folder = files[0].resolve().parent
     variables = _variables(env_files or _dot_env(folder), environment)
     name = variables.get("COMPOSE_PROJECT_NAME") or _name_in(files, variables) or folder.name
     variables["COMPOSE_PROJECT_NAME"] = re.sub("[^a-z0-9_-]", "", name.lower()).lstrip("_-")
-    reader = Reader(variables)
+    reader = ProjectReader(variables)
     data = reader.read(files, folder)
     project = Project.model_validate(data)
     chosen = {*profiles, *variables.get("COMPOSE_PROFILES", "").split(",")} - {""}
@@ -214,8 +214,8 @@ def _variables(files: Sequence[Path], environment: Mapping[str, str]) -> dict[st
     return {**found, **environment}
 
 
-class Reader:
-    """Reads files and those that they refer to."""
+class ProjectReader:
+    """Reads Compose files and the files that they refer to."""
 
     def __init__(self, variables: Mapping[str, str]) -> None:
         self.variables = variables
@@ -244,7 +244,7 @@ class Reader:
         own = folder / include["project_directory"] if include.get("project_directory") else paths[0].parent
         files = [folder / path for path in include.get("env_file", ())]
         files = files or _dot_env(own)
-        reader = Reader(_variables(files, self.variables))
+        reader = ProjectReader(_variables(files, self.variables))
         reader.files = self.files
         reader.unset = self.unset
         return reader.read(paths, own, reading)
@@ -285,7 +285,7 @@ Problem = tuple[FieldPath, str]
 
 
 def check_references(project: Project, services: Mapping[str, Service], files: Sequence[ComposeFile]) -> None:
-    """ComposeError with a line for everything that is wrong."""
+    """Raises a ComposeError with one line for each invalid reference."""
     problems = [problem for name in services for problem in _of_service(project, services, name)]
     problems += _of_files(project, services)
     if not services:
@@ -390,7 +390,7 @@ PORT_FIELDS = ("host_ip", "target", "published", "protocol")
 
 
 def merged(base: Any, later: Any, tags: Mapping[FieldPath, str], path: FieldPath = ()) -> Any:
-    """What two files say together; `tags` are those of the later one."""
+    """Merges two files. `tags` are the YAML tags of the later one."""
     if tags.get(path) == OVERRIDE or base is None or later is None or type(base) is not type(later):
         return base if later is None else later
     if isinstance(later, dict):

@@ -1,7 +1,7 @@
-"""The short forms of a Compose file and the long ones that they stand for.
+"""Expands the short forms of a Compose file to their long forms.
 
-`"8080:80"` is a port with `published` and `target`, `"data:/var/lib"` a volume with `source` and `target`, `["A=1"]` a
-mapping. Files are merged in the long form, so that one file can write a list and the next a mapping.
+`"8080:80"` is a port with `published` and `target`, `"data:/var/lib"` is a volume with `source` and `target`, and
+`["A=1"]` is a mapping. Files are merged in long form, so that one file can use a list and the next a mapping.
 
 Upstream: compose-spec/compose-go, transform/ and format/volume.go.
 """
@@ -44,27 +44,27 @@ def hosts(value: Any) -> Any:
 
 
 def items(value: Any) -> Any:
-    """One text as a list with it."""
+    """Wraps a single string in a list."""
     return [value] if isinstance(value, str) else value
 
 
 def names(value: Any) -> Any:
     """`["front", "back"]` as `{"front": None, "back": None}`."""
-    return dict.fromkeys(value) if is_texts(value) else value
+    return dict.fromkeys(value) if is_string_list(value) else value
 
 
 def dependencies(value: Any) -> Any:
     """`["db"]` as `{"db": {"condition": "service_started"}}`."""
-    return {name: {"condition": "service_started"} for name in value} if is_texts(value) else value
+    return {name: {"condition": "service_started"} for name in value} if is_string_list(value) else value
 
 
-def is_texts(value: Any) -> bool:
-    """Whether a value is a list of texts."""
+def is_string_list(value: Any) -> bool:
+    """Whether a value is a list of strings."""
     return isinstance(value, list) and all(isinstance(item, str) for item in value)
 
 
 def words(value: Any) -> Any:
-    """A command line as its words; Compose starts no shell for it."""
+    """Splits a command line into words; Compose does not run it in a shell."""
     if not isinstance(value, str):
         return value
     try:
@@ -79,17 +79,17 @@ def test(value: Any) -> Any:
 
 
 def field(name: str, value: Any) -> Any:
-    """A text as a mapping with that one field."""
+    """Expands a string to a mapping with that one field."""
     return {name: value} if isinstance(value, str | int) else value
 
 
 def fields(name: str, value: Any) -> Any:
-    """One text or a list of texts as a list of mappings with that one field."""
+    """Expands a string, or a list of strings, to a list of mappings with that one field."""
     return [field(name, item) for item in value] if isinstance(value, list) else [field(name, value)]
 
 
 def ports(value: Any) -> Any:
-    """Every port in its long form; a range becomes a port each."""
+    """Every port in long form; a range is expanded to single ports."""
     if not isinstance(value, list):
         return value
     return [each for item in value for each in (_ports(str(item)) if isinstance(item, str | int) else [item])]
@@ -186,7 +186,7 @@ def mode(value: Any) -> Any:
 
 
 def without_extensions(value: Any) -> Any:
-    """A mapping without the fields `x-…`, which are the user's own."""
+    """A mapping without its `x-` extension fields."""
     if isinstance(value, Mapping):
         return {name: each for name, each in value.items() if not str(name).startswith("x-")}
     return value

@@ -1,4 +1,4 @@
-"""Makes a scenario from a real cluster: its nodes, and its workloads with their Pods in place, but no Secrets."""
+"""Creates a scenario from a real cluster: its nodes, workloads and Pod placement, but no Secret data."""
 
 from kubesim.interop.importing.errors import ImportingError
 from kubesim.interop.importing.objects import fetch, read_objects

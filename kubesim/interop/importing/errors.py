@@ -1,7 +1,7 @@
-"""What can go wrong when a cluster is imported, in one sentence."""
+"""The error for a failed import."""
 
 from __future__ import annotations
 
 
 class ImportingError(Exception):
-    """The files hold no cluster, or it cannot be made from what they hold."""
+    """The input does not describe a cluster that can be imported."""

@@ -1,7 +1,7 @@
-"""The objects to import: from a live cluster, or from files as `kubectl get … -o yaml` or `-o json` prints them.
+"""Reads the objects to import, from a live cluster or from the output of `kubectl get -o yaml` or `-o json`.
 
-A live cluster is only read: every kind that is taken over is listed once. Secrets are not asked for. Which ones there
-must be is seen from who refers to them.
+A live cluster is only read: each imported kind is listed once. Secrets are never requested; their names are inferred
+from the objects that refer to them.
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ PAGE = 500
 
 
 async def fetch(client: Client, namespace: str, tell: Callable[[str], None]) -> list[Object]:
-    """Everything that can be taken over; of namespaced kinds that of one namespace, or all ("")."""
+    """Lists all importable objects. Namespaced kinds are read from one namespace, or from all ("")."""
     found: list[Object] = []
-    for row in listed():
+    for row in listed_resources():
         try:
             continue_ = ""
             while True:
@@ -85,13 +85,13 @@ SYSTEM_NAMESPACES = {"default", "kube-system", "kube-public", "kube-node-lease"}
 
 
 def resource_of(kind: str, api_version: str = "") -> Resource | None:
-    """The row of a kind; of the newest version if that is not said."""
+    """The resource of a kind, in its newest version if none is given."""
     return next(
         (row for row in RESOURCES if row.kind == kind and (not api_version or row.api_version == api_version)), None
     )
 
 
-def listed() -> list[Resource]:
-    """What is asked of a live cluster: never Secrets, not even their names."""
+def listed_resources() -> list[Resource]:
+    """The resources to list in a live cluster. Secrets are never listed, not even their names."""
     names = sorted((KINDS | {"Node"}) - {"Secret"})
     return [row for row in map(resource_of, names) if row is not None]

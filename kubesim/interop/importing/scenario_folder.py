@@ -1,4 +1,4 @@
-"""A world as a scenario: a folder with scenario.yaml and manifests, the same to the byte for the same cluster."""
+"""Writes an imported cluster as a directory with scenario.yaml and manifests. The output is deterministic."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ NOT_A_NAME = re.compile(r"[^a-z0-9]+")
 
 
 def write_scenario(world: World, folder: Path) -> Path:
-    """Writes the folder; its scenario file. ImportingError if something is there already."""
+    """Writes the directory and returns its scenario file. Raises ImportingError if a scenario is already there."""
     path = folder / "scenario.yaml"
     if path.exists() or (folder / MANIFESTS).exists():
         raise ImportingError(f"{folder} already contains a scenario; choose another directory")
@@ -39,7 +39,7 @@ def write_scenario(world: World, folder: Path) -> Path:
 
 
 def scenario_of(world: World, name: str) -> dict[str, Any]:
-    """The scenario file: the machines, then the objects stage by stage, then the cordons."""
+    """The scenario file: the nodes, then the objects stage by stage, then the cordons."""
     steps: list[dict[str, Any]] = []
     first = [f"create -f {MANIFESTS}/{file}" for file in world.stages if file in FIRST_STAGES]
     if first:

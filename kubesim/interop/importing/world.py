@@ -1,6 +1,6 @@
-"""From the objects of a cluster to what must be created, in which order, so that the same cluster comes out.
+"""Decides which objects of a cluster to create, and in which order, to reproduce it in a simulation.
 
-Of Secrets there are only the keys that Pods refer to, and nothing in them.
+Secrets become placeholders with the keys that Pods refer to and empty values.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ SecretKeys = dict[tuple[str, str], set[str]]  # Namespace and name -> keys.
 
 
 class World(msgspec.Struct, frozen=True):
-    """A cluster to be simulated: machines as scenario files have them, objects by stage, and what was left out."""
+    """A cluster to simulate: nodes in the format of scenario files, objects by stage, and what was skipped."""
 
     nodes: tuple[dict[str, Any], ...]
     cordoned: tuple[str, ...]
@@ -37,20 +37,20 @@ class World(msgspec.Struct, frozen=True):
 
 
 def assemble(objects: Sequence[Object]) -> World:
-    """The world of these objects; ImportingError if there is no node among them."""
+    """Builds the `World` for these objects. Raises ImportingError if they include no Node."""
     for obj in objects:
-        check_form(obj)
+        check_structure(obj)
     by_key: dict[Key, Object] = {key_of(obj): obj for obj in objects}
     nodes = [by_key[key] for key in sorted(by_key) if key[0] == "Node"]
     if not nodes:
         raise ImportingError("there is no Node among these objects; add `kubectl get nodes -o yaml`")
     left_out: Counter[str] = Counter()
     static_pods = static_pods_of(by_key[key] for key in sorted(by_key))
-    taken = [obj for key, obj in sorted(by_key.items()) if key[0] != "Node" and is_taken(obj, by_key, left_out)]
+    taken = [obj for key, obj in sorted(by_key.items()) if key[0] != "Node" and is_imported(obj, by_key, left_out)]
     made = [manifest_of(obj) for obj in taken if obj["kind"] != "Secret"]
-    made += missing_sets(taken)
-    made += missing_accounts(made)
-    made += missing_priorities(taken, made)
+    made += missing_replica_sets(taken)
+    made += missing_service_accounts(made)
+    made += missing_priority_classes(taken, made)
     made += secret_placeholders(made)
     made += missing_namespaces(made)
     stages: dict[str, list[Object]] = {}
@@ -65,18 +65,18 @@ def assemble(objects: Sequence[Object]) -> World:
         if not is_ready(node)
     ]
     cordoned = [node["metadata"]["name"] for node in nodes if (node.get("spec") or {}).get("unschedulable")]
-    return World(tuple(map(machine, nodes)), tuple(cordoned), stages, tuple(notes), static_pods)
+    return World(tuple(map(scenario_node, nodes)), tuple(cordoned), stages, tuple(notes), static_pods)
 
 
-def check_form(obj: Object) -> None:
-    """ImportingError if an object is not built as Kubernetes has it, so that nothing could be made of it."""
+def check_structure(obj: Object) -> None:
+    """Raises ImportingError if an object does not have the structure of its kind."""
     try:
         controller_of(obj)
         secrets_of([manifest_of(obj)])
         for part in ("spec", "status"):
             (obj.get(part) or {}).get("conditions")
         if obj["kind"] == "Node":
-            machine(obj)
+            scenario_node(obj)
     except (KeyError, TypeError, AttributeError, ValueError) as error:
         about = "/".join(filter(None, key_of(obj)))
         raise ImportingError(f"{about} is not a valid Kubernetes object ({type(error).__name__}: {error})") from None
@@ -92,8 +92,8 @@ def key_of(obj: Object) -> Key:
     return obj["kind"], namespace, metadata["name"]
 
 
-def is_taken(obj: Object, by_key: dict[Key, Object], left_out: Counter[str]) -> bool:
-    """Whether it is created; what is not is counted, unless the control plane makes it itself."""
+def is_imported(obj: Object, by_key: dict[Key, Object], left_out: Counter[str]) -> bool:
+    """Whether an object is imported. Skipped objects are counted, unless the control plane recreates them."""
     kind, namespace, name = key_of(obj)
     metadata = obj["metadata"]
     if kind in MADE_ANEW or (kind, name) in MADE_BY_CONTROLLERS or name.startswith("system-") or is_mirror(obj):
@@ -104,27 +104,27 @@ def is_taken(obj: Object, by_key: dict[Key, Object], left_out: Counter[str]) -> 
         left_out[f"{kind} (this kind is not imported)"] += 1
         return False
     if kind == "ConfigMap" and namespace in SYSTEM_NAMESPACES - {"default"}:
-        return any(mentions(other, name) for other in by_key.values() if key_of(other)[1] == namespace)
+        return any(uses_config_map(other, name) for other in by_key.values() if key_of(other)[1] == namespace)
     if metadata.get("deletionTimestamp"):
         left_out[f"{kind} (it was being deleted)"] += 1
         return False
     owner = controller_of(obj)
     if kind == "PersistentVolumeClaim" and owner is not None and owner["kind"] == "Pod":
         return False  # Of an ephemeral volume: it is made for its Pod.
-    why = {"Pod": pod_stays_away, "Job": job_stays_away, "ReplicaSet": set_stays_away}.get(kind)
+    why = {"Pod": pod_skip_reason, "Job": job_skip_reason, "ReplicaSet": replica_set_skip_reason}.get(kind)
     reason = why(obj) if why is not None else ""
     if reason:
         left_out[reason] += 1
     return not reason
 
 
-def mentions(obj: Object, config_map: str) -> bool:
-    """Whether Pods of an object use that ConfigMap."""
+def uses_config_map(obj: Object, config_map: str) -> bool:
+    """Whether the Pods of an object use that ConfigMap."""
     return obj["kind"] in ("Pod", "DaemonSet", "Deployment") and f"'{config_map}'" in str(obj.get("spec"))
 
 
-def pod_stays_away(pod: Object) -> str:
-    """Why a Pod is not created; "" if it is."""
+def pod_skip_reason(pod: Object) -> str:
+    """Why a Pod is not imported; "" if it is."""
     if (pod.get("status") or {}).get("phase") in TERMINAL_PHASES:
         return "Pod (it had terminated)"
     owner = controller_of(pod)
@@ -133,8 +133,8 @@ def pod_stays_away(pod: Object) -> str:
     return ""
 
 
-def job_stays_away(job: Object) -> str:
-    """Why a Job is not created."""
+def job_skip_reason(job: Object) -> str:
+    """Why a Job is not imported; "" if it is."""
     conditions = (job.get("status") or {}).get("conditions") or ()
     if any(each.get("type") in ("Complete", "Failed") and each.get("status") == "True" for each in conditions):
         return "Job (it had finished)"
@@ -144,14 +144,14 @@ def job_stays_away(job: Object) -> str:
     )
 
 
-def set_stays_away(replica_set: Object) -> str:
-    """Old sets of a Deployment hold its history and nothing that runs."""
+def replica_set_skip_reason(replica_set: Object) -> str:
+    """Why a ReplicaSet is not imported: an old revision only records a Deployment's history."""
     replicas = (replica_set.get("spec") or {}).get("replicas", 1)
     return "ReplicaSet (an old revision without Pods)" if not replicas and controller_of(replica_set) else ""
 
 
-def missing_sets(taken: Sequence[Object]) -> list[Object]:
-    """ReplicaSets that Pods name as their owners and the input does not hold, made from their Deployments."""
+def missing_replica_sets(taken: Sequence[Object]) -> list[Object]:
+    """ReplicaSets that own Pods but are missing from the input, rebuilt from their Deployments."""
     known = {key_of(obj) for obj in taken}
     made: dict[Key, Object] = {}
     for pod in taken:
@@ -163,12 +163,12 @@ def missing_sets(taken: Sequence[Object]) -> list[Object]:
         key = ("ReplicaSet", namespace, owner["name"])
         deployment = next((obj for obj in taken if key_of(obj) == ("Deployment", namespace, name)), None)
         if key not in known and key not in made and deployment is not None:
-            made[key] = set_of(deployment, hash_, namespace)
+            made[key] = replica_set_of(deployment, hash_, namespace)
     return list(made.values())
 
 
-def set_of(deployment: Object, hash_: str, namespace: str) -> Object:
-    """The ReplicaSet of a Deployment's present template."""
+def replica_set_of(deployment: Object, hash_: str, namespace: str) -> Object:
+    """The ReplicaSet for a Deployment's current template."""
     spec = deployment["spec"]
     labels = {"pod-template-hash": hash_}
     template = spec["template"]
@@ -187,8 +187,8 @@ def set_of(deployment: Object, hash_: str, namespace: str) -> Object:
     }
 
 
-def missing_accounts(made: Sequence[Object]) -> list[Object]:
-    """ServiceAccounts that Pods run as and the input does not hold: without its own no Pod is admitted."""
+def missing_service_accounts(made: Sequence[Object]) -> list[Object]:
+    """ServiceAccounts that Pods use but the input lacks. A Pod is not admitted without its ServiceAccount."""
     named = {(key_of(obj)[1], spec.get("serviceAccountName")) for obj in made for spec in pod_specs(obj)}
     there = {key_of(obj)[1:] for obj in made if obj["kind"] == "ServiceAccount"}
     return [
@@ -197,8 +197,8 @@ def missing_accounts(made: Sequence[Object]) -> list[Object]:
     ]
 
 
-def missing_priorities(taken: Sequence[Object], made: Sequence[Object]) -> list[Object]:
-    """PriorityClasses that Pods name and the input does not hold; each Pod knows the number."""
+def missing_priority_classes(taken: Sequence[Object], made: Sequence[Object]) -> list[Object]:
+    """PriorityClasses that Pods use but the input lacks, rebuilt from the Pods' priority values."""
     specs = [spec for obj in taken if obj["kind"] == "Pod" for spec in pod_specs(obj)]
     values = {spec["priorityClassName"]: spec.get("priority", 0) for spec in specs if spec.get("priorityClassName")}
     there = {obj["metadata"]["name"] for obj in made if obj["kind"] == "PriorityClass"}
@@ -210,7 +210,7 @@ def missing_priorities(taken: Sequence[Object], made: Sequence[Object]) -> list[
 
 
 def secret_placeholders(made: Sequence[Object]) -> list[Object]:
-    """A Secret for each that is referred to, with the keys that are, and nothing in them."""
+    """A Secret for each one that is referenced, with the referenced keys and empty values."""
     return [
         {
             "apiVersion": "v1",
@@ -225,7 +225,7 @@ def secret_placeholders(made: Sequence[Object]) -> list[Object]:
 
 
 def missing_namespaces(made: Sequence[Object]) -> list[Object]:
-    """Namespaces that objects are in and the input does not hold."""
+    """Namespaces that objects are in but the input lacks."""
     there = {obj["metadata"]["name"] for obj in made if obj["kind"] == "Namespace"} | SYSTEM_NAMESPACES
     wanted = {key_of(obj)[1] for obj in made} - there - {""}
     return [{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}} for name in sorted(wanted)]
@@ -237,7 +237,7 @@ def secrets_of(objects: list[Object]) -> SecretKeys:
     for obj in objects:
         namespace = obj["metadata"].get("namespace", "default")
         for spec in pod_specs(obj):
-            for name, key in references(spec):
+            for name, key in secret_references(spec):
                 keys = found.setdefault((namespace, name), set())
                 if key:
                     keys.add(key)
@@ -245,7 +245,7 @@ def secrets_of(objects: list[Object]) -> SecretKeys:
 
 
 def pod_specs(obj: Object) -> Iterator[dict[str, Any]]:
-    """The specs of Pods in an object: its own, its template's, its job's template's."""
+    """The Pod specs in an object: its own, its template's, or its Job template's."""
     spec = obj.get("spec") or {}
     if obj["kind"] == "Pod":
         yield spec
@@ -254,8 +254,8 @@ def pod_specs(obj: Object) -> Iterator[dict[str, Any]]:
         yield template["spec"]
 
 
-def references(spec: dict[str, Any]) -> Iterator[tuple[str, str]]:
-    """Name of a Secret and key; "" where no single key is meant."""
+def secret_references(spec: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    """The referenced Secrets as name and key; the key is "" for a reference to the whole Secret."""
     for pull in spec.get("imagePullSecrets") or ():
         if pull.get("name"):
             yield pull["name"], ""
@@ -288,8 +288,8 @@ SET_BY_CONTROLLERS = "node.kubernetes.io/"  # Taints that say how a node is at t
 IMAGES_MAX = 50  # A kubelet lists no more by default.
 
 
-def machine(node: Object) -> dict[str, Any]:
-    """A node as scenario files have it."""
+def scenario_node(node: Object) -> dict[str, Any]:
+    """A node in the format of scenario files."""
     status = node.get("status") or {}
     name = node["metadata"]["name"]
     capacity = {key: str(value) for key, value in (status.get("capacity") or {}).items()}
@@ -308,7 +308,7 @@ def machine(node: Object) -> dict[str, Any]:
     labels = node["metadata"].get("labels") or {}
     if kept := {key: value for key, value in sorted(labels.items()) if own.get(key) != value}:
         found["labels"] = kept
-    if taints := [taint_of(each) for each in (node.get("spec") or {}).get("taints") or () if is_chosen(each)]:
+    if taints := [taint_of(each) for each in (node.get("spec") or {}).get("taints") or () if is_user_taint(each)]:
         found["taints"] = taints
     version = str((status.get("nodeInfo") or {}).get("containerRuntimeVersion", ""))
     if (runtime := version.partition("://")[0]) in RUNTIMES[1:]:
@@ -319,22 +319,22 @@ def machine(node: Object) -> dict[str, Any]:
 
 
 def taint_of(taint: dict[str, Any]) -> dict[str, str]:
-    """Without when it was set."""
+    """A taint without `timeAdded`."""
     return {key: taint[key] for key in ("key", "value", "effect") if taint.get(key)}
 
 
-def is_chosen(taint: dict[str, Any]) -> bool:
-    """Whether a user set it, not a controller."""
+def is_user_taint(taint: dict[str, Any]) -> bool:
+    """Whether a taint was set by a user and not by a controller."""
     return not str(taint.get("key", "")).startswith(SET_BY_CONTROLLERS)
 
 
 def image_name(image: dict[str, Any]) -> str:
-    """Its name with a tag; "" if it has only digests."""
+    """The tagged name of an image; "" if it only has digests."""
     return next((name for name in image.get("names") or () if "@" not in name and "<none>" not in name), "")
 
 
 def is_ready(node: Object) -> bool:
-    """Whether its kubelet was there."""
+    """Whether the node was Ready."""
     conditions = (node.get("status") or {}).get("conditions") or ()
     return all(each.get("status") == "True" for each in conditions if each.get("type") == "Ready")
 

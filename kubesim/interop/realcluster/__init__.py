@@ -1,1 +1,1 @@
-"""Real clusters: runs kubesim's components on their apiservers, and scenarios on their nodes."""
+"""Runs kubesim's components against a real API server, and replays scenarios on real clusters."""

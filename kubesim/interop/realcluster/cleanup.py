@@ -1,7 +1,7 @@
-"""Cleaning up after a run: machines come back, nodes become what they were, and what was made goes away.
+"""Cleans up after a replay: restarts machines, restores nodes and deletes the objects that it created.
 
-It works from the journal alone, so it is the same after a good end, after Ctrl-C, and for what a run left behind that
-was killed. What cannot be done is said with the commands that do it.
+It uses only the journal, so it works the same after a normal end, after Ctrl-C, and for a replay that was killed. If
+something cannot be undone, the user gets the commands to do it manually.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ Tell = Callable[[str], None]
 
 
 async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell: Tell) -> list[str]:
-    """Undoes a run, as far as that is possible; what went wrong, nothing if all went well."""
+    """Undoes a replay as far as possible, and returns the problems."""
     problems: list[str] = []
     for operation in undo_of([Operation(*done) for done in undo.operations]):
         for command in driver.commands(operation, operation.node) or ():
@@ -41,13 +41,13 @@ async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell
                 problems.append(str(error))
     try:
         for name, before in undo.nodes.items():
-            node = await joined(client, name)
+            node = await wait_for_node(client, name)
             if patch := repair_patch(node.object, before):
                 tell(f"clean up: restoring node {name}")
                 await client.merge_patch(NODES, name, patch)
         for api_version, plural, name in undo.made:
-            await delete(client, api_version, plural, name, tell)
-        await remove(client, namespace, tell)
+            await delete_cluster_object(client, api_version, plural, name, tell)
+        await delete_namespace(client, namespace, tell)
     except TimeoutError:
         problems.append("a node has not rejoined the cluster")
     except (ApiError, TransportError) as error:
@@ -55,8 +55,8 @@ async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell
     return problems
 
 
-async def joined(client: Client, name: str) -> Stored:
-    """The node. One that has just been started may have yet to join; TimeoutError if it does not."""
+async def wait_for_node(client: Client, name: str) -> Stored:
+    """Returns a node, waiting for it to join if it was just started. Raises TimeoutError if it does not."""
     async with asyncio.timeout(GONE_SECONDS_MAX):
         while True:
             try:
@@ -65,8 +65,8 @@ async def joined(client: Client, name: str) -> Stored:
                 await asyncio.sleep(POLL_SECONDS)
 
 
-async def delete(client: Client, api_version: str, plural: str, name: str, tell: Tell) -> None:
-    """Deletes an object that lies in no namespace, if the run has made it."""
+async def delete_cluster_object(client: Client, api_version: str, plural: str, name: str, tell: Tell) -> None:
+    """Deletes a cluster-scoped object if the replay created it."""
     resource = BY_PLURAL.get((api_version, plural))
     if resource is None:
         return
@@ -79,8 +79,8 @@ async def delete(client: Client, api_version: str, plural: str, name: str, tell:
         return
 
 
-async def remove(client: Client, namespace: str, tell: Tell) -> None:
-    """Deletes the namespace and waits until it is gone, or says that it is still going."""
+async def delete_namespace(client: Client, namespace: str, tell: Tell) -> None:
+    """Deletes the namespace and waits until it is gone, or reports that it is still terminating."""
     try:
         await client.delete(NAMESPACES, namespace)
         tell(f"clean up: deleting namespace {namespace}")
@@ -94,8 +94,8 @@ async def remove(client: Client, namespace: str, tell: Tell) -> None:
         tell(f"clean up: namespace {namespace} is still terminating; the cluster will finish deleting it")
 
 
-def by_hand(access: Access, driver: Driver, namespace: str, undo: Undo) -> list[str]:
-    """The commands that do what could not be done."""
+def manual_commands(access: Access, driver: Driver, namespace: str, undo: Undo) -> list[str]:
+    """The commands with which the user can finish the cleanup."""
     kubectl = f"kubectl --context {shlex.quote(access.context)}"
     lines = [
         shlex.join(command)
@@ -108,13 +108,13 @@ def by_hand(access: Access, driver: Driver, namespace: str, undo: Undo) -> list[
 
 
 async def leftovers(client: Client) -> list[Stored]:
-    """Namespaces of runs whose process has ended. A run of another machine may still be going: it is left alone."""
+    """Namespaces of replays whose process has exited. Replays from other machines may still run and are skipped."""
     found = await client.list(NAMESPACES, options=Options(label_selector=RUN_LABEL))
     return [item for item in found.items if is_abandoned(item)]
 
 
 def is_abandoned(namespace: Stored) -> bool:
-    """Whether the process that made it is gone from this machine."""
+    """Whether the process that created a namespace ran on this machine and has exited."""
     metadata = namespace.object["metadata"]
     if metadata.get("deletionTimestamp"):
         return False
@@ -134,12 +134,12 @@ def is_running(pid: int) -> bool:
 
 
 def owner() -> str:
-    """This process, as the annotation has it."""
+    """Identifies this process in the namespace's annotation."""
     return f"{socket.gethostname()}/{os.getpid()}"
 
 
 async def clean_leftovers(client: Client, driver: Driver, tell: Tell, *, everything: bool = False) -> list[str]:
-    """Cleans up what runs have left behind; with `everything` also those that may be going on elsewhere."""
+    """Cleans up after earlier replays; with `everything`, also after those that may still be running elsewhere."""
     found = await leftovers(client)
     if everything:
         found = list((await client.list(NAMESPACES, options=Options(label_selector=RUN_LABEL))).items)

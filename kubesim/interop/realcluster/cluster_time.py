@@ -1,7 +1,8 @@
-"""The cluster's own time: a real cluster lives in wall time, one of `kubesim start` at the speed that its owner chose.
+"""Adopts the clock of an external cluster, and checks its version.
 
-A run's seconds are the cluster's seconds, so against a served cluster at speed 20 the adapter's loop runs twenty times
-as fast as the wall clock, and its date is the cluster's date. Then a scenario's times mean the same as in simulation.
+A real cluster runs in wall-clock time, and one from `kubesim start` at a configurable speed. A replay uses the
+cluster's time: against a served cluster at speed 20, the event loop runs twenty times as fast as the wall clock and
+uses the cluster's date. The times in a scenario then mean the same as in a simulation.
 """
 
 from __future__ import annotations
@@ -21,8 +22,8 @@ from kubesim.sim.clock import UNIX_EPOCH
 CLOCK = "/kubesim/v1/clock"
 
 
-async def adopt(sim: Simulation, transport: HttpTransport) -> float:
-    """Lets `sim` run on the cluster's time; its speed. The connection's own patience stays in real seconds."""
+async def adopt_cluster_time(sim: Simulation, transport: HttpTransport) -> float:
+    """Makes `sim` follow the cluster's time, and returns its speed. Connection timeouts stay in real seconds."""
     if not transport.access.profile:
         return 1.0
     try:
@@ -61,8 +62,8 @@ class ServerVersion(msgspec.Struct, frozen=True):
         return (self.major - OURS[0]) * 1000 + self.minor - OURS[1]
 
 
-async def greet(transport: HttpTransport) -> ServerVersion:
-    """The server's version; RealClusterError if it cannot be reached, or refuses our credentials."""
+async def get_server_version(transport: HttpTransport) -> ServerVersion:
+    """The server's version. Raises RealClusterError if it is unreachable or rejects the credentials."""
     access = transport.access
     where = f'the cluster of context "{access.context}" ({access.server})'
     try:
@@ -82,7 +83,7 @@ async def greet(transport: HttpTransport) -> ServerVersion:
 
 
 def version_of(answer: object, where: str) -> ServerVersion:
-    """From what /version says."""
+    """Parses the response of /version."""
     text = str(answer.get("gitVersion", "")) if isinstance(answer, dict) else ""
     found = re.match(r"v?(\d+)\.(\d+)", text)
     if found is None:

@@ -1,7 +1,8 @@
-"""One of our components on an external apiserver: the composition root of `kubesim component`.
+"""Runs one kubesim component against an external API server: the composition root of `kubesim component`.
 
-In a simulated cluster `kubesim.cluster` builds the same classes; all that differs is the transport behind their
-clients. A kubelet brings the simulated container runtime with it: its Pods count as running, but no process runs.
+`kubesim.cluster` builds the same classes for a simulated cluster; only the transport behind their clients differs. A
+kubelet comes with the simulated container runtime: its Pods are reported as Running, but no process runs.
+
 Upstream: cmd/kube-scheduler, cmd/kube-controller-manager, cmd/kubelet, cmd/kube-proxy (and cmd/kubemark, which is
 likewise hollow).
 """
@@ -78,7 +79,7 @@ ALIASES = {
 
 
 class Component(Protocol):
-    """What runs until it is cancelled."""
+    """A component that runs until it is cancelled."""
 
     async def run(self) -> None:
         """Works."""
@@ -187,7 +188,7 @@ class Proxy:
 
 
 async def refuse_real_nodes(client: Client, names: Sequence[str]) -> None:
-    """A simulated kubelet must not speak for a machine that is there: its Pods would be given up."""
+    """Refuses to run a simulated kubelet for an existing real node, whose Pods it would disrupt."""
     for name in names:
         try:
             node = (await client.get(NODES, name)).object
@@ -206,10 +207,10 @@ async def refuse_real_nodes(client: Client, names: Sequence[str]) -> None:
 def chosen_controllers(
     text: str, *, signs_tokens: bool, knows_authority: bool = True, allocates: bool = False
 ) -> tuple[type[Controller], ...]:
-    """The controllers of `--controllers`: `*` is all, `foo` enables, `-foo` disables.
+    """The controllers selected by `--controllers`: `*` is all, `foo` enables and `-foo` disables one.
 
-    Without a signing key the token controller is left out, as upstream; without the cluster's authority so is its
-    publisher; and nodes get Pod networks only with --allocate-node-cidrs.
+    As upstream, the token controller needs a signing key, the root CA publisher needs the cluster's CA, and nodes get
+    Pod CIDRs only with --allocate-node-cidrs.
     """
     kinds: Sequence[type[Controller]] = ALLOCATING_CONTROLLERS if allocates else ALL_CONTROLLERS
     names = {kind.name: kind for kind in kinds}
@@ -226,12 +227,12 @@ def chosen_controllers(
 
 
 def trust_without_key(authority: str) -> Trust:
-    """The trust of a controller manager without keys: only the cluster's authority, which it publishes."""
+    """The `Trust` of a controller manager without private keys: only the cluster's CA, which it publishes."""
     return Trust(KeyedSigner(b""), authority)
 
 
 def taint_of(text: str) -> dict[str, str]:
-    """`key=value:effect`, as --register-with-taints of a kubelet has it."""
+    """Parses `key=value:effect`, the format of the kubelet's --register-with-taints."""
     found = re.fullmatch(r"([^=:]+)(?:=([^:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)", text)
     if found is None:
         raise RealClusterError(

@@ -4,4 +4,4 @@ from __future__ import annotations
 
 
 class RealClusterError(Exception):
-    """The cluster cannot be reached, may not be used, or refuses; the message says which, and what to do."""
+    """The cluster is unreachable, not allowed, or rejects a request. The message says what to do."""

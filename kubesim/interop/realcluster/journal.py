@@ -1,7 +1,7 @@
-"""What a run has done to the whole cluster, kept where it is found again: in an annotation of its namespace.
+"""Records the cluster-wide changes of a replay in an annotation of its namespace.
 
-It is written before each action. So a clean-up after a crash, from whatever machine, finds the namespace by
-its label and in it what must be undone: nodes that were switched off or changed, objects that lie in no namespace.
+The journal is written before each action. After a crash, a cleanup on any machine can find the namespace by its label
+and undo the changes: stopped or modified nodes, and cluster-scoped objects.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ class NodeBefore(msgspec.Struct, frozen=True):
 
 
 class Undo(msgspec.Struct):
-    """All that must be undone. Names are the cluster's own."""
+    """Everything that must be undone, with the names that the real cluster uses."""
 
     driver: str = "auto"
     operations: list[tuple[str, str, str]] = []
@@ -42,7 +42,7 @@ class Undo(msgspec.Struct):
 
 
 class Journal:
-    """Keeps `undo` in the namespace's annotation; `client` sees the cluster as it is."""
+    """Stores `undo` in the namespace's annotation. `client` must not rename anything."""
 
     def __init__(self, client: Client, namespace: str, driver: str) -> None:
         self._client = client
@@ -82,7 +82,7 @@ class Journal:
 
 
 def read_undo(namespace: Object) -> Undo:
-    """The annotation of a namespace; nothing to undo if it has none, or none that can be read."""
+    """Reads the annotation of a namespace. If it is missing or invalid, there is nothing to undo."""
     text = (namespace["metadata"].get("annotations") or {}).get(UNDO_ANNOTATION, "")
     try:
         return msgspec.json.decode(text, type=Undo) if text else Undo()
@@ -91,7 +91,7 @@ def read_undo(namespace: Object) -> Undo:
 
 
 def node_before(node: Object) -> NodeBefore:
-    """What can be changed about a node by kubectl."""
+    """The fields of a node that kubectl can change."""
     metadata = node["metadata"]
     spec = node.get("spec") or {}
     taints = [taint for taint in spec.get("taints") or () if not taint["key"].startswith(OF_KUBERNETES)]
@@ -99,12 +99,12 @@ def node_before(node: Object) -> NodeBefore:
 
 
 def repair_patch(node: Object, before: NodeBefore) -> Object:
-    """The merge patch that makes a node what it was; empty if it is. What the control plane sets stays."""
+    """The merge patch that restores a node; empty if it is unchanged. Values set by the control plane are kept."""
     now = node_before(node)
     spec: Object = {}
     if now.unschedulable != before.unschedulable:
         spec["unschedulable"] = True if before.unschedulable else None
-    if shown(now.taints) != shown(before.taints):
+    if comparable_taints(now.taints) != comparable_taints(before.taints):
         of_kubernetes = [t for t in (node.get("spec") or {}).get("taints") or () if t["key"].startswith(OF_KUBERNETES)]
         spec["taints"] = [*before.taints, *of_kubernetes]
     old = before.labels
@@ -114,7 +114,7 @@ def repair_patch(node: Object, before: NodeBefore) -> Object:
     return {**patch, "metadata": {"labels": labels}} if labels else patch
 
 
-def shown(taints: list[Object]) -> list[bytes]:
-    """Taints to compare, without the dates of when they were added."""
+def comparable_taints(taints: list[Object]) -> list[bytes]:
+    """Taints without `timeAdded`, for comparison."""
     return sorted(orjson.dumps({k: v for k, v in taint.items() if k != "timeAdded"}, option=orjson.OPT_SORT_KEYS)
                   for taint in taints)  # fmt: skip

@@ -1,7 +1,7 @@
-"""Records a namespace in use without changing anything: a watch, until it is stopped.
+"""Records the changes in an existing namespace by watching it until stopped.
 
-The namespace is seen as `default`, so that the recording compares with that of a scenario. Nothing is written, so any
-context will do. Contents of Secrets are never read: they are not among the kinds of a recording.
+The namespace is renamed to `default`, so that the recording can be compared with that of a scenario. Nothing is
+written, so any context is allowed. Secrets are never read, because recordings do not include that kind.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
 from kubesim.history.recording import Change, RecordingWriter, decode_lines
-from kubesim.interop.realcluster.cluster_time import adopt, greet, skew_warning
+from kubesim.interop.realcluster.cluster_time import adopt_cluster_time, get_server_version, skew_warning
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.safety import LOOKING, check
 from kubesim.interop.realcluster.stage import USER_AGENT, RealStage
@@ -31,8 +31,8 @@ NODE_NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")  # What a scenario can 
 Tell = Callable[[str], None]
 
 
-class Attached:
-    """What was seen: the lines of a recording."""
+class NamespaceRecording:
+    """The lines recorded in a namespace."""
 
     def __init__(self, namespace: str, server: str) -> None:
         self.namespace = namespace
@@ -48,18 +48,18 @@ class Attached:
 async def attach(
     sim: Simulation, access: Access, namespace: str, tell: Tell, ending: asyncio.Future[None], *,
     seconds: float | None, any_version: bool,
-) -> Attached:  # fmt: skip
-    """Records until `ending` is done, or for some of the cluster's seconds."""
+) -> NamespaceRecording:  # fmt: skip
+    """Records until `ending` is done, or for a number of seconds of cluster time."""
     transport = HttpTransport(access)
     try:
-        version = await greet(transport)
+        version = await get_server_version(transport)
         if warning := skew_warning(version, any_version=any_version):
             tell(f"warning: {warning}")
-        await adopt(sim, transport)
+        await adopt_cluster_time(sim, transport)
         client = Client(transport, USER_AGENT)
         await check(client, access, LOOKING)
         nodes = await names_of_nodes(client, namespace, access)
-        attached = Attached(namespace, version.text)
+        attached = NamespaceRecording(namespace, version.text)
         stage = RealStage(sim, transport, nodes, namespace, "", may_disrupt=False, read_only=True)
         async with Tasks("attached") as tasks:
             tasks.spawn(stage.observer.run(), "observer")
@@ -72,7 +72,7 @@ async def attach(
 
 
 async def record(
-    sim: Simulation, stage: RealStage, attached: Attached, ending: asyncio.Future[None], seconds: float | None
+    sim: Simulation, stage: RealStage, attached: NamespaceRecording, ending: asyncio.Future[None], seconds: float | None
 ) -> None:
     """Records until `ending` is done or the time is over."""
     origin_ns = sim.clock.now_ns()
@@ -98,7 +98,7 @@ async def record(
 
 
 async def names_of_nodes(client: Client, namespace: str, access: Access) -> dict[str, str]:
-    """The cluster's names by those of a scenario: the same, unless a scenario could not say them."""
+    """Maps scenario node names to the cluster's. They are the same, unless a name is not valid in a scenario."""
     try:
         await client.get(NAMESPACES, namespace)
         nodes = sorted(node.name for node in (await client.list(NODES)).items)

@@ -1,7 +1,7 @@
-"""Plans what a scenario would do to a real cluster, before it does anything.
+"""Plans the replay of a scenario on a real cluster before anything is changed.
 
-Every step is taken apart: its kubectl commands by what they touch, its faults by the commands with which the driver
-makes them. What cannot be done is named with its step; what touches the whole cluster is marked.
+For each step, the plan lists what its kubectl commands change and which driver commands inject its faults. It reports
+impossible steps, and marks those that affect the whole cluster.
 """
 
 from __future__ import annotations
@@ -30,26 +30,26 @@ UNPLANNED = ("certificate", "debug", "--kustomize", "--overrides", "--prune", "-
 TYPED_VERBS = ("set", "delete", "label", "annotate", "patch", "scale", "create")
 
 
-class Act(msgspec.Struct, frozen=True):
-    """One fault, as the commands that make it."""
+class PlannedFault(msgspec.Struct, frozen=True):
+    """One fault, and the commands that inject it."""
 
     operation: Operation
     commands: list[list[str]]
 
 
 class PlannedStep(msgspec.Struct, frozen=True):
-    """One step: what is typed, what is done to machines, and what stands in the way."""
+    """One step: its kubectl commands, its faults, and why it is impossible or disruptive."""
 
     number: int
     when: str
     kubectl: list[str]
-    acts: list[Act]
+    acts: list[PlannedFault]
     impossible: list[str]
     disrupts: list[str]  # Why it concerns the whole cluster.
 
 
 class Plan(msgspec.Struct, frozen=True):
-    """A whole run. `nodes` are the cluster's names by the scenario's."""
+    """The plan of a replay. `nodes` maps scenario node names to the cluster's."""
 
     steps: list[PlannedStep]
     nodes: dict[str, str]
@@ -67,7 +67,7 @@ class Plan(msgspec.Struct, frozen=True):
 
 
 def make_plan(loaded: Loaded, driver: Driver, nodes: dict[str, str], present: int) -> Plan:
-    """Takes the scenario apart. `nodes` says which node plays which, `present` how many the cluster has."""
+    """Plans all steps. `nodes` maps scenario node names to the cluster's; `present` is the cluster's node count."""
     steps = [plan_step(loaded, driver, nodes, number, step) for number, step in enumerate(loaded.scenario.spec.steps)]
     return Plan(steps, nodes, warnings_of(loaded, present))
 
@@ -76,7 +76,7 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], number: int
     """Plans one step."""
     planned = PlannedStep(number, when_of(step), list(step.kubectl), [], [], [])
     for line in step.kubectl:
-        look_at(loaded, parse_command(line), line, planned)
+        check_command(loaded, parse_command(line), line, planned)
     if step.registry:
         planned.impossible.append("image registries can only be changed in a simulation")
     if step.fault is None:
@@ -97,13 +97,13 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], number: int
         elif commands is None:
             planned.impossible.append(f"{operation.text}: the driver {driver.name} cannot do that")
         else:
-            planned.acts.append(Act(operation, commands))
+            planned.acts.append(PlannedFault(operation, commands))
             planned.disrupts.append(f"{operation.text} ({shlex.join(commands[0])})")
     return planned
 
 
-def look_at(loaded: Loaded, command: Command, line: str, planned: PlannedStep) -> None:
-    """What a kubectl command touches."""
+def check_command(loaded: Loaded, command: Command, line: str, planned: PlannedStep) -> None:
+    """Records in `planned` whether a kubectl command is impossible or affects the whole cluster."""
     verb = command.words[0]
     namespace = command.flag("namespace")
     if namespace not in ("", DEFAULT):
@@ -121,7 +121,7 @@ def look_at(loaded: Loaded, command: Command, line: str, planned: PlannedStep) -
         return
     if verb in NODE_VERBS:
         planned.disrupts.append(f"kubectl {line}")
-    for resource, where in touched(loaded, command):
+    for resource, where in written_resources(loaded, command):
         if resource == NAMESPACES:
             planned.impossible.append(f"kubectl {line}: a replay uses one namespace and cannot create or change others")
         elif not resource.namespaced and verb not in NODE_VERBS:
@@ -132,7 +132,7 @@ def look_at(loaded: Loaded, command: Command, line: str, planned: PlannedStep) -
             )
 
 
-def touched(loaded: Loaded, command: Command) -> list[tuple[Resource, str]]:
+def written_resources(loaded: Loaded, command: Command) -> list[tuple[Resource, str]]:
     """The kinds that a command writes, with the namespace if a manifest names one."""
     if command.words[0] in LOOKING_VERBS:
         return []
@@ -155,7 +155,7 @@ def touched(loaded: Loaded, command: Command) -> list[tuple[Resource, str]]:
 
 
 def why_not_replayable(loaded: Loaded) -> str:
-    """What keeps a scenario from an ordinary real cluster, such as a minikube; "" if it is marked replayable."""
+    """Why a scenario cannot be replayed on an ordinary cluster such as minikube; "" if it is marked replayable."""
     spec = loaded.scenario.spec
     nodes = node_names(loaded.scenario)
     if spec.replayable:
@@ -184,7 +184,7 @@ def why_not_replayable(loaded: Loaded) -> str:
 
 
 def warnings_of(loaded: Loaded, present: int) -> list[str]:
-    """What is not as the scenario has it, though it can be played."""
+    """Differences between the cluster and the scenario that do not prevent the replay."""
     spec = loaded.scenario.spec.cluster
     wanted = len(node_names(loaded.scenario))
     found = []

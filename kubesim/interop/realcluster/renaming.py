@@ -1,9 +1,8 @@
-"""Renames the nodes and the namespace of a real cluster to those of a scenario.
+"""Translates node and namespace names between a scenario and a real cluster.
 
-A scenario speaks of node-2 and of the namespace `default`. On a minikube the node is minikube-m02, and the run has a
-namespace of its own. This transport translates on the way out and back, in every text of every object, so that
-commands, expectations and recordings are the same on both clusters. It is also the guard: a write outside of the run's
-namespace is refused here.
+A scenario uses node-2 and the namespace `default`. On minikube that node is minikube-m02, and the replay has its own
+namespace. This transport translates every string of every object in both directions, so that commands, expectations and
+recordings are the same on both clusters. It also rejects writes outside the replay's namespace.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ QUESTIONS = "authorization.k8s.io"  # Reviews are posted, and change nothing.
 
 
 class Renaming:
-    """Texts from one world to the other: whole words only, and `-` and `.` are letters."""
+    """Replaces names in strings. Only whole words match, and `-` and `.` count as part of a word."""
 
     def __init__(self, names: Mapping[str, str]) -> None:
         self._names = {old: new for old, new in names.items() if old != new}
@@ -54,9 +53,9 @@ class Renaming:
 
 
 class RenamedTransport:
-    """Translates for a scenario: `nodes` are the cluster's names by the scenario's, `namespace` is the run's own.
+    """Translates names for a scenario. `nodes` maps its node names to the cluster's; `namespace` is the replay's.
 
-    Without a namespace those of the cluster are left as they are, and nothing can be written.
+    Without a namespace, namespaces are not translated and nothing can be written.
     """
 
     def __init__(
@@ -77,7 +76,7 @@ class RenamedTransport:
         """Any verb but watch."""
         self._guard(request)
         outward = self._outward(request)
-        if self._journal is not None and concerns_all(request):
+        if self._journal is not None and is_cluster_wide(request):
             await self._journal.about_to_write(outward)
         response = await self._inner.request(outward)
         return msgspec.structs.replace(
@@ -107,7 +106,7 @@ class RenamedTransport:
             raise refusal(resource, "this connection is read-only")
         if resource.namespaced and request.namespace not in (DEFAULT, self._namespace):
             raise refusal(resource, f'a replay may only write to its own namespace, not to "{request.namespace}"')
-        if concerns_all(request) and not self._may_disrupt:
+        if is_cluster_wide(request) and not self._may_disrupt:
             raise refusal(resource, "cluster-wide changes need --allow-disruption")
 
     def _outward(self, request: Request) -> Request:
@@ -115,7 +114,7 @@ class RenamedTransport:
         options = request.options
         body = self._in_our_namespace(self._out.json(request.body)) if self._namespace else request.body
         if request.verb == "create" and not resource.namespaced and isinstance(body, dict) and not request.name:
-            body = labelled(body, self._run)
+            body = with_run_label(body, self._run)
         return msgspec.structs.replace(
             request,
             name=self._out.text(request.name),
@@ -158,7 +157,7 @@ class RenamedTransport:
 
 
 class RenamedWatch:
-    """A watch whose events bear the scenario's names."""
+    """A watch whose events use the scenario's names."""
 
     def __init__(self, inner: WatchStream, names: RenamedTransport) -> None:
         self._inner = inner
@@ -173,25 +172,25 @@ class RenamedWatch:
         self._inner.close()
 
 
-def concerns_all(request: Request) -> bool:
-    """Whether a request changes something that belongs to the whole cluster."""
+def is_cluster_wide(request: Request) -> bool:
+    """Whether a request makes a cluster-wide change."""
     resource = request.resource
     return request.verb in WRITES and not resource.namespaced and resource.group != QUESTIONS
 
 
-def labelled(obj: Object, run: str) -> Object:
-    """A cluster-scoped object with the run's label, by which it is found again."""
+def with_run_label(obj: Object, run: str) -> Object:
+    """Adds the replay's label to a cluster-scoped object, so that the cleanup can find it."""
     metadata = obj.get("metadata") or {}
     return {**obj, "metadata": {**metadata, "labels": {**(metadata.get("labels") or {}), RUN_LABEL: run}}}
 
 
 def refusal(resource: Resource, why: str) -> ForbiddenError:
-    """The error for a write that the guard refuses."""
+    """The error for a rejected write."""
     return ForbiddenError(f"{resource.qualified}: {why}")
 
 
 def node_map(scenario: list[str], cluster: list[Object]) -> dict[str, str]:
-    """Which node of the cluster plays which of the scenario: the same names if there are, else workers first."""
+    """Maps scenario nodes to cluster nodes: by equal names if possible, otherwise workers first."""
     present = [node["metadata"]["name"] for node in cluster]
     if set(scenario) <= set(present):
         return {name: name for name in scenario}
@@ -200,6 +199,6 @@ def node_map(scenario: list[str], cluster: list[Object]) -> dict[str, str]:
 
 
 def is_control_plane(node: Object) -> bool:
-    """Whether a node bears the control plane, which a scenario had better not break."""
+    """Whether a node runs the control plane, which a scenario should avoid disrupting."""
     labels = node["metadata"].get("labels") or {}
     return "node-role.kubernetes.io/control-plane" in labels or "node-role.kubernetes.io/master" in labels

@@ -1,7 +1,7 @@
-"""A transport that reports requests: what was written, and what was refused.
+"""A transport that reports writes and rejected requests.
 
-It also makes one allowance for clusters of another release: a kind that the apiserver does not serve is one of which
-there are no objects. Otherwise informers of that kind would never sync.
+To support clusters of other versions, it also treats a kind that the API server does not serve as having no objects.
+Otherwise informers for that kind would never sync.
 """
 
 from __future__ import annotations
@@ -39,8 +39,8 @@ class ReportingTransport:
         except (ForbiddenError, UnauthorizedError) as error:
             self._refused(request, error)
             raise
-        if request.verb in WRITES and not is_silent(request):
-            self._tell("wrote", verb=request.verb, object=named(request, response), by=request.user_agent)
+        if request.verb in WRITES and not is_unreported(request):
+            self._tell("wrote", verb=request.verb, object=describe_target(request, response), by=request.user_agent)
         return response
 
     async def watch(self, request: Request) -> WatchStream:
@@ -56,15 +56,21 @@ class ReportingTransport:
         return await self._inner.connect(request)
 
     def _refused(self, request: Request, error: ApiError) -> None:
-        self._tell("refused", verb=request.verb, object=named(request, None), by=request.user_agent, why=error.message)
+        self._tell(
+            "refused",
+            verb=request.verb,
+            object=describe_target(request, None),
+            by=request.user_agent,
+            why=error.message,
+        )
 
 
-def is_silent(request: Request) -> bool:
-    """Leases, events, and the status of nodes, which is a heartbeat mostly."""
+def is_unreported(request: Request) -> bool:
+    """Whether a request is too frequent to report: Leases, Events and node status updates."""
     return request.resource in SILENT or (request.resource.plural == "nodes" and request.subresource == "status")
 
 
-def named(request: Request, response: Response | None) -> str:
+def describe_target(request: Request, response: Response | None) -> str:
     """`deployments.apps/default/web/status`."""
     name = request.name
     if not name and response is not None and response.stored is not None:

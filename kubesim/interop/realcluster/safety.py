@@ -1,9 +1,9 @@
-"""Which clusters may be used, and what may be done there.
+"""Safety checks: which clusters may be used, and with which permissions.
 
-Scenarios break things, so only clusters for playing are taken: those that minikube, kind, k3d, Docker Desktop or
-`kubesim start` made, on this machine or in its private network. Any other must be allowed by its context's name.
-Whatever is made lies in a namespace of the run's own with the label `kubesim.dev/run`; what touches the whole cluster
-(its nodes, its cluster-scoped objects) needs --allow-disruption.
+Scenarios are destructive, so only test clusters are accepted: those created by minikube, kind, k3d, Docker Desktop or
+`kubesim start`, on this machine or in a private network. Any other context must be allowed by name. A replay creates
+its objects in its own namespace, labeled `kubesim.dev/run`. Changes to nodes and other cluster-scoped objects need
+--allow-disruption.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ LOCAL_NAMES = ("localhost", "kubernetes.docker.internal", "host.docker.internal"
 
 
 def kind_of(access: Access) -> str:
-    """The program that made the cluster, judged by its context; "" if unknown."""
+    """The tool that created the cluster, inferred from its context; "" if unknown."""
     name = access.context
     if access.profile:
         return KUBESIM
@@ -66,15 +66,15 @@ def check_context(access: Access, allowed: Collection[str]) -> None:
             f'context "{access.context}" ({access.server}) is not a minikube, kind, k3d, docker-desktop or '
             f"kubesim cluster; {hint}"
         )
-    if not is_near(access.server):
+    if not is_private_address(access.server):
         raise RealClusterError(
             f'context "{access.context}" is named like a test cluster, but its server {access.server} is '
             f"neither on this machine nor in a private network; {hint}"
         )
 
 
-def is_near(server: str) -> bool:
-    """Whether a server's address is of this machine or of a private network."""
+def is_private_address(server: str) -> bool:
+    """Whether a server's address is on this machine or in a private network."""
     host = urlsplit(server).hostname or ""
     try:
         address = ipaddress.ip_address(host)
@@ -84,7 +84,7 @@ def is_near(server: str) -> bool:
 
 
 def run_namespace(scenario: str, suffix: str) -> str:
-    """The name of a run's namespace: a DNS label, and one that nothing else contains."""
+    """The name of a replay's namespace: a DNS label that does not occur in any other name."""
     short = re.sub(r"[^a-z0-9-]", "-", scenario.lower())[:40].strip("-")
     return f"kubesim-{short}-{suffix}"
 
@@ -95,8 +95,8 @@ def run_namespace(scenario: str, suffix: str) -> str:
 # in the middle. Upstream: `kubectl auth can-i`.
 
 
-class Need(msgspec.Struct, frozen=True):
-    """One thing that must be allowed."""
+class Permission(msgspec.Struct, frozen=True):
+    """One required permission."""
 
     verb: str
     resource: Resource
@@ -110,22 +110,36 @@ class Need(msgspec.Struct, frozen=True):
 
 
 ALWAYS = (
-    Need("create", NAMESPACES), Need("delete", NAMESPACES), Need("patch", NAMESPACES), Need("list", NAMESPACES),
-    Need("list", NODES), Need("watch", NODES), Need("list", LEASES, "kube-node-lease"), Need("list", EVENTS, "default"),
-    Need("list", SERVICES, "default"),
-    Need("create", PODS), Need("watch", PODS), Need("create", DEPLOYMENTS),
-)  # fmt: skip
-CLUSTER_WIDE = (Need("patch", NODES),)
-LOOKING = (Need("list", NODES), Need("watch", NODES), Need("list", PODS), Need("watch", PODS), Need("list", EVENTS))
+    Permission("create", NAMESPACES),
+    Permission("delete", NAMESPACES),
+    Permission("patch", NAMESPACES),
+    Permission("list", NAMESPACES),
+    Permission("list", NODES),
+    Permission("watch", NODES),
+    Permission("list", LEASES, "kube-node-lease"),
+    Permission("list", EVENTS, "default"),
+    Permission("list", SERVICES, "default"),
+    Permission("create", PODS),
+    Permission("watch", PODS),
+    Permission("create", DEPLOYMENTS),
+)
+CLUSTER_WIDE = (Permission("patch", NODES),)
+LOOKING = (
+    Permission("list", NODES),
+    Permission("watch", NODES),
+    Permission("list", PODS),
+    Permission("watch", PODS),
+    Permission("list", EVENTS),
+)
 
 
 async def check_permissions(client: Client, access: Access, *, cluster_wide: bool) -> None:
-    """RealClusterError that names everything that is missing for a run."""
+    """Raises a RealClusterError that lists all permissions missing for a replay."""
     await check(client, access, (*ALWAYS, *(CLUSTER_WIDE if cluster_wide else ())))
 
 
-async def check(client: Client, access: Access, needs: tuple[Need, ...]) -> None:
-    """Asks for each."""
+async def check(client: Client, access: Access, needs: tuple[Permission, ...]) -> None:
+    """Checks each of the required permissions."""
     missing = [need.text for need in needs if not await is_allowed(client, need)]
     if missing:
         raise RealClusterError(
@@ -134,8 +148,8 @@ async def check(client: Client, access: Access, needs: tuple[Need, ...]) -> None
         )
 
 
-async def is_allowed(client: Client, need: Need) -> bool:
-    """Whether the user may."""
+async def is_allowed(client: Client, need: Permission) -> bool:
+    """Whether the user has a permission."""
     attributes = {"verb": need.verb, "group": need.resource.group, "resource": need.resource.plural}
     if need.namespace:
         attributes["namespace"] = need.namespace

@@ -1,8 +1,8 @@
-"""Drafts a scenario from a recording: users' actions become steps, and the initial objects the first of them.
+"""Drafts a scenario from a recording: the initial objects and the users' actions become steps.
 
-A recording does not name the writer, so a change counts as a user's if it concerns an object without owner: a new
-object, a changed spec, a deletion, a cordon. A node that falls silent has crashed.
-It is a draft: read it, then run it.
+A recording does not say who made a change, so changes to objects without an owner are attributed to a user: a new
+object, a changed spec, a deletion or a cordon. A node that stops sending heartbeats is assumed to have crashed. Review
+the draft before you run it.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ class Draft(msgspec.Struct, frozen=True):
 
 def draft(name: str, lines: list[Object]) -> Draft:
     """The draft from all lines of a recording."""
-    reader = Reader(lines)
+    reader = ActionDetector(lines)
     numbers = count(1)
     writer = reader.writer
 
@@ -79,8 +79,8 @@ def draft(name: str, lines: list[Object]) -> Draft:
     return Draft(scenario_named(name, spec), writer.manifests, with_steps(lines, steps))
 
 
-class Reader:
-    """Guesses which changes of a recording are a user's, and hands them to a writer."""
+class ActionDetector:
+    """Infers which changes in a recording were made by a user, and passes them to a writer."""
 
     def __init__(self, lines: list[Object]) -> None:
         self.writer = ScenarioWriter(keeps_namespaces=False)
@@ -124,7 +124,7 @@ class Reader:
 
 
 def with_steps(lines: list[Object], steps: list[tuple[float, Object]]) -> list[Object]:
-    """The recording with the beginning of each step in its place."""
+    """Inserts the start of each step into the recording."""
     marks = [{"t": time, "step": step, "n": number} for number, (time, step) in enumerate(steps)]
     first = [line for line in lines if "meta" in line or line.get("initial")]
     rest = [line for line in lines if not ("meta" in line or line.get("initial"))]
@@ -134,7 +134,7 @@ def with_steps(lines: list[Object], steps: list[tuple[float, Object]]) -> list[O
 
 
 def is_root(obj: Object) -> bool:
-    """Whether a user made the object, and no controller."""
+    """Whether an object was created by a user and not by a controller."""
     kind = obj["kind"]
     name = obj["metadata"]["name"]
     return kind in ROOTS and (kind, name) not in MADE_ANEW and controller_of(obj) is None

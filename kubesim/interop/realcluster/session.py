@@ -1,11 +1,11 @@
-"""One run of a scenario on a real cluster, from the first check to the clean-up.
+"""One replay of a scenario on a real cluster, from the first check to the cleanup.
 
     async with Session(sim, access, options, tell) as session:
         plan = await session.plan(loaded)
         result = await session.play(loaded, plan, narrate, trace_to=file)
 
-Opening checks that the cluster may be used, is there, is of a release that we understand, and lets us do what we must.
-Closing undoes everything, however the run ended; what cannot be undone is reported with the commands that do it.
+Opening checks that the cluster is allowed and reachable, has a supported version and grants the required permissions.
+Closing undoes everything, however the replay ended, and reports the commands for whatever it could not undo.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from kubesim.client.kubeconfig import Access
 from kubesim.history.recording import Lines
 from kubesim.interop.realcluster import cleanup as cleaning
 from kubesim.interop.realcluster import safety
-from kubesim.interop.realcluster.cluster_time import ServerVersion, adopt, greet, skew_warning
+from kubesim.interop.realcluster.cluster_time import ServerVersion, adopt_cluster_time, get_server_version, skew_warning
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, choose, operations
 from kubesim.interop.realcluster.drivers.driver import CONTROL_PLANE, KUBELET, LINK, NODE, run_command
 from kubesim.interop.realcluster.errors import RealClusterError
@@ -79,10 +79,10 @@ class Session:
 
     async def __aenter__(self) -> Self:
         try:
-            self.version = await greet(self._transport)
+            self.version = await get_server_version(self._transport)
             if warning := skew_warning(self.version, any_version=self.options.any_version):
                 self._tell(f"warning: {warning}")
-            self.speed = await adopt(self._sim, self._transport)
+            self.speed = await adopt_cluster_time(self._sim, self._transport)
         except BaseException:
             await self._transport.close()
             raise
@@ -193,7 +193,7 @@ class Session:
     async def _welcome(self, name: str, before: NodeBefore) -> None:
         """A machine is on again. minikube's VMs join as new Nodes, without what users had given to the old ones."""
         try:
-            node = await cleaning.joined(self.client, name)
+            node = await cleaning.wait_for_node(self.client, name)
         except TimeoutError:
             raise RealClusterError(f"node {name} was started but has not joined the cluster") from None
         if node.uid != before.uid and (patch := repair_patch(node.object, before)):
@@ -242,7 +242,7 @@ class Session:
         finally:
             if problems:
                 self._tell(f"not everything could be cleaned up: {'; '.join(problems)}. To finish manually:")
-                for line in cleaning.by_hand(self.access, self.driver, self._namespace, undo):
+                for line in cleaning.manual_commands(self.access, self.driver, self._namespace, undo):
                     self._tell(f"  {line}")
                 self._tell(f"or: kubesim replay --clean-up --context {self.access.context}")
 

@@ -1,8 +1,8 @@
-"""A real cluster as a stage for scenarios: `kubesim.lessons.scenario.StagedRun` plays on it as on a simulated one.
+"""Adapts a real cluster so that `kubesim.lessons.scenario.runner.StagedRun` can run a scenario on it.
 
-Everything goes through the transport that renames (`renaming`), so the observer sees the run's namespace as `default`
-and the nodes by the scenario's names; beside the namespace it sees the nodes, their leases and their events, and the
-Service `kubernetes`, which every scenario finds in its namespace.
+All requests go through the `renaming` transport, so the observer sees the replay's namespace as `default` and the nodes
+under the scenario's names. It also watches the nodes with their Leases and Events, and the Service `kubernetes`, which
+every scenario expects in its namespace.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ OBSERVED = tuple(resource for resource in RECORDED if resource != NAMESPACES)
 
 
 class NamespaceObserver(Observer):
-    """Sees one namespace and what concerns nodes, not the rest of the cluster."""
+    """Watches one namespace and the nodes, but not the rest of the cluster."""
 
     def __init__(
         self, sim: Simulation, client: Client, whole: Client, *, is_default: bool,
@@ -61,7 +61,7 @@ class NamespaceObserver(Observer):
 
 
 class RealStage:
-    """One namespace of a cluster, under the names of a scenario."""
+    """One namespace of a real cluster, seen under the names of a scenario."""
 
     def __init__(
         self, sim: Simulation, transport: Transport, nodes: dict[str, str], namespace: str, run: str, *,

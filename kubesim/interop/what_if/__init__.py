@@ -1,4 +1,4 @@
-"""Answers what-if questions on a copy of a cluster in virtual time: drain, crash, scale, and what still fits."""
+"""Answers what-if questions on a simulated copy of a cluster: drain, crash, scale and remaining capacity."""
 
 from kubesim.interop.what_if.answer import Answer, Blocked, Capacity, Move, NotRunning
 from kubesim.interop.what_if.capacity import fit

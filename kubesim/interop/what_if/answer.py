@@ -1,4 +1,4 @@
-"""Answers: what moved where, what could not, and why."""
+"""The results of what-if questions: which Pods moved where, which could not, and why."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import msgspec
 
 
 class Move(msgspec.Struct, frozen=True):
-    """What became of a Pod: it came, went, or was replaced. Empty: there is none."""
+    """A Pod that was added, removed or replaced. A field is empty if there is no such Pod."""
 
     owner: str  # `default/ReplicaSet/web-…`, or the Pod itself if it has no owner.
     pod: str = ""
@@ -24,7 +24,7 @@ class Move(msgspec.Struct, frozen=True):
 
 
 class Blocked(msgspec.Struct, frozen=True):
-    """An eviction that was refused. `seconds` is when it went through at last; None: never."""
+    """A rejected eviction. `seconds` is when it finally succeeded, or None if it never did."""
 
     pod: str
     message: str
@@ -41,7 +41,7 @@ class NotRunning(msgspec.Struct, frozen=True):
 
 
 class Answer(msgspec.Struct, frozen=True):
-    """What the copy did."""
+    """The outcome of a change in the simulated copy."""
 
     question: str
     moves: tuple[Move, ...]
@@ -64,7 +64,7 @@ class Answer(msgspec.Struct, frozen=True):
 
 
 class Capacity(msgspec.Struct, frozen=True):
-    """How many instances of a Pod fit, where, and what stops the next one."""
+    """How many instances of a Pod fit, on which nodes, and why the next one does not."""
 
     what: str
     wanted: int | None  # None: as many as fit.

@@ -11,7 +11,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import condition
 from kubesim.interop.what_if.answer import NotRunning
-from kubesim.interop.what_if.tracker import Seen, owner_of, pods_of, state_of
+from kubesim.interop.what_if.tracker import PodSnapshot, owner_of, pods_of, state_of
 
 WORKLOADS = (REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS, DAEMON_SETS, JOBS)
 SYSTEM_NAMESPACES = {"kube-system"} | {
@@ -72,11 +72,11 @@ def desired_pods(kind: str, workload: Object) -> int:
     return int(workload["spec"]["replicas"])
 
 
-def active_pods(cluster: SimCluster) -> list[Seen]:
+def active_pods(cluster: SimCluster) -> list[PodSnapshot]:
     """The Pods that have not ended, without mirror Pods and those that are being deleted."""
     return [pod for pod in pods_of(cluster) if not pod.is_mirror and not pod.is_leaving]
 
 
-def is_ready(pod: Seen) -> bool:
+def is_ready(pod: PodSnapshot) -> bool:
     """Whether the Pod's Ready condition is true."""
     return condition(pod.object, "Ready").get("status") == "True"

@@ -1,7 +1,9 @@
-"""How many more fit: instances of a Pod are created until one cannot be placed, as cluster-capacity does it.
+"""Measures remaining capacity like cluster-capacity: creates instances of a Pod until one is unschedulable.
 
-The scheduler of the copy decides, with quotas and limits in force; no Pod is preempted for a new one, whatever its
-priority. Upstream: sigs.k8s.io/cluster-capacity.
+The scheduler of the simulated copy decides, and quotas and limits apply. The new Pods never preempt others, whatever
+their priority.
+
+Upstream: sigs.k8s.io/cluster-capacity.
 """
 
 from __future__ import annotations
@@ -31,8 +33,8 @@ USER_PRIORITY_MAX = 1_000_000_000  # Higher ones are the system's.
 DECIDED_HERE = ("nodeName", "priority", "priorityClassName", "preemptionPolicy")
 
 
-class Wanted(msgspec.Struct, frozen=True):
-    """A Pod to be placed, from a Pod or from a workload's template."""
+class Candidate(msgspec.Struct, frozen=True):
+    """A Pod to schedule, taken from a Pod manifest or a workload's template."""
 
     what: str  # `Deployment/web`
     namespace: str
@@ -41,18 +43,18 @@ class Wanted(msgspec.Struct, frozen=True):
 
 
 async def fit(cluster: SimCluster, objects: Sequence[Object], replicas: int | None, *, as_many: bool) -> list[Capacity]:
-    """How many of each Pod or workload among `objects` fit, one after the other; what else is there is created."""
-    wanted = [each for each in map(wanted_of, objects) if each is not None]
+    """Counts how many of each Pod or workload in `objects` fit, in order. Other objects are created."""
+    wanted = [each for each in map(candidate_of, objects) if each is not None]
     if not wanted:
         raise WhatIfError("the file contains nothing to schedule: no Pod and no workload with a Pod template")
     not_running = pods_not_running(cluster)
     try:
         for obj in objects:
-            if wanted_of(obj) is None:
+            if candidate_of(obj) is None:
                 await cluster.apply(obj)
         for number, each in enumerate(wanted, 1):
-            await have_namespace(cluster, each.namespace)
-            await cluster.client.create(PRIORITY_CLASSES, await meek_class(cluster, each, number))
+            await ensure_namespace(cluster, each.namespace)
+            await cluster.client.create(PRIORITY_CLASSES, await non_preempting_class(cluster, each, number))
     except (ApiError, KubectlError) as error:
         raise WhatIfError(str(error)) from None
     found = [
@@ -62,8 +64,8 @@ async def fit(cluster: SimCluster, objects: Sequence[Object], replicas: int | No
     return [msgspec.structs.replace(capacity, not_running=not_running) for capacity in found]
 
 
-async def meek_class(cluster: SimCluster, wanted: Wanted, number: int) -> Object:
-    """A priority as high as the Pod's own that preempts no Pod."""
+async def non_preempting_class(cluster: SimCluster, wanted: Candidate, number: int) -> Object:
+    """A PriorityClass with the Pod's priority that never preempts."""
     name = wanted.template["spec"].get("priorityClassName", "")
     own = 0
     if name:
@@ -77,8 +79,8 @@ async def meek_class(cluster: SimCluster, wanted: Wanted, number: int) -> Object
     }
 
 
-def wanted_of(obj: Object) -> Wanted | None:
-    """What of an object is to be placed; None if it is no workload."""
+def candidate_of(obj: Object) -> Candidate | None:
+    """The Pod to schedule for an object; None if it is not a Pod or a workload."""
     spec = obj.get("spec") or {}
     metadata = obj["metadata"]
     if not isinstance(spec, dict):
@@ -91,11 +93,11 @@ def wanted_of(obj: Object) -> Wanted | None:
     replicas = spec.get("replicas", spec.get("parallelism", 1))
     what = f"{obj['kind']}/{metadata['name']}"
     namespace = metadata.get("namespace", "default")
-    return Wanted(what, namespace, template, replicas if isinstance(replicas, int) else 1)
+    return Candidate(what, namespace, template, replicas if isinstance(replicas, int) else 1)
 
 
-async def have_namespace(cluster: SimCluster, name: str) -> None:
-    """Creates a namespace that is not there, and waits for its account."""
+async def ensure_namespace(cluster: SimCluster, name: str) -> None:
+    """Creates a namespace if it is missing, and waits for its default ServiceAccount."""
     if cluster.get(NAMESPACES, name) is None:
         await cluster.client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
     await cluster.run_until(
@@ -103,7 +105,7 @@ async def have_namespace(cluster: SimCluster, name: str) -> None:
     )
 
 
-async def place(cluster: SimCluster, wanted: Wanted, number: int, replicas: int | None) -> Capacity:
+async def place(cluster: SimCluster, wanted: Candidate, number: int, replicas: int | None) -> Capacity:
     """Creates instances in batches until one does not fit, or there are enough."""
     most = replicas or INSTANCES_MAX
     made = 0
@@ -130,7 +132,7 @@ async def place(cluster: SimCluster, wanted: Wanted, number: int, replicas: int 
 
 
 def instances(cluster: SimCluster, number: int) -> list[Object]:
-    """Those that were created so far."""
+    """The instances created so far."""
     cluster.observer.flush()
     return [
         pod.object
@@ -140,12 +142,12 @@ def instances(cluster: SimCluster, number: int) -> list[Object]:
 
 
 def is_decided(pod: Object) -> bool:
-    """Whether the scheduler has spoken."""
+    """Whether the scheduler has bound the Pod or marked it unschedulable."""
     return bool((pod.get("spec") or {}).get("nodeName")) or condition(pod, "PodScheduled").get("status") == "False"
 
 
-def instance_of(wanted: Wanted, number: int, instance: int) -> Object:
-    """One more of it. It carries a mark that selectors do not see."""
+def instance_of(wanted: Candidate, number: int, instance: int) -> Object:
+    """A new instance of the Pod, with a marker that does not affect selectors."""
     metadata = wanted.template.get("metadata") or {}
     kept = {key: value for key, value in wanted.template["spec"].items() if key not in DECIDED_HERE}
     annotations = {**(metadata.get("annotations") or {}), LABEL: str(number)}

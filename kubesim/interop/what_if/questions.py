@@ -1,4 +1,4 @@
-"""The questions about what is there: a node is drained or dies, a workload gets another size."""
+"""What-if questions about existing workloads: a node is drained or fails, or a workload is scaled."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from kubesim.api.resources import DEPLOYMENTS, EVENTS, NODES, REPLICA_SETS, STAT
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.interop.what_if.answer import Answer, Blocked, Move
 from kubesim.interop.what_if.baseline import has_application, has_starting_pods, pods_not_running
-from kubesim.interop.what_if.tracker import Seen, Tracker, pods_of
+from kubesim.interop.what_if.tracker import PodSnapshot, Tracker, pods_of
 from kubesim.kubectl import KubectlError
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.nodes import cluster_of
@@ -26,40 +26,40 @@ SHORT = {"deploy": "deployment", "deployments": "deployment", "sts": "statefulse
 
 
 async def drain(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> Answer:
-    """As `kubectl drain --ignore-daemonsets --force`: cordons, then evicts, again and again where a budget refuses."""
+    """Like `kubectl drain --ignore-daemonsets --force`: cordons, evicts, and retries evictions that a PDB blocks."""
     check_nodes(cluster, nodes)
     not_running = pods_not_running(cluster)
     is_empty = not has_application(cluster)
     tracker = Tracker(cluster)
     for name in nodes:
         await cluster.kubectl.run(f"cordon {name}")
-    waiting = [pod for pod in pods_of(cluster) if pod.node in nodes and must_leave(pod)]
+    waiting = [pod for pod in pods_of(cluster) if pod.node in nodes and needs_eviction(pod)]
     refused: dict[str, str] = {}
     left: dict[str, float] = {}
     while waiting and tracker.seconds < seconds:
         for pod in list(waiting):
-            message = await evicted(cluster, pod)
+            message = await try_eviction(cluster, pod)
             if message:
                 refused.setdefault(pod.key, message)
             else:
                 left[pod.key] = round(tracker.seconds, 3)
                 waiting.remove(pod)
         await asyncio.sleep(RETRY_SECONDS if waiting else 0)
-    await calm(cluster, max(seconds - tracker.seconds, RETRY_SECONDS))
+    await wait_until_settled(cluster, max(seconds - tracker.seconds, RETRY_SECONDS))
     blocked = tuple(Blocked(key, message, left.get(key)) for key, message in refused.items())
-    staying = sum(pod.node in nodes and not must_leave(pod) for pod in pods_of(cluster))
+    staying = sum(pod.node in nodes and not needs_eviction(pod) for pod in pods_of(cluster))
     notes = (f"{staying} DaemonSet or static Pods stay",) if staying else ()
     return Answer(f"drain {' '.join(nodes)}", tracker.moves(), blocked, notes, not_running, is_empty)
 
 
-def must_leave(pod: Seen) -> bool:
-    """Pods of DaemonSets would come back at once, and mirrors only show what the kubelet runs."""
+def needs_eviction(pod: PodSnapshot) -> bool:
+    """Whether a drain evicts a Pod. DaemonSet Pods would be recreated, and mirror Pods cannot be evicted."""
     owner = controller_of(pod.object)
     return not pod.is_mirror and (owner is None or owner["kind"] != "DaemonSet")
 
 
-async def evicted(cluster: SimCluster, pod: Seen) -> str:
-    """Asks a Pod to leave; why it may not, or "" if it may."""
+async def try_eviction(cluster: SimCluster, pod: PodSnapshot) -> str:
+    """Requests an eviction. Returns why it was rejected, or "" if it succeeded."""
     namespace, _, name = pod.key.partition("/")
     try:
         await cluster.client.evict(namespace, name)
@@ -74,7 +74,7 @@ async def evicted(cluster: SimCluster, pod: Seen) -> str:
 
 
 async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> Answer:
-    """The machines lose their power, without notice to the control plane."""
+    """Powers off nodes without notifying the control plane."""
     check_nodes(cluster, nodes)
     not_running = pods_not_running(cluster)
     is_empty = not has_application(cluster)
@@ -82,7 +82,7 @@ async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     for name in nodes:
         cluster.faults.crash(name)
     await cluster.run_for(seconds)
-    await calm(cluster, RETRY_SECONDS)
+    await wait_until_settled(cluster, RETRY_SECONDS)
     moves = tracker.moves()
     moved = {move.pod for move in moves}
     staying = [pod for pod in tracker.before.values() if pod.node in nodes and pod.key not in moved]
@@ -90,15 +90,15 @@ async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     stranded = tuple(
         Move(pod.owner, pod.key, pod.node, state="Unknown", why=why)
         for pod in staying
-        if must_leave(pod) and not pod.is_leaving
+        if needs_eviction(pod) and not pod.is_leaving
     )
-    tolerating = sum(not must_leave(pod) for pod in staying)
+    tolerating = sum(not needs_eviction(pod) for pod in staying)
     notes = (f"{tolerating} DaemonSet or static Pods stay on the failed nodes",) if tolerating else ()
     return Answer(f"crash {' '.join(nodes)}", moves + stranded, (), notes, not_running, is_empty)
 
 
 async def scale(cluster: SimCluster, target: str, replicas: int, namespace: str, seconds: float) -> Answer:
-    """Another number of replicas."""
+    """Scales a workload."""
     kind, _, name = target.partition("/")
     row = SCALABLE.get(SHORT.get(kind.lower(), kind.lower()))
     if row is None or not name:
@@ -111,7 +111,7 @@ async def scale(cluster: SimCluster, target: str, replicas: int, namespace: str,
         await cluster.kubectl.run(f"scale {row.singular}/{name} --replicas={replicas} -n {namespace}")
     except (ApiError, KubectlError) as error:
         raise WhatIfError(str(error)) from None
-    await calm(cluster, seconds)
+    await wait_until_settled(cluster, seconds)
     refusals = dict.fromkeys(
         event.object["message"]
         for event in cluster.all(EVENTS)
@@ -135,7 +135,7 @@ def check_nodes(cluster: SimCluster, nodes: tuple[str, ...]) -> None:
 
 
 class WhatIfError(Exception):
-    """There is no such node or workload, or the file holds nothing that could be placed."""
+    """The node or workload does not exist, or the file contains nothing to schedule."""
 
 
 # -- cluster copy --------------------------------------------------------------------------------------
@@ -151,19 +151,19 @@ CALM_SECONDS_MAX = 600.0
 
 
 async def ask(loaded: Loaded, question: Question[T], seed: int | None = None) -> T:
-    """The answer of a copy, on the running SimLoop."""
+    """Answers a question on a copy of the cluster, on the running SimLoop."""
     seed = loaded.scenario.spec.seed if seed is None else seed
     async with cluster_of(loaded.scenario, seed, loaded.folder) as cluster:
         await ScenarioRun(loaded, lambda _: None, cluster=cluster).play()
-        await calm(cluster)
+        await wait_until_settled(cluster)
         if has_starting_pods(cluster):  # A cluster is also quiet while a slow application waits for its first probe.
             with suppress(NotReachedError):
                 await cluster.run_until(lambda: not has_starting_pods(cluster), timeout_seconds=CALM_SECONDS_MAX)
-            await calm(cluster)
+            await wait_until_settled(cluster)
         return await question(cluster)
 
 
-async def calm(cluster: SimCluster, seconds: float = CALM_SECONDS_MAX) -> None:
-    """Waits until nothing happens any more, but not for ever: some clusters are never quiet."""
+async def wait_until_settled(cluster: SimCluster, seconds: float = CALM_SECONDS_MAX) -> None:
+    """Waits until the cluster stops changing, with a limit because some clusters never settle."""
     with suppress(NotReachedError):
         await cluster.settle(min(QUIET_SECONDS, seconds), timeout_seconds=seconds)

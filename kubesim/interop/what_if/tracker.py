@@ -15,8 +15,8 @@ from kubesim.history.recording import Change, condition
 from kubesim.interop.what_if.answer import Move
 
 
-class Seen(msgspec.Struct, frozen=True):
-    """A Pod as it was at a moment."""
+class PodSnapshot(msgspec.Struct, frozen=True):
+    """The state of a Pod at one moment."""
 
     key: str
     uid: str
@@ -36,7 +36,7 @@ class Seen(msgspec.Struct, frozen=True):
 
 
 class Tracker:
-    """Remembers the Pods of a cluster at its making, and from then on when each became Ready."""
+    """Records the Pods that exist when it is created, and afterwards when each Pod becomes Ready."""
 
     def __init__(self, cluster: SimCluster) -> None:
         cluster.observer.flush()
@@ -60,10 +60,12 @@ class Tracker:
         """Since its making."""
         return self._cluster.sim.clock.now() - self._began
 
-    def _left(self, was: Seen, now: Seen) -> bool:
+    def _left(self, was: PodSnapshot, now: PodSnapshot) -> bool:
         return (now.is_leaving and not was.is_leaving) or now.node != was.node
 
-    def _matched(self, gone: list[Seen], came: list[Seen], after: dict[str, Seen]) -> Iterator[Move]:
+    def _matched(
+        self, gone: list[PodSnapshot], came: list[PodSnapshot], after: dict[str, PodSnapshot]
+    ) -> Iterator[Move]:
         """Per owner, the first that came stands in for the first that went; of one name, for that one."""
         free = list(came)
         for pod in gone:
@@ -75,7 +77,7 @@ class Tracker:
         for pod in free:
             yield self._move(None, pod, after)
 
-    def _move(self, pod: Seen | None, successor: Seen | None, after: dict[str, Seen]) -> Move:
+    def _move(self, pod: PodSnapshot | None, successor: PodSnapshot | None, after: dict[str, PodSnapshot]) -> Move:
         known = pod or successor
         assert known is not None, "only known Pods can move"
         begun = Move(known.owner, pod.key if pod else "", pod.node if pod else "")
@@ -103,13 +105,13 @@ class Tracker:
             self._ready.setdefault(change.object["metadata"]["uid"], change.time_ns / 1e9)
 
 
-def pods_of(cluster: SimCluster) -> list[Seen]:
+def pods_of(cluster: SimCluster) -> list[PodSnapshot]:
     """All Pods that have not ended, by age and name."""
     pods = cluster.all(PODS)
     found = [pod for pod in pods if (pod.object.get("status") or {}).get("phase") not in TERMINAL_PHASES]
     found.sort(key=lambda stored: (stored.object["metadata"]["creationTimestamp"], stored.key))
     return [
-        Seen(
+        PodSnapshot(
             stored.key, stored.object["metadata"]["uid"], owner_of(stored.object),
             (stored.object.get("spec") or {}).get("nodeName", ""), stored.object,
         )
@@ -118,7 +120,7 @@ def pods_of(cluster: SimCluster) -> list[Seen]:
 
 
 def owner_of(pod: Object) -> str:
-    """`namespace/Kind/name` of who would replace it, or of the Pod itself."""
+    """`namespace/Kind/name` of the controller that would replace the Pod, or of the Pod itself."""
     owner = controller_of(pod)
     kind, name = (owner["kind"], owner["name"]) if owner else ("Pod", pod["metadata"]["name"])
     return f"{pod['metadata'].get('namespace', 'default')}/{kind}/{name}"

@@ -1,1 +1,1 @@
-"""`kubectl describe`: `verb.py` reads an object and what belongs to it; the other files make lines of that."""
+"""`kubectl describe`: `verb.py` fetches an object and related objects, and the other modules format them."""

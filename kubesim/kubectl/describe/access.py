@@ -1,4 +1,4 @@
-"""Describes who may do what: ServiceAccounts, Roles and their bindings, requests for certificates."""
+"""Describes ServiceAccounts, Roles, their bindings, and CertificateSigningRequests."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from kubesim.kubectl.describe.lines import (
     given,
     head,
     heading,
+    labels_and_annotations,
     labels_in_line,
-    marks,
     names,
     section,
 )
@@ -40,7 +40,7 @@ def service_account(obj: Fields, _: Context) -> Lines:
 def role(obj: Fields, _: Context) -> Lines:
     """A Role or a ClusterRole."""
     yield f"Name:\t{obj.metadata.name}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     yield from section("PolicyRule", [*heading(*RULE_COLUMNS), *rule_rows(obj.rules)])
 
 
@@ -64,14 +64,14 @@ def rule_rows(rules: Iterable[Fields]) -> list[str]:
 def role_binding(obj: Fields, _: Context) -> Lines:
     """A RoleBinding or a ClusterRoleBinding."""
     yield f"Name:\t{obj.metadata.name}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     yield from section("Role", given(obj.roleRef, kind="Kind", name="Name"))
     rows = (f"{each.kind}\t{each.name}\t{each.namespace}" for each in obj.subjects)
     yield from section("Subjects", [*heading("Kind", "Name", "Namespace"), *rows])
 
 
 def signing_request(obj: Fields, context: Context) -> Lines:
-    """A CertificateSigningRequest, and whom the certificate would be for."""
+    """A CertificateSigningRequest and its subject."""
     conditions = [each.type for each in obj.status.conditions]
     decision = next((each for each in ("Denied", "Approved") if each in conditions), "Pending")
     yield from names(obj)

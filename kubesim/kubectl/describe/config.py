@@ -1,4 +1,4 @@
-"""Describes namespaces, what limits them, the configuration in them, and any kind without a describer of its own."""
+"""Describes Namespaces, quotas, LimitRanges, ConfigMaps, Secrets, PriorityClasses, and kinds without a describer."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from kubesim.kubectl.describe.lines import (
     Lines,
     bracketed,
     dated_conditions,
+    go_bool,
     head,
     heading,
     indented,
+    labels_and_annotations,
     labels_in_line,
-    marks,
     names,
-    truth,
 )
 
 SCOPES = {
@@ -98,7 +98,7 @@ def config_map(obj: Fields, _: Context) -> Lines:
 
 
 def secret(obj: Fields, _: Context) -> Lines:
-    """A Secret: only how long its values are, but for the token of a ServiceAccount."""
+    """A Secret: only the sizes of its values, except for a ServiceAccount token."""
     yield from head(obj)
     yield f"\nType:\t{obj.type}\n\nData\n===="
     for key, encoded in obj.data.pairs():
@@ -111,16 +111,16 @@ def priority_class(obj: Fields, _: Context) -> Lines:
     """A PriorityClass."""
     yield from names(obj)
     yield f"Value:\t{obj.value:d}"
-    yield f"GlobalDefault:\t{truth(obj.globalDefault)}"
+    yield f"GlobalDefault:\t{go_bool(obj.globalDefault)}"
     yield f"PreemptionPolicy:\t{obj.preemptionPolicy}"
     yield f"Description:\t{obj.description}"
     yield f"Annotations:\t{labels_in_line(obj.metadata.annotations)}"
 
 
 def any_kind(obj: Fields, _: Context) -> Lines:
-    """Every field as it is, under a title made of its name: custom resources, Leases, webhooks, …."""
+    """The generic describer, which prints every field: for custom resources, Leases, webhooks and other kinds."""
     yield f"Name:\t{obj.metadata.name}\nNamespace:\t{obj.metadata.namespace}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     metadata = {name: each for name, each in obj.metadata.pairs() if name not in SHOWN_ALREADY}
     yield from _content(obj.plain | {"metadata": metadata})
 
@@ -148,4 +148,4 @@ def _in_go(content: Any) -> str:
         return "map" + bracketed(f"{key}:{_in_go(each)}" for key, each in sorted(content.items()))
     if isinstance(content, list):
         return bracketed(map(_in_go, content))
-    return "<nil>" if content is None else truth(content) if isinstance(content, bool) else str(content)
+    return "<nil>" if content is None else go_bool(content) if isinstance(content, bool) else str(content)

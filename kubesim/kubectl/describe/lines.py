@@ -1,7 +1,8 @@
-"""What all describers are made of: objects that read as Go's do, and the lines that many kinds have.
+"""Building blocks for describers: attribute access with Go's zero values, and lines that many kinds share.
 
-A describer is a pure function that yields lines; a tab in a line ends a cell, and cells are aligned at the end. Blanks
-before a tab, and rules of dashes that are longer than their heading, are those of the real kubectl: they move columns.
+A describer is a pure function that yields lines. A tab ends a cell, and cells are aligned at the end. Spaces before a
+tab, and underlines that are longer than their heading, match the real kubectl and affect column widths.
+
 Upstream: k8s.io/kubectl/pkg/describe.
 """
 
@@ -67,7 +68,7 @@ class Fields:
 
 
 class Context(msgspec.Struct, frozen=True):
-    """What a describer knows beside its object."""
+    """The information that a describer needs besides its object."""
 
     now_ns: int
     related: Mapping[str, list[Fields]] = {}  # By plural: the Pods of a node, the slices of a Service, …
@@ -91,16 +92,16 @@ def names(obj: Fields) -> Lines:
     yield from given(obj.metadata, namespace="Namespace")
 
 
-def marks(obj: Fields) -> Lines:
-    """Labels and annotations."""
+def labels_and_annotations(obj: Fields) -> Lines:
+    """The lines for labels and annotations."""
     yield labels("Labels", obj.metadata.labels)
-    yield notes("Annotations", obj.metadata.annotations)
+    yield annotation_lines("Annotations", obj.metadata.annotations)
 
 
 def head(obj: Fields) -> Lines:
     """How most descriptions begin."""
     yield from names(obj)
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
 
 
 def given(obj: Fields, **titles: str) -> Lines:
@@ -108,12 +109,12 @@ def given(obj: Fields, **titles: str) -> Lines:
     for name, title in titles.items():
         value = obj.get(name, "")
         if value not in ("", []):
-            text = ",".join(value) if isinstance(value, list) else truth(value) if isinstance(value, bool) else value
+            text = ",".join(value) if isinstance(value, list) else go_bool(value) if isinstance(value, bool) else value
             yield f"{title}:\t{text}"
 
 
 def indented(lines: Iterable[str], by: str = "  ") -> Lines:
-    """Only the beginning of each is moved, as upstream does: what follows a newline in a value is not."""
+    """Indents lines. As upstream, text after a newline inside a value is not indented."""
     return (by + line for line in lines)
 
 
@@ -145,22 +146,22 @@ def labels_in_line(pairs: Fields) -> str:
     return ",".join(sorted(f"{key}={value}" for key, value in pairs.pairs())) or NONE
 
 
-def notes(title: str, pairs: Fields) -> str:
-    """`key: value`; a long value is below its key, and cut."""
+def annotation_lines(title: str, pairs: Fields) -> str:
+    """Annotations as `key: value`. A long value goes below its key and is truncated."""
     shown = []
     for key, whole in pairs.pairs():
         if key == LAST_APPLIED:
             continue
         value = whole.removesuffix("\n")
         if "\n" in value or len(f"{key}: {value}".encode()) > ANNOTATION_BYTES_MAX:
-            shown += [f"{key}:", *indented(cut(line, ANNOTATION_BYTES_MAX - 2) for line in value.split("\n"))]
+            shown += [f"{key}:", *indented(truncate(line, ANNOTATION_BYTES_MAX - 2) for line in value.split("\n"))]
         else:
             shown.append(f"{key}: {value}")
     return column(title, shown)
 
 
-def cut(text: str, bytes_max: int) -> str:
-    """A text that is too long ends with dots."""
+def truncate(text: str, bytes_max: int) -> str:
+    """Truncates a long text with an ellipsis."""
     data = text.encode()
     return text if len(data) <= bytes_max else f"{data[:bytes_max].decode(errors='replace')}..."
 
@@ -185,7 +186,7 @@ def controlled_by(obj: Fields) -> Lines:
 
 
 def phase(obj: Fields, context: Context) -> str:
-    """The phase, or for how long it is being deleted."""
+    """The phase, or how long the object has been terminating."""
     deleted = obj.metadata.deletionTimestamp
     return f"Terminating (lasts {context.age(deleted)})" if deleted else str(obj.status.phase)
 
@@ -199,7 +200,7 @@ def dated_conditions(obj: Fields, context: Context) -> Lines:
 
 
 def probed_conditions(obj: Fields, context: Context, probe: str) -> Lines:
-    """Conditions that are looked at again and again; `probe` is the field that says when."""
+    """Conditions with a probe or heartbeat time; `probe` is the name of that field."""
     if obj.status.conditions:
         yield f"Conditions:\n  Type\tStatus\tL{probe[1:]}\tLastTransitionTime\tReason\tMessage"
         yield "  ----\t------\t-----------------\t------------------\t------\t-------"
@@ -219,7 +220,7 @@ def amounts(title: str, quantities: Fields) -> Lines:
 
 
 def events(found: list[Fields], context: Context) -> Lines:
-    """What has happened to an object, the latest last."""
+    """The events of an object, oldest first."""
     if not found:
         yield f"Events:\t{NONE}"
         return
@@ -241,7 +242,7 @@ def interval(event: Fields, context: Context) -> str:
     return first
 
 
-def truth(value: object) -> str:
+def go_bool(value: object) -> str:
     """A boolean as Go prints it."""
     return "true" if value else "false"
 

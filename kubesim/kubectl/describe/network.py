@@ -10,20 +10,20 @@ from kubesim.kubectl.describe.lines import (
     Context,
     Fields,
     Lines,
+    annotation_lines,
     dated_conditions,
     given,
+    go_bool,
     head,
     heading,
     host_and_port,
     indented,
     labels,
+    labels_and_annotations,
     labels_in_line,
-    marks,
     names,
-    notes,
     section,
     selector,
-    truth,
     typed_reference,
 )
 
@@ -100,7 +100,8 @@ def endpoint_slice(obj: Fields, _: Context) -> Lines:
     yield "Endpoints:" if obj.endpoints else f"Endpoints: {NONE}"
     for each in obj.endpoints:
         yield f"  - Addresses:\t{', '.join(each.addresses) or NONE}"
-        yield f"    Conditions:\n      Ready:\t{truth(each.conditions.ready) if 'ready' in each.conditions else UNSET}"
+        ready = go_bool(each.conditions.ready) if "ready" in each.conditions else UNSET
+        yield f"    Conditions:\n      Ready:\t{ready}"
         yield f"    Hostname:\t{each.get('hostname')}"
         if "targetRef" in each:
             yield f"    TargetRef:\t{each.targetRef.kind}/{each.targetRef.name}"
@@ -132,7 +133,7 @@ def ingress(obj: Fields, context: Context) -> Lines:
         yield from (f"    \t{path.path} \t{_backend(path.backend, context)}" for path in rule.http.paths)
     if not rules:
         yield f"  *\t*\t{default}"
-    yield notes("Annotations", obj.metadata.annotations)
+    yield annotation_lines("Annotations", obj.metadata.annotations)
 
 
 def _tls(of: Fields) -> str:
@@ -166,7 +167,7 @@ def network_policy(obj: Fields, context: Context) -> Lines:
     created = datetime.fromisoformat(obj.metadata.creationTimestamp).astimezone(context.zone)
     yield from names(obj)
     yield f"Created on:\t{created:%Y-%m-%d %H:%M:%S %z %Z}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     everybody = f"{NONE} (Allowing the specific traffic to all pods in this namespace)"
     yield f"Spec:\n  PodSelector:     {selector(spec.podSelector, everybody)}"
     for direction, side, end in (("ingress", "from", "source"), ("egress", "to", "destination")):

@@ -1,4 +1,4 @@
-"""Describes a node, and how much of it its Pods have asked for."""
+"""Describes a node, and the resources that its Pods request."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from kubesim.kubectl.describe.lines import (
     amounts,
     column,
     given,
+    go_bool,
     heading,
     indented,
-    marks,
+    labels_and_annotations,
     names,
     probed_conditions,
     section,
-    truth,
 )
 from kubesim.kubectl.describe.pod import taint
 
@@ -44,10 +44,10 @@ def node(obj: Fields, context: Context) -> Lines:
     roles.add(labelled.get("kubernetes.io/role", ""))
     yield from names(obj)
     yield f"Roles:\t{','.join(sorted(roles - {''})) or NONE}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     yield f"CreationTimestamp:\t{context.date(obj.metadata.creationTimestamp)}"
     yield column("Taints", map(taint, sorted(spec.taints, key=lambda each: (each.effect, each.key))))
-    yield f"Unschedulable:\t{truth(spec.unschedulable)}"
+    yield f"Unschedulable:\t{go_bool(spec.unschedulable)}"
     yield from _lease(context)
     yield from probed_conditions(obj, context, "lastHeartbeatTime")
     yield "Addresses:"

@@ -1,4 +1,4 @@
-"""Describes Pods, and the templates from which workloads make them."""
+"""Describes Pods and Pod templates."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ from kubesim.kubectl.describe.lines import (
     Fields,
     Lines,
     amounts,
+    annotation_lines,
     bracketed,
     column,
     controlled_by,
     given,
+    go_bool,
     host_and_port,
     indented,
     labels,
-    marks,
+    labels_and_annotations,
     names,
-    notes,
     phase,
     section,
     selector,
-    truth,
 )
 from kubesim.kubectl.describe.storage import volumes
 from kubesim.kubectl.errors import quoted
@@ -46,7 +46,7 @@ def pod(obj: Fields, context: Context) -> Lines:
     yield f"Node:\t{spec.nodeName}/{status.hostIP}" if spec.nodeName else f"Node:\t{NONE}"
     if status.startTime:
         yield f"Start Time:\t{context.date(status.startTime)}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     if obj.metadata.deletionTimestamp and status.phase not in ("Failed", "Succeeded"):
         yield f"Status:\t{phase(obj, context)}"
         yield f"Termination Grace Period:\t{obj.metadata.deletionGracePeriodSeconds:d}s"
@@ -76,7 +76,7 @@ def pod_template(template: Fields, context: Context) -> Lines:
     yield "Pod Template:"
     yield labels("  Labels", template.metadata.labels)
     if template.metadata.annotations:
-        yield notes("  Annotations", template.metadata.annotations)
+        yield annotation_lines("  Annotations", template.metadata.annotations)
     yield from given(spec, serviceAccountName="  Service Account")
     yield from _containers(Fields({"spec": spec.plain}), context, is_template=True)
     yield from volumes(spec, is_template=True)
@@ -215,7 +215,7 @@ def _probe(probe: Fields) -> str:
 def _variables_from(source: Fields) -> str:
     kind, reference = ("ConfigMap", source.configMapRef) if source.configMapRef else ("Secret", source.secretRef)
     prefix = f" with prefix '{source.prefix}'" if source.prefix else ""
-    return f"{reference.name}\t{kind}{prefix}\tOptional: {truth(reference.optional)}"
+    return f"{reference.name}\t{kind}{prefix}\tOptional: {go_bool(reference.optional)}"
 
 
 def _variable(variable: Fields, container: Fields, owner: Fields) -> Lines:
@@ -230,7 +230,7 @@ def _variable(variable: Fields, container: Fields, owner: Fields) -> Lines:
         yield f"{name}:\t{_resource_value(field, container)} ({field.resource})"
     elif key := source.secretKeyRef or source.configMapKeyRef:
         where = "in secret" if source.secretKeyRef else "of config map"
-        yield f"{name}:\t<set to the key '{key.key}' {where} '{key.name}'>\tOptional: {truth(key.optional)}"
+        yield f"{name}:\t<set to the key '{key.key}' {where} '{key.name}'>\tOptional: {go_bool(key.optional)}"
 
 
 def _resource_value(field: Fields, container: Fields) -> str:

@@ -1,4 +1,4 @@
-"""Describes volumes: those of a Pod, persistent ones, their claims and their classes."""
+"""Describes Pod volumes, PersistentVolumes, PersistentVolumeClaims and StorageClasses."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from kubesim.kubectl.describe.lines import (
     Lines,
     bracketed,
     column,
-    cut,
     given,
+    go_bool,
     head,
     indented,
     labels,
+    labels_and_annotations,
     labels_in_line,
-    marks,
     names,
     phase,
     probed_conditions,
     section,
-    truth,
+    truncate,
     typed_reference,
 )
 
@@ -125,7 +125,7 @@ def _source_field(source: Fields, name: str, *, is_persistent: bool) -> str:
     found = getattr(source, name)
     match name:
         case "readOnly" | "optional" | "chapAuthDiscovery" | "chapAuthSession":
-            return truth(found)
+            return go_bool(found)
         case "monitors" | "portals":
             return bracketed(found)
         case "targetWWNs":
@@ -135,7 +135,7 @@ def _source_field(source: Fields, name: str, *, is_persistent: bool) -> str:
         case "sizeLimit":
             return str(found) if found and milli(found) > 0 else UNSET
         case "volumeAttributes":
-            pairs = (cut(f"{key}={value}", ANNOTATION_BYTES_MAX) for key, value in found.pairs())
+            pairs = (truncate(f"{key}={value}", ANNOTATION_BYTES_MAX) for key, value in found.pairs())
             return "\n\t".join(indented(pairs, "    ")) or NONE
         case "secretRef" if name not in source:
             return "nil"
@@ -157,12 +157,12 @@ def _source_parts(kind: str, source: Fields) -> Lines:
         yield f"StorageClass:\t{_class_of(claim)}"
         yield f"Volume:\t{claim.spec.volumeName}"
         # Upstream indents each piece of a line here, the values too.
-        yield from (line.replace("\t", "\t    ") for line in marks(claim))
+        yield from (line.replace("\t", "\t    ") for line in labels_and_annotations(claim))
         yield from _claimed(claim)
     for part in source.sources:
         if named := part.secret or part.configMap:
             yield f"{'Secret' if part.secret else 'ConfigMap'}Name:\t{named.name}"
-            yield f"Optional:\t{truth(named.optional)}"
+            yield f"Optional:\t{go_bool(named.optional)}"
         elif "downwardAPI" in part:
             yield "DownwardAPI:\ttrue"
         yield from given(part.serviceAccountToken, expirationSeconds="TokenExpirationSeconds")
@@ -195,7 +195,7 @@ def persistent_volume_claim(obj: Fields, context: Context) -> Lines:
     yield f"StorageClass:\t{_class_of(obj)}"
     yield f"Status:\t{phase(obj, context)}"
     yield f"Volume:\t{obj.spec.volumeName}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     yield f"Finalizers:\t{bracketed(obj.metadata.finalizers)}"
     yield from _claimed(obj)
     owners = [owner.uid for owner in obj.metadata.ownerReferences]
@@ -216,7 +216,7 @@ def _claimed(claim: Fields) -> Lines:
 
 
 def claim_templates(templates: list[Fields]) -> Lines:
-    """The claims that a StatefulSet makes for each Pod."""
+    """The volumeClaimTemplates of a StatefulSet."""
     yield "Volume Claims:" if templates else f"Volume Claims:\t{NONE}"
     for claim in templates:
         yield f"  Name:\t{claim.metadata.name}"

@@ -1,6 +1,7 @@
-"""`kubectl describe`: which function describes a kind, and what else must be read for it.
+"""`kubectl describe`: selects the describer for a kind, and fetches the related objects.
 
-Unlike `get`, whose columns come from the server, all of this happens in the client, with several requests.
+Unlike `get`, whose columns come from the server, a description is built in the client from several requests.
+
 Upstream: k8s.io/kubectl/pkg/cmd/describe.
 """
 
@@ -13,7 +14,7 @@ from kubesim.api import resources as kinds
 from kubesim.api.errors import ApiError, NotFoundError
 from kubesim.api.resources import Resource
 from kubesim.api.wire import Options
-from kubesim.kubectl.builder import Info, continuing, has_files, listed, named, read, select
+from kubesim.kubectl.builder import Info, continue_on_error, has_files, list_objects, named, read, select
 from kubesim.kubectl.describe import access, config, network, storage, workloads
 from kubesim.kubectl.describe.lines import Context, Fields, Lines, events, labels_in_line, selector
 from kubesim.kubectl.describe.node import node
@@ -67,7 +68,7 @@ DESCRIBERS: dict[Resource, Describer] = {
 
 
 async def describe(session: Session) -> None:
-    """Describes objects. Events are shown for a single one; a name that no object has is the beginning of names."""
+    """Describes objects, with events if there is only one. A name that matches no object is used as a prefix."""
     command = session.command
     words = session.command.arguments
     if not words and not has_files(session):
@@ -79,13 +80,13 @@ async def describe(session: Session) -> None:
     is_single = len(found) == 1 and not session.failures
     with_events = command.switch("show-events") if "show-events" in command.flags else is_single
     if len(words) == 2 and [type(error) for _, error in session.failures] == [NotFoundError]:
-        for info in await listed(session, (await named(session, words))[0]):
+        for info in await list_objects(session, (await named(session, words))[0]):
             if info.name.startswith(words[1]):
                 session.failures.clear()
                 session.say(await _description(session, info, with_events=with_events))
         return
     for info in found:
-        with continuing(session, info):
+        with continue_on_error(session, info):
             between = "\n\n" if session.objects else ""
             session.out(between + await _description(session, info, with_events=with_events))
     if not found and not session.failures:
@@ -94,7 +95,7 @@ async def describe(session: Session) -> None:
 
 
 class Query(NamedTuple):
-    """Other objects that a description shows. Unless they are `needed`, a refusal becomes a part of the text."""
+    """Related objects that a description shows. Unless they are `needed`, an error is printed in their place."""
 
     resource: Resource
     namespace: str = ""
@@ -105,7 +106,7 @@ class Query(NamedTuple):
 
 
 def queries_for(resource: Resource, obj: Fields) -> list[Query]:
-    """What is read beside an object."""
+    """The queries for the objects related to an object."""
     name = obj.metadata.name
     namespace = str(obj.metadata.namespace)
     match resource:

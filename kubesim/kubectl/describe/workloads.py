@@ -1,4 +1,4 @@
-"""Describes what makes, scales and protects Pods."""
+"""Describes workloads, HorizontalPodAutoscalers and PodDisruptionBudgets."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from kubesim.kubectl.describe.lines import (
     head,
     heading,
     indented,
+    labels_and_annotations,
     labels_in_line,
-    marks,
     names,
     section,
     selector,
@@ -41,7 +41,7 @@ def deployment(obj: Fields, context: Context) -> Lines:
     status = obj.status
     yield from names(obj)
     yield f"CreationTimestamp:\t{context.date(obj.metadata.creationTimestamp)}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     yield f"Selector:\t{selector(spec.selector)}"
     yield (
         f"Replicas:\t{spec.replicas:d} desired | {status.updatedReplicas:d} updated | {status.replicas:d} total | "
@@ -75,7 +75,7 @@ def replica_set(obj: Fields, context: Context) -> Lines:
     is_set = obj.kind == "ReplicaSet"
     yield from names(obj)
     yield f"Selector:\t{selector(obj.spec.selector) if is_set else labels_in_line(obj.spec.selector)}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     if is_set:
         yield from controlled_by(obj)
     yield f"Replicas:\t{obj.status.replicas:d} current / {obj.spec.replicas:d} desired"
@@ -89,7 +89,7 @@ def stateful_set(obj: Fields, context: Context) -> Lines:
     yield from names(obj)
     yield f"CreationTimestamp:\t{context.date(obj.metadata.creationTimestamp)}"
     yield f"Selector:\t{selector(spec.selector)}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     yield f"Replicas:\t{spec.replicas:d} desired | {obj.status.replicas:d} total"
     yield f"Update Strategy:\t{spec.updateStrategy.type}"
     yield from indented(
@@ -105,7 +105,7 @@ def daemon_set(obj: Fields, context: Context) -> Lines:
     yield from names(obj)
     yield f"Selector:\t{selector(obj.spec.selector)}"
     yield f"Node-Selector:\t{labels_in_line(obj.spec.template.spec.nodeSelector)}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     yield f"Desired Number of Nodes Scheduled: {status.desiredNumberScheduled:d}"
     yield f"Current Number of Nodes Scheduled: {status.currentNumberScheduled:d}"
     yield f"Number of Nodes Scheduled with Up-to-date Pods: {status.updatedNumberScheduled:d}"
@@ -138,7 +138,7 @@ def job(obj: Fields, context: Context) -> Lines:
     status = obj.status
     yield from names(obj)
     yield f"Selector:\t{selector(spec.selector, '')}"
-    yield from marks(obj)
+    yield from labels_and_annotations(obj)
     yield from controlled_by(obj)
     yield from given(spec, parallelism="Parallelism")
     yield f"Completions:\t{spec.get('completions')}"

@@ -1,4 +1,4 @@
-"""The student's shell: the shell that containers have, with kubectl in it, and nothing of the machine that runs it."""
+"""The student shell: the simulated container shell with kubectl added, isolated from the host."""
 
 from kubesim.kubectl.shell.console import Console
 from kubesim.kubectl.shell.student import StudentShell

@@ -1,8 +1,8 @@
-"""An `async def` as a program of the shell.
+"""Runs an `async def` as a program of the shell.
 
-The shell's programs are generators that say what they want; kubectl is a coroutine. So it runs as a task, and a small
-generator stands for it in the pipeline: it hands on what the task prints, and cancels it when it is ended itself, by
-^C, by `kill`, or because `head` has read enough.
+Shell programs are generators that yield requests, but kubectl is a coroutine. So it runs as a task, and a small
+generator represents it in the pipeline. The generator forwards the task's output, and cancels the task when it is
+itself terminated: by ^C, by `kill`, or because `head` has read enough.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ Keys = list[asyncio.Queue[bytes]]  # Of the programs that want every key as it i
 
 
 class Console(Terminal):
-    """What one run of such a program has: the streams, files and variables of the shell that started it."""
+    """The streams, files and variables that such a program gets from its shell."""
 
     def __init__(self, shell: Shell, localhost: Localhost, keys: Keys) -> None:
         super().__init__()
@@ -182,7 +182,7 @@ def read_file(files: Files, path: str) -> bytes:
 
 
 def write_file(files: Files, path: str, data: bytes) -> None:
-    """Writes a file, and makes the folders above it; raises OSError."""
+    """Writes a file and creates its parent directories; raises OSError."""
     _check(files.make_directory(posixpath.dirname(path)) or files.write(path, data))
 
 

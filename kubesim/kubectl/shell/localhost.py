@@ -1,4 +1,4 @@
-"""The network of the student's shell: `curl localhost:8080` reaches what `kubectl port-forward` has opened there.
+"""The network of the student shell: `curl localhost:8080` reaches ports opened by `kubectl port-forward`.
 
 No port of the real machine is opened or called. Left out: TLS through such a port.
 """

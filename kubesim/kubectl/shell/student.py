@@ -1,6 +1,6 @@
-"""`StudentShell`: a bash with kubectl, an editor and a home folder, all in memory.
+"""`StudentShell`: an in-memory bash with kubectl, an editor and a home directory.
 
-It needs nothing of an operating system, so it is the same in `kubesim shell`, in a browser's worker and in a test.
+It does not use the operating system, so it behaves the same in `kubesim shell`, in the browser version and in tests.
 """
 
 from __future__ import annotations
@@ -40,10 +40,10 @@ OF_THE_MACHINE = ("exec", "tokenFile", "auth-provider")  # Fields of a kubeconfi
 
 
 class StudentShell:
-    """One student's files and history, and any number of terminals on them.
+    """One student's files and history, shared by any number of terminals.
 
-    `files` are by their path from the home folder. `programs` are commands of your own, by name. `sockets` lets curl
-    reach more than localhost; `clock` gives the Unix nanoseconds that `date` prints.
+    `files` are keyed by their path relative to the home directory. `programs` are custom commands, by name. `sockets`
+    lets curl reach hosts other than localhost; `clock` returns the Unix time in nanoseconds for `date`.
     """
 
     def __init__(
@@ -194,7 +194,7 @@ class StudentShell:
 
 
 class Bash(Interpreter):
-    """The shell of a laptop with Linux: it has no image, and its tools have GNU's words and exit codes."""
+    """The shell of a Linux workstation: it has no image, and its tools use GNU messages and exit codes."""
 
     @property
     def base(self) -> str:
@@ -203,10 +203,10 @@ class Bash(Interpreter):
 
 
 class Keyboard:
-    """Brings keys to the line that is typed, or to a program that wants them all, and answers Tab after `kubectl`.
+    """Sends keys to the line editor or to a program in raw mode, and handles Tab after `kubectl`.
 
-    The line editor cannot wait for a cluster. So a first Tab only shows which line is meant; once the cluster has
-    answered, the editor gets a second one.
+    The line editor cannot wait for the cluster. So a first Tab only captures the current line, and the editor gets a
+    second Tab once the completions have arrived.
     """
 
     def __init__(self, kubectl: Kubectl, shell: Shell, typed: Pipe, keys: Keys, localhost: Localhost) -> None:

@@ -136,7 +136,7 @@ class Desk:
 
     async def _ssh(self, words: Sequence[str], console: Console) -> int:
         from kubesim.cluster.node_shell import run_shell
-        from kubesim.kubectl.streams import carry
+        from kubesim.kubectl.streams import relay_streams
 
         (name, *command), (ours, theirs) = words, session_pair()
         program, tty = ["sh", "-c", " ".join(command)] if command else ["sh"], console.is_tty and not command
@@ -151,7 +151,7 @@ class Desk:
         async with Tasks("ssh") as tasks:
             tasks.spawn(run_shell(self._cluster, node, program, theirs, tty=tty), "shell")
             try:
-                await carry(ours, console, stdin=types, tty=tty)
+                await relay_streams(ours, console, stdin=types, tty=tty)
             except KubectlError as error:
                 return error.code
         return 0

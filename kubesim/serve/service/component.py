@@ -17,7 +17,7 @@ from kubesim.api.wire import Transport
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
-from kubesim.interop.realcluster.cluster_time import greet, skew_warning
+from kubesim.interop.realcluster.cluster_time import get_server_version, skew_warning
 from kubesim.interop.realcluster.reporting_transport import ReportingTransport, Tell
 from kubesim.serve.service.log import Log
 from kubesim.serve.service.supervisor import Supervisor
@@ -56,7 +56,7 @@ class ComponentProcess:
         sim.trace.subscribe(lambda record: self._record(sim, record))
         transport = HttpTransport(self._access)
         try:
-            version = await greet(transport)
+            version = await get_server_version(transport)
             warning = skew_warning(version, any_version=self._any_version)
             if self._look is not None:
                 await self._look(Client(transport, self._name))

@@ -1,5 +1,7 @@
-"""agnhost, the image with which Kubernetes tests itself: one program that has a subcommand for every test.
+"""agnhost, Kubernetes' end-to-end test image: one program with a subcommand for each kind of test.
 
-The subcommands are in `subcommands.py`; each is a program like those of the shell, and servers listen as in life.
+`subcommands.py` lists the subcommands. Each is written like a program of the simulated shell, and the servers listen on
+the simulated network.
+
 Upstream: test/images/agnhost, whose README describes them.
 """

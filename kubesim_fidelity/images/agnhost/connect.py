@@ -1,6 +1,6 @@
-"""`connect`: tries to reach a host and port, and says in one word why it cannot.
+"""`connect`: tries to connect to a host and port.
 
-UNKNOWN, TIMEOUT, DNS, REFUSED or OTHER stand at the beginning of what it prints.
+On failure, its output starts with UNKNOWN, TIMEOUT, DNS, REFUSED or OTHER.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ FLAGS = {"timeout": "", "protocol": "tcp", "udp-data": "hostname", "sctp-data": 
 
 
 def connect(shell: Shell, flags: Flags) -> Program:
-    """Ends with 0 if a server listens there."""
+    """Exits with 0 if a server accepts the connection."""
     protocol = (flags.text("protocol") or "tcp").upper()
     if len(flags.arguments) != 1:
         yield Write(ERR, f"Error: accepts 1 arg(s), received {len(flags.arguments)}\n".encode())

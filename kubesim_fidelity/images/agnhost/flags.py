@@ -9,11 +9,11 @@ LOGGING = {"v": "0", "alsologtostderr": FALSE, "logtostderr": TRUE, "stderrthres
 
 
 class FlagError(Exception):
-    """A flag cannot be read; the text is pflag's."""
+    """A flag is invalid; the message is pflag's."""
 
 
 class Flags:
-    """What was said, over the defaults; a flag whose default is true or false needs no value."""
+    """Parsed flags with their defaults. A flag with a boolean default needs no value."""
 
     def __init__(self, words: Sequence[str], defaults: Mapping[str, str], short: Mapping[str, str]) -> None:
         self.arguments: list[str] = []

@@ -1,4 +1,4 @@
-"""`guestbook`: a store of words with replicas, and a front end that writes to the one and reads from the others."""
+"""`guestbook`: a replicated key-value store, and a frontend that writes to the primary and reads from replicas."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from kubesim.containers.http_message import HttpRequest
 from kubesim.containers.program import Answering, Program, ServeHttp, Sleep
 from kubesim.containers.shell.shell import Shell
 from kubesim_fidelity.images.agnhost.flags import Flags
-from kubesim_fidelity.images.agnhost.serving import DialError, compact, get, path_of, query_of, said, text
+from kubesim_fidelity.images.agnhost.serving import DialError, compact, get, log_line, path_of, query_of, text
 
 FLAGS = {"http-port": "80", "backend-port": "6379", "replicaof": ""}
 REGISTER_TRIES = 15
@@ -16,7 +16,7 @@ PRIMARY, REPLICA = "agnhost-primary", "agnhost-replica"
 
 
 def guestbook(shell: Shell, flags: Flags) -> Program:
-    """Listens; a replica first asks its primary for what that has."""
+    """Serves requests. A replica first fetches the data from its primary."""
     book = Guestbook(shell, flags.number("backend-port"))
     yield ServeHttp(flags.number("http-port"), book.answer)
     if primary := flags.text("replicaof"):
@@ -24,20 +24,20 @@ def guestbook(shell: Shell, flags: Flags) -> Program:
             try:
                 path = f"register?host={shell.environment.pod_ip}"
                 book.store = json.loads((yield from get(shell, primary, flags.number("backend-port"), path)))["data"]
-                yield said(shell, f"Registered to node: {primary}")
+                yield log_line(shell, f"Registered to node: {primary}")
                 break
             except (DialError, json.JSONDecodeError, KeyError) as error:
-                yield said(shell, f"encountered error while registering to primary: {error}. Retrying in 1s.")
+                yield log_line(shell, f"encountered error while registering to primary: {error}. Retrying in 1s.")
             yield Sleep(1.0)
         else:
-            yield said(shell, "Timed out while registering to primary.")
+            yield log_line(shell, "Timed out while registering to primary.")
             return 1
     yield Sleep(None)
     return 0
 
 
 class Guestbook:
-    """One member: what it stores, and who copies it."""
+    """One member of the store: its data and its replicas."""
 
     def __init__(self, shell: Shell, backend_port: int) -> None:
         self.store: dict[str, str] = {}
@@ -50,7 +50,7 @@ class Guestbook:
         query = query_of(request)
         key, value = query.get("key", ""), query.get("value", "")
         path = path_of(request)
-        yield said(self._shell, f"GET {request.path}")
+        yield log_line(self._shell, f"GET {request.path}")
         if path == "/register":
             self._replicas.append(query.get("host", ""))
             return text(compact({"data": self.store}))

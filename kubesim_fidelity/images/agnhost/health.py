@@ -1,6 +1,6 @@
-"""`grpc-health-checking`: answers gRPC's health checks, and two pages of HTTP say what.
+"""`grpc-health-checking`: serves gRPC health checks, whose result two HTTP paths can change.
 
-A check arrives as the name of the service that is asked for, and the answer is the word of gRPC's health protocol.
+A simulated check carries the service name, and the response is a status of the gRPC health protocol.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from kubesim.containers.program import Answering, Effect, Program, ServeBytes, S
 from kubesim.containers.shell.shell import Shell
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim_fidelity.images.agnhost.flags import Flags
-from kubesim_fidelity.images.agnhost.serving import path_of, said, text
+from kubesim_fidelity.images.agnhost.serving import log_line, path_of, text
 
 FLAGS = {"port": "5000", "http-port": "8080", "delay-unhealthy-sec": "-1", "service": "", "tls-cert-file": "",
          "tls-private-key-file": ""}  # fmt: skip
@@ -29,11 +29,11 @@ def grpc_health_checking(shell: Shell, flags: Flags) -> Program:
         if path not in ("/make-serving", "/make-not-serving"):
             return text("404 page not found\n", 404)
         forced.append(path == "/make-serving")
-        yield said(shell, f"Mark as {'healthy' if forced[-1] else 'unhealthy'}")
+        yield log_line(shell, f"Mark as {'healthy' if forced[-1] else 'unhealthy'}")
         return text(f"{_age()}s")
 
     def check(service: bytes, _: str) -> Generator[Effect, bytes | None, bytes]:
-        yield said(shell, "Serving the Check request for health check")
+        yield log_line(shell, "Serving the Check request for health check")
         if service.decode() != flags.text("service"):
             return b"NOT_FOUND"
         is_well = (not forced or forced[-1]) and (limit < 0 or _age() < limit)
@@ -42,9 +42,9 @@ def grpc_health_checking(shell: Shell, flags: Flags) -> Program:
     def _age() -> float:
         return (shell.unix_ns() - started_ns) / NANOSECONDS_PER_SECOND
 
-    yield said(shell, f"Http server starting to listen on :{flags.text('http-port')}")
+    yield log_line(shell, f"Http server starting to listen on :{flags.text('http-port')}")
     yield ServeHttp(flags.number("http-port"), page)
-    yield said(shell, f"gRPC server starting to listen on :{flags.text('port')}")
+    yield log_line(shell, f"gRPC server starting to listen on :{flags.text('port')}")
     yield ServeBytes(flags.number("port"), check, TCP)
     yield Sleep(None)
     return 0

@@ -1,7 +1,7 @@
-"""Subcommands that talk to the apiserver with the token of their Pod.
+"""Subcommands that call the API server with their Pod's ServiceAccount token.
 
-`inclusterclient` asks for /healthz again and again, and shows by a digest which token it sent;
-`test-service-account-issuer-discovery` verifies its token with the keys that the apiserver publishes.
+`inclusterclient` polls /healthz and logs a digest of the token that it sent. `test-service-account-issuer-discovery`
+verifies its token with the keys that the API server publishes.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ from kubesim.containers.shell.installers import PORT, SERVER, TOKEN
 from kubesim.containers.shell.net_tools import dial
 from kubesim.containers.shell.shell import Shell
 from kubesim_fidelity.images.agnhost.flags import Flags
-from kubesim_fidelity.images.agnhost.serving import klog, said
+from kubesim_fidelity.images.agnhost.serving import klog, log_line
 
 
 def in_cluster_client(shell: Shell, flags: Flags) -> Program:
-    """Asks for /healthz every half minute."""
+    """Requests /healthz every 30 seconds."""
     yield klog(shell, "main.go:63", "started")
     while True:
         yield Sleep(float(flags.number("poll-interval")))
@@ -40,31 +40,31 @@ def in_cluster_client(shell: Shell, flags: Flags) -> Program:
 
 
 def issuer_discovery(shell: Shell, flags: Flags) -> Program:
-    """Ends with 0 if the issuer of its token is the one that the apiserver describes, with keys."""
+    """Exits with 0 if its token verifies against the issuer and keys that the API server publishes."""
     raw = (shell.files.read(flags.text("token-path")) or b"").decode()
     token = parse_token(raw)
     if token is None:
-        yield said(shell, f"open {flags.text('token-path')}: no such token")
+        yield log_line(shell, f"open {flags.text('token-path')}: no such token")
         return 1
-    yield said(shell, "OK: Got token")
-    yield said(shell, "validating with in-cluster discovery")
+    yield log_line(shell, "OK: Got token")
+    yield log_line(shell, "validating with in-cluster discovery")
     claims = token.claims
-    yield said(shell, f"OK: got issuer {claims['iss']}")
+    yield log_line(shell, f"OK: got issuer {claims['iss']}")
     code, body = yield from _get(shell, DISCOVERY, raw)
     found = json.loads(body) if code == 200 else {}
     if found.get("issuer") != claims["iss"]:
-        yield said(shell, f"failed to validate with in-cluster discovery: {code} {body.decode(errors='replace')}")
+        yield log_line(shell, f"failed to validate with in-cluster discovery: {code} {body.decode(errors='replace')}")
         return 1
-    yield said(shell, f"OK: Constructed OIDC provider for issuer {claims['iss']}")
+    yield log_line(shell, f"OK: Constructed OIDC provider for issuer {claims['iss']}")
     code, body = yield from _get(shell, KEYS, raw)
     if code != 200 or not any(is_signed_with(token, key) for key in json.loads(body)["keys"]):
-        yield said(shell, "failed to verify signature: failed to verify id token signature")
+        yield log_line(shell, "failed to verify signature: failed to verify id token signature")
         return 1
     if flags.text("audience") not in claims["aud"]:
-        yield said(shell, f'oidc: expected audience "{flags.text("audience")}" got {json.dumps(claims["aud"])}')
+        yield log_line(shell, f'oidc: expected audience "{flags.text("audience")}" got {json.dumps(claims["aud"])}')
         return 1
-    yield said(shell, "OK: Validated signature on JWT")
-    yield said(shell, "OK: Got valid claims from token!")
+    yield log_line(shell, "OK: Validated signature on JWT")
+    yield log_line(shell, "OK: Got valid claims from token!")
     return 0
 
 

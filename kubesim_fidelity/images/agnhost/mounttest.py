@@ -1,6 +1,6 @@
-"""`mounttest`: says what a file system, a mode, an owner and a content are, and makes new files.
+"""`mounttest`: prints file system types, modes, owners and contents, and creates files.
 
-Everything is done in a fixed order, whatever the order of the flags is.
+The operations run in a fixed order, regardless of the order of the flags.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ Step = Generator[Effect, bytes | None, bool]  # Whether it has succeeded.
 
 
 def mounttest(shell: Shell, flags: Flags) -> Program:
-    """Ends with 1 if anything has failed."""
+    """Exits with 1 if any operation failed."""
     good = True
     if path := flags.text("fs_type"):
         kind = shell.files.file_system(path)

@@ -1,4 +1,4 @@
-"""`netexec`: a server for tests of the network. It says who it is and who asks, and asks others when it is told to.
+"""`netexec`: a server for network tests. It reports its hostname and its client, and dials others on request.
 
 HTTP at port 8080, UDP at 8081, SCTP if a port is given. Left out: /upload.
 """
@@ -19,9 +19,9 @@ from kubesim_fidelity.images.agnhost.serving import (
     certificates_of,
     compact,
     get,
+    log_line,
     path_of,
     query_of,
-    said,
     seconds_of,
     text,
 )
@@ -37,20 +37,20 @@ def netexec(shell: Shell, flags: Flags) -> Program:
     """Listens until it is stopped."""
     server = Netexec(shell, flags)
     port, udp_port, sctp_port = (flags.number(name) for name in ("http-port", "udp-port", "sctp-port"))
-    yield said(shell, f"Started HTTP server on port {port}")
+    yield log_line(shell, f"Started HTTP server on port {port}")
     yield ServeHttp(port, server.answer, bool(flags.text("tls-cert-file")), certificates_of(shell, flags))
     if udp_port != -1:
-        yield said(shell, f"Started UDP server on port  {udp_port}")
+        yield log_line(shell, f"Started UDP server on port  {udp_port}")
         yield ServeBytes(udp_port, server.datagram(UDP, udp_port), UDP)
     if sctp_port != -1:
-        yield said(shell, "Started SCTP server")
+        yield log_line(shell, "Started SCTP server")
         yield ServeBytes(sctp_port, server.datagram(SCTP, sctp_port), SCTP)
     yield Sleep(None)
     return 0
 
 
 class Netexec:
-    """What it answers."""
+    """The request handlers of netexec."""
 
     def __init__(self, shell: Shell, flags: Flags) -> None:
         self._shell = shell
@@ -79,9 +79,9 @@ class Netexec:
             word, _, rest = asked.partition(" ")
             reply = rest if word == "echo" else known.get(asked, "")
             if reply:
-                yield said(self._shell, f"Sending {word} response to {protocol} client {client}")
+                yield log_line(self._shell, f"Sending {word} response to {protocol} client {client}")
             elif asked:
-                yield said(self._shell, f"Unknown {protocol} command received from {client}: {asked}")
+                yield log_line(self._shell, f"Unknown {protocol} command received from {client}: {asked}")
             return reply.encode()
 
         return answer
@@ -93,27 +93,27 @@ class Netexec:
         return f"{client}:{first + self._clients * 7919 % (last - first)}"
 
     def _now(self, request: HttpRequest) -> Answering:
-        yield said(self._shell, f"{request.method} {path_of(request)}")
+        yield log_line(self._shell, f"{request.method} {path_of(request)}")
         return text(f"NOW: {now(self._shell):%Y-%m-%d %H:%M:%S.%f} +0000 UTC")
 
     def _client_ip(self, request: HttpRequest) -> Answering:
-        yield said(self._shell, "GET /clientip")
+        yield log_line(self._shell, "GET /clientip")
         return text(self._address(request.client))
 
     def _server_port(self, _: HttpRequest) -> Answering:
-        yield said(self._shell, "GET /serverport")
+        yield log_line(self._shell, "GET /serverport")
         return text(self._flags.text("http-port"))
 
     def _hostname(self, request: HttpRequest) -> Answering:
-        yield said(self._shell, f"GET {path_of(request)}")
+        yield log_line(self._shell, f"GET {path_of(request)}")
         return text(self._shell.environment.hostname)
 
     def _healthz(self, _: HttpRequest) -> Answering:
-        yield said(self._shell, "GET /healthz")
+        yield log_line(self._shell, "GET /healthz")
         return text("", 200 if self._has_datagrams() else 412)
 
     def _readyz(self, _: HttpRequest) -> Answering:
-        yield said(self._shell, "GET /readyz")
+        yield log_line(self._shell, "GET /readyz")
         return text("ok") if self._has_datagrams() else text("", 412)
 
     def _has_datagrams(self) -> bool:
@@ -122,7 +122,7 @@ class Netexec:
 
     def _header(self, request: HttpRequest) -> Answering:
         key = query_of(request).get("key", "")
-        yield said(self._shell, f"GET /header?key={key}" if key else "GET /header")
+        yield log_line(self._shell, f"GET /header?key={key}" if key else "GET /header")
         if key:
             return text(request.headers.get(key.lower(), ""))
         return text(compact({name.title(): [value] for name, value in request.headers.items()}))
@@ -130,7 +130,7 @@ class Netexec:
     def _echo(self, request: HttpRequest) -> Answering:
         query = query_of(request)
         message, code = query.get("msg", ""), query.get("code", "")
-        yield said(self._shell, f"GET /echo?msg={message}&code={code}")
+        yield log_line(self._shell, f"GET /echo?msg={message}&code={code}")
         if code and not code.isdigit():
             return text(f"argument 'code' must be an integer or empty, got \"{code}\"\n")
         return text(message, int(code or 200))
@@ -138,7 +138,7 @@ class Netexec:
     def _redirect(self, request: HttpRequest) -> Answering:
         query = query_of(request)
         location, code = query.get("location", ""), query.get("code", "") or "302"
-        yield said(self._shell, f"{request.method} /redirect?msg={location}&code={query.get('code', '')}")
+        yield log_line(self._shell, f"{request.method} /redirect?msg={location}&code={query.get('code', '')}")
         if not code.isdigit():
             return text(f"argument 'code' must be an integer or empty, got \"{code}\"\n")
         return HttpAnswer(int(code), {"Location": location, "Content-Type": "text/html; charset=utf-8"}, b"")
@@ -146,7 +146,7 @@ class Netexec:
     def _exit(self, request: HttpRequest) -> Answering:
         query = query_of(request)
         code = query.get("code", "") or "0"
-        yield said(
+        yield log_line(
             self._shell, f"GET /exit?code={code}&timeout={query.get('timeout', '')}&wait={query.get('wait', '')}"
         )
         for name in ("timeout", "wait"):
@@ -159,14 +159,14 @@ class Netexec:
         return text("")
 
     def _shutdown(self, _: HttpRequest) -> Answering:
-        yield said(self._shell, "GET /shutdown")
+        yield log_line(self._shell, "GET /shutdown")
         yield Exit(0)
         return text("")
 
     def _run(self, request: HttpRequest) -> Answering:
         query = query_of(request)
         command = query.get("shellCommand", "") or query.get("cmd", "")
-        yield said(self._shell, f"GET /shell?cmd={command}")
+        yield log_line(self._shell, f"GET /shell?cmd={command}")
         printed, code = yield from self._shell.output_of(["/bin/sh", "-c", command], with_errors=True)
         output = {"output": printed.decode(errors="replace")} if printed else {}
         if code:
@@ -178,7 +178,9 @@ class Netexec:
         query = query_of(request)
         names = ("host", "protocol", "port", "request", "tries")
         host, protocol, port, wanted, tries = (query.get(name, "") for name in names)
-        yield said(self._shell, f"GET /dial?host={host}&protocol={protocol}&port={port}&request={wanted}&tries={tries}")
+        yield log_line(
+            self._shell, f"GET /dial?host={host}&protocol={protocol}&port={port}&request={wanted}&tries={tries}"
+        )
         if tries and not tries.isdigit():
             return text(f'tries parameter is invalid. strconv.Atoi: parsing "{tries}": invalid syntax\n', 400)
         if not wanted:

@@ -1,4 +1,4 @@
-"""`pause`: does nothing until it is stopped. How agnhost takes SIGTERM is in `containers/sigterm.py`."""
+"""`pause`: does nothing until it is stopped. See `containers/sigterm.py` for how agnhost handles SIGTERM."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""agnhost's subcommands that print something and end."""
+"""The agnhost subcommands that print something and exit."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def no_new_privileges(shell: Shell, _: Flags) -> Program:
 
 
 def logs_generator(shell: Shell, flags: Flags) -> Program:
-    """So many lines like an apiserver's, evenly over a time."""
+    """Prints a number of lines in the style of an API server log, spread evenly over a duration."""
     total, seconds = flags.number("log-lines-total"), seconds_of(flags.text("run-duration"))
     if total <= 0 or not seconds:
         words = f"Invalid total number of lines: {total}" if total <= 0 else "Invalid duration: 0s"

@@ -1,4 +1,4 @@
-"""agnhost's small servers: each says one thing, or shows the files of its container."""
+"""The small agnhost servers: each returns a fixed response or serves the files of its container."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from kubesim.containers.shell.shell import Shell
 from kubesim.containers.web_servers import REASONS
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim_fidelity.images.agnhost.flags import FALSE, TRUE, Flags
-from kubesim_fidelity.images.agnhost.serving import HTML, JSON, PLAIN, compact, path_of, query_of, said, text
+from kubesim_fidelity.images.agnhost.serving import HTML, JSON, PLAIN, compact, log_line, path_of, query_of, text
 
 SERVE_HOSTNAME = {"tcp": FALSE, "udp": FALSE, "http": TRUE, "close": FALSE, "port": "9376"}
 NETTEST = {"port": "8080", "peers": "8", "service": "nettest", "namespace": "default", "delay-shutdown": "0"}
@@ -28,7 +28,7 @@ def _always(shell: Shell, words: str, log: str = "") -> Answers:
 
     def answer(_: bytes, client: str) -> Generator[Effect, bytes | None, bytes]:
         if log:
-            yield said(shell, f"{log} request from {client}")
+            yield log_line(shell, f"{log} request from {client}")
         return words.encode()
 
     return answer
@@ -39,11 +39,11 @@ def serve_hostname(shell: Shell, flags: Flags) -> Program:
     port, name = flags.number("port"), shell.environment.hostname
     is_raw = flags.is_set("tcp") or flags.is_set("udp")
     if flags.is_set("http") and is_raw:
-        yield said(shell, "Can't server TCP/UDP mode and HTTP mode at the same time")
+        yield log_line(shell, "Can't server TCP/UDP mode and HTTP mode at the same time")
         return 1
 
     def answer(request: HttpRequest) -> Answering:
-        yield said(shell, f"HTTP request from {request.client}")
+        yield log_line(shell, f"HTTP request from {request.client}")
         return text(name)
 
     for protocol in (TCP, UDP):
@@ -51,13 +51,13 @@ def serve_hostname(shell: Shell, flags: Flags) -> Program:
             yield ServeBytes(port, _always(shell, name, protocol), protocol)
     if not is_raw:
         yield ServeHttp(port, answer)
-    yield said(shell, f"Serving on port {port}.")
+    yield log_line(shell, f"Serving on port {port}.")
     yield Sleep(None)
     return 0
 
 
 def porter(shell: Shell, flags: Flags) -> Program:
-    """What the variables `SERVE_PORT_80` and the like have, at those ports."""
+    """Serves the value of each variable like `SERVE_PORT_80` on that port."""
 
     def page(value: str) -> Callable[[HttpRequest], Answering]:
         def answer(request: HttpRequest) -> Answering:
@@ -82,7 +82,7 @@ def porter(shell: Shell, flags: Flags) -> Program:
 
 
 def liveness(shell: Shell, _: Flags) -> Program:
-    """Healthy for ten seconds, and then never again."""
+    """Reports healthy for ten seconds, and unhealthy from then on."""
     started_ns = shell.unix_ns()
 
     def answer(request: HttpRequest) -> Answering:
@@ -124,7 +124,7 @@ def test_webserver(shell: Shell, flags: Flags) -> Program:
 
 
 def fake_git_server(_shell: Shell, _flags: Flags) -> Program:
-    """Says that it is none."""
+    """Responds that it is a fake git server."""
 
     def answer(_: HttpRequest) -> Answering:
         yield from ()
@@ -136,7 +136,7 @@ def fake_git_server(_shell: Shell, _flags: Flags) -> Program:
 
 
 def nettest(shell: Shell, flags: Flags) -> Program:
-    """Counts who has reported to it: others POST their name to /write, and /read shows what came."""
+    """Counts its peers: they POST their name to /write, and /read shows the names."""
     received: dict[str, int] = {}
     hostname = shell.environment.hostname
 

@@ -1,4 +1,4 @@
-"""What agnhost's servers share: answers, queries, log lines, and how they ask other servers."""
+"""Helpers for agnhost's servers: responses, query strings, log lines and requests to other servers."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "
 
 
 class DialError(Exception):
-    """A server cannot be asked; the text is that of Go's net package."""
+    """A server cannot be reached; the message is that of Go's net package."""
 
 
 def text(body: str, code: int = 200, content_type: str = PLAIN) -> HttpAnswer:
-    """An answer with some words."""
+    """A plain text response."""
     return HttpAnswer(code, {"Content-Type": content_type}, body.encode())
 
 
@@ -46,7 +46,7 @@ def query_of(request: HttpRequest) -> dict[str, str]:
     return dict(reversed(pairs))
 
 
-def said(shell: Shell, words: str) -> Write:
+def log_line(shell: Shell, words: str) -> Write:
     """A line as Go's log package writes it."""
     return Write(ERR, f"{now(shell):%Y/%m/%d %H:%M:%S} {words}\n".encode())
 
@@ -57,7 +57,7 @@ def klog(shell: Shell, source: str, words: str, level: str = "I") -> Write:
 
 
 def certificates_of(shell: Shell, flags: Flags) -> str:
-    """What the file has that --tls-cert-file names; "" without one."""
+    """The content of the file given by --tls-cert-file; "" without the flag."""
     path = flags.text("tls-cert-file")
     return (shell.files.read(path) or b"").decode(errors="replace") if path else ""
 
@@ -75,7 +75,7 @@ def seconds_of(duration: str) -> float | None:
 def ask(
     shell: Shell, host: str, port: int, data: HttpCall | bytes, protocol: str = TCP
 ) -> Generator[Effect, bytes | None, bytes]:
-    """What a server says; DialError if it does not."""
+    """Sends data to a server and returns its response. Raises DialError on failure."""
     found = yield from look_up(shell, host, PATIENCE_SECONDS)
     if not found.addresses:
         raise DialError(f"lookup {host}: no such host")

@@ -24,7 +24,7 @@ from kubesim_fidelity.images.agnhost.pause import pause
 
 
 class Subcommand(NamedTuple):
-    """What it does, its flags with their defaults, and the letters that stand for some of them."""
+    """A subcommand: its function, its flags with their defaults, and their short names."""
 
     run: Callable[[Shell, Flags], Program]
     flags: Mapping[str, str] = {}

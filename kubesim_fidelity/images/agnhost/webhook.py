@@ -1,6 +1,6 @@
-"""`webhook`: a server that admits, refuses and changes objects by what is written in them.
+"""`webhook`: an admission webhook server that allows, denies and mutates objects based on their content.
 
-Every path is one webhook. What they look for are labels, names and data with the words `webhook-disallow` and the like.
+Each path is one webhook. They look for labels, names and data with values such as `webhook-disallow`.
 """
 
 from __future__ import annotations
@@ -57,19 +57,19 @@ def webhook(shell: Shell, flags: Flags) -> Program:
 
 
 def allowed(patch: list[Object] | None = None) -> Object:
-    """The request may pass, with some changes."""
+    """Allows the request, optionally with a patch."""
     if not patch:
         return {"allowed": True}
     return {"allowed": True, "patchType": "JSONPatch", "patch": base64.b64encode(json.dumps(patch).encode()).decode()}
 
 
 def refused(**status: Any) -> Object:
-    """The request may not pass."""
+    """Denies the request."""
     return {"allowed": False, "status": {"metadata": {}, **status}}
 
 
 def waits_for_ever(path: str, wanted: Object) -> bool:
-    """A Pod with this label is never answered."""
+    """Whether a Pod has the label that makes the webhook hang."""
     return path == "/pods" and labels_of(wanted).get(MARK) == "wait-forever"
 
 
@@ -141,7 +141,7 @@ def add_init_container(wanted: Object) -> Object:
 
 
 def add_sidecar(wanted: Object, image: str) -> Object:
-    """Gives every Pod one more container, if it was told of which image."""
+    """Adds a sidecar to every Pod, if a sidecar image was configured."""
     if not image:
         return refused(status="Failure", message="No image specified by the sidecar-image parameter", code=500)
     containers = ((wanted.get("object") or {}).get("spec") or {}).get("containers") or ()

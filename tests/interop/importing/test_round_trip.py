@@ -11,7 +11,7 @@ import yaml
 from kubesim.api.resources import DEPLOYMENTS, NODES, PERSISTENT_VOLUME_CLAIMS, PODS, REPLICA_SETS, SECRETS
 from kubesim.cluster import SimCluster
 from kubesim.interop.importing import ImportingError, assemble, fetch, read_objects, write_scenario
-from kubesim.interop.importing.objects import KINDS, listed
+from kubesim.interop.importing.objects import KINDS, listed_resources
 from kubesim.kubelet import KubeletConfiguration, NodeConfig
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.nodes import cluster_of
@@ -146,7 +146,7 @@ async def test_machines_come_out_as_they_were(tmp_path: Path, sim: Any) -> None:
 async def test_nothing_of_secrets_comes_over(tmp_path: Path, sim: Any) -> None:
     """Teaches: they are not asked for; from a file only the name and the keys that somebody refers to."""
     _, objects = await shop(tmp_path)
-    assert SECRETS not in listed()
+    assert SECRETS not in listed_resources()
     in_file = yaml.safe_load(SHOP.rpartition("---")[2])
     for found in (objects, [*objects, in_file]):
         secrets = [obj for obj in assemble(found).stages["20-config.yaml"] if obj["kind"] == "Secret"]

@@ -22,7 +22,7 @@ from kubesim.client.kubeconfig import Access
 from kubesim.controllers.manager import ALL_CONTROLLERS
 from kubesim.etcd import Member
 from kubesim.interop.realcluster import components
-from kubesim.interop.realcluster.cluster_time import ServerVersion, greet, skew_warning, version_of
+from kubesim.interop.realcluster.cluster_time import ServerVersion, get_server_version, skew_warning, version_of
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.reporting_transport import ReportingTransport
 from kubesim.kubelet import NodeConfig
@@ -291,7 +291,7 @@ def test_what_answers_must_be_an_apiserver(served: Any) -> None:
     """Teaches: the first words with a cluster."""
 
     async def test(sim: Simulation, transport: HttpTransport) -> None:
-        assert await greet(transport) == ServerVersion("v1.36.2", 1, 36)
+        assert await get_server_version(transport) == ServerVersion("v1.36.2", 1, 36)
 
     served(test)
     with pytest.raises(RealClusterError, match=r"^x does not report its version$"):
@@ -302,7 +302,7 @@ def test_what_answers_must_be_an_apiserver(served: Any) -> None:
         with pytest.raises(
             RealClusterError, match=r'^the cluster of context "main" \(https://127.0.0.1:1\) cannot be '
         ):
-            await greet(transport)
+            await get_server_version(transport)
         await transport.close()
 
     run_in_wall_time(nobody)

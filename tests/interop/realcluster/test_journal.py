@@ -9,7 +9,7 @@ from typing import Any
 
 from kubesim.api.stored import Stored
 from kubesim.client.kubeconfig import Access
-from kubesim.interop.realcluster.cleanup import by_hand, is_abandoned
+from kubesim.interop.realcluster.cleanup import is_abandoned, manual_commands
 from kubesim.interop.realcluster.drivers import choose
 from kubesim.interop.realcluster.journal import NodeBefore, Undo, node_before, read_undo, repair_patch
 
@@ -70,7 +70,7 @@ def test_the_commands_by_hand_are_the_exact_ones(minikube: Callable[[str], None]
         nodes={"m04": NodeBefore(), "m05": NodeBefore(unschedulable=True)},
         made=[("scheduling.k8s.io/v1", "priorityclasses", "high")],
     )
-    assert by_hand(access, choose("auto", access), "kubesim-x", undo) == [
+    assert manual_commands(access, choose("auto", access), "kubesim-x", undo) == [
         "docker unpause m03",
         "minikube node start m02 -p minikube",
         "kubectl --context minikube uncordon m04",

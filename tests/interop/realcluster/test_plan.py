@@ -8,7 +8,7 @@ import pytest
 
 from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.drivers import choose
-from kubesim.interop.realcluster.plan import Plan, PlannedStep, look_at, make_plan, why_not_replayable
+from kubesim.interop.realcluster.plan import Plan, PlannedStep, check_command, make_plan, why_not_replayable
 from kubesim.kubectl import parse_command
 from kubesim.lessons.scenario import library, load_scenario
 from kubesim.lessons.scenario.load import node_names
@@ -81,5 +81,5 @@ def test_a_lesson_says_why_a_real_cluster_cannot_play_it() -> None:
 def test_every_verb_is_judged_by_what_it_writes(line: str, disrupts: bool, is_impossible: bool) -> None:
     """Teaches: what cannot be known before a run is not done to a real cluster."""
     planned = PlannedStep(0, "", [], [], [], [])
-    look_at(load_scenario(library()["node-failure"]), parse_command(line), line, planned)
+    check_command(load_scenario(library()["node-failure"]), parse_command(line), line, planned)
     assert (bool(planned.disrupts), bool(planned.impossible)) == (disrupts, is_impossible)

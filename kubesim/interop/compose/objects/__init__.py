@@ -1,4 +1,4 @@
-"""A Compose project as Kubernetes objects, each kind in a module of its own."""
+"""Converts a Compose project to Kubernetes objects."""
 
 from kubesim.interop.compose.objects.conversion import Conversion, convert
 

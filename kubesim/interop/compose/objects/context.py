@@ -1,4 +1,4 @@
-"""What all parts of the conversion know: the project, its services' names in Kubernetes, and what is to be said."""
+"""State and helpers shared by the conversion: the project, its services' Kubernetes names, and notes for the user."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ REFERENCE = re.compile(r"\$\$|\$\((\w+)\)")
 
 
 class Context:
-    """One conversion."""
+    """The state of one conversion."""
 
     def __init__(self, found: ComposeProject) -> None:
         self.found = found
@@ -103,12 +103,12 @@ def _names(services: Iterable[str]) -> dict[str, str]:
 
 
 def dns_name(text: str) -> str:
-    """A text as a name that Kubernetes takes."""
+    """Turns a text into a valid Kubernetes name."""
     return re.sub("[^a-z0-9]+", "-", text.lower()).strip("-")[:NAME_LENGTH_MAX].strip("-")
 
 
 def literal(text: str, variables: Container[str]) -> str:
-    """A text as a kubelet reads it: it takes `$$` for a dollar sign, and `$(NAME)` for one of the `variables`."""
+    """Escapes a text for the kubelet, which expands `$$` to a dollar sign and `$(NAME)` to one of the `variables`."""
 
     def escaped(found: re.Match[str]) -> str:
         if found[0] == "$$":
@@ -119,18 +119,18 @@ def literal(text: str, variables: Container[str]) -> str:
 
 
 def manifest(api_version: str, kind: str, name: str, **fields: Any) -> Object:
-    """An object without what is empty."""
-    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, **filled(fields)}
+    """Builds an object, omitting empty fields."""
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, **non_empty(fields)}
 
 
-def filled(fields: Mapping[str, Any]) -> Object:
-    """The fields that say something."""
+def non_empty(fields: Mapping[str, Any]) -> Object:
+    """The fields that are not empty."""
     return {
         name: value for name, value in fields.items() if not (value is None or value is False or value in ("", [], {}))
     }
 
 
 def add_once(objects: list[Object], new: Object) -> None:
-    """Adds an object, unless another service has needed it already."""
+    """Adds an object, unless another service has already added it."""
     if new not in objects:
         objects.append(new)

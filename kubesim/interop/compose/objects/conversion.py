@@ -1,4 +1,4 @@
-"""The whole project: what each service needs before it, then the service itself, in the order of the file."""
+"""Converts a whole project in file order: first the objects that a service refers to, then its workload."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from kubesim.api.go_yaml import Dumper
 from kubesim.api.stored import Object
 from kubesim.interop.compose.interpolation import read_env_file
 from kubesim.interop.compose.objects.build import build_command
-from kubesim.interop.compose.objects.context import Context, dns_name, filled, manifest
+from kubesim.interop.compose.objects.context import Context, dns_name, manifest, non_empty
 from kubesim.interop.compose.objects.losses import INIT_CONTAINER, report_project_losses, report_service_losses
 from kubesim.interop.compose.objects.placement import strategy_of
 from kubesim.interop.compose.objects.pod import pod_spec
@@ -26,7 +26,7 @@ FLOW_LENGTH_MAX = 90  # A list of words that is not longer stands on one line.
 
 
 class Conversion(msgspec.Struct, frozen=True):
-    """The objects, and what a user has to know: by service, "" for the whole project."""
+    """The converted objects, and notes for the user by service name ("" for the whole project)."""
 
     objects: list[Object]
     notes: dict[str, list[str]]
@@ -40,7 +40,7 @@ class Conversion(msgspec.Struct, frozen=True):
 
 
 class ManifestDumper(Dumper):
-    """Writes text of several lines as a block, and everything in full instead of with anchors."""
+    """Writes multi-line strings as blocks, and never uses anchors."""
 
     def ignore_aliases(self, data: object) -> bool:  # noqa: ARG002
         """No anchors."""
@@ -91,7 +91,7 @@ def convert(project: ComposeProject) -> Conversion:
             context.say(name, MADE_UP_ANSWER)
         objects += [workload(context, name, objects), *services_of(context, name)]
     commands = tuple(port_forwards(context))
-    return Conversion([*objects, *policies(context)], context.notes, commands)
+    return Conversion([*objects, *network_policies(context)], context.notes, commands)
 
 
 def _report_build(context: Context, name: str) -> None:
@@ -118,7 +118,7 @@ def workload(context: Context, name: str, objects: list[Object]) -> Object:
     # Compose sets no REDIS_PORT=tcp://… for a service called redis, and programs take such variables for their own.
     pod["enableServiceLinks"] = False
     labels = {"app": own, **network_labels(context, name)}
-    template = {"metadata": {"labels": labels, **filled({"annotations": _annotations(context, name)})}, "spec": pod}
+    template = {"metadata": {"labels": labels, **non_empty({"annotations": _annotations(context, name)})}, "spec": pod}
     replicas = service.scale if service.deploy.replicas is None else service.deploy.replicas
     kind = _kind(context, name)
     if kind == "Job":
@@ -134,7 +134,7 @@ def workload(context: Context, name: str, objects: list[Object]) -> Object:
     spec = {
         **({} if replicas in (None, 1) else {"replicas": replicas}),
         "selector": selector,
-        **filled({"strategy": strategy_of(service, has_claim=has_claim)}),
+        **non_empty({"strategy": strategy_of(service, has_claim=has_claim)}),
         "template": template,
     }
     return manifest("apps/v1", "Deployment", own, spec=spec)
@@ -192,7 +192,7 @@ NETWORK_LABEL = "network/"
 
 
 def services_of(context: Context, name: str) -> list[Object]:
-    """The Service of a service, and one for each other name that it is reached by."""
+    """The Service for a Compose service, and one more for each of its aliases."""
     own = context.names[name]
     service = context.services[name]
     spec: dict[str, Any] = {"selector": {"app": own}}
@@ -250,7 +250,7 @@ def _aliases(context: Context, name: str) -> list[str]:
 
 
 def network_labels(context: Context, name: str) -> dict[str, str]:
-    """The labels that put a Pod into its networks; none where all services reach each other anyway."""
+    """The labels that mark a Pod's networks; none if all services can reach each other."""
     return {NETWORK_LABEL + network: "true" for network in _networks(context, name)} if _keeps_apart(context) else {}
 
 
@@ -264,8 +264,8 @@ def _keeps_apart(context: Context) -> bool:
     return any(not one & other for one, other in combinations(networks, 2))
 
 
-def policies(context: Context) -> list[Object]:
-    """NetworkPolicies: Pods reach those of a common network, and every client reaches a published port."""
+def network_policies(context: Context) -> list[Object]:
+    """NetworkPolicies that allow traffic between Pods of a shared network, and from anywhere to published ports."""
     if not _keeps_apart(context):
         return []
     names = dict.fromkeys(network for name in context.services for network in _networks(context, name))

@@ -1,4 +1,4 @@
-"""`deploy`: how much a container may use, on which nodes it runs, and how a new version replaces it."""
+"""Converts `deploy`: resource requests and limits, node placement and the update strategy."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 from kubesim.api.quantity import BINARY_SI, format_quantity
 from kubesim.api.stored import Object
-from kubesim.interop.compose.objects.context import Context, filled
+from kubesim.interop.compose.objects.context import Context, non_empty
 from kubesim.interop.compose.schema import Service
 
 CONSTRAINT = re.compile(r"\s*([\w./-]+)\s*(==|!=)\s*(\S+)\s*")
@@ -19,7 +19,7 @@ def resources_of(service: Service) -> Object:
     """Requests and limits of a container."""
     limits = service.deploy.resources.limits
     reserved = service.deploy.resources.reservations
-    return filled(
+    return non_empty(
         {
             "requests": _amounts(reserved.cpus, reserved.memory or service.mem_reservation),
             "limits": _amounts(limits.cpus or service.cpus, limits.memory or service.mem_limit),
@@ -35,7 +35,7 @@ def _amounts(cpus: float | None, memory: int | None) -> Object:
 
 
 def strategy_of(service: Service, *, has_claim: bool) -> Object:
-    """How a Deployment replaces its Pods. One that writes to a claim ends before the next one begins."""
+    """The Deployment strategy. A service that writes to a PersistentVolumeClaim stops its old Pod first."""
     update = service.deploy.update_config
     if update is None:
         return {"type": "Recreate"} if has_claim else {}
@@ -45,7 +45,7 @@ def strategy_of(service: Service, *, has_claim: bool) -> Object:
 
 
 def placement_of(context: Context, name: str) -> dict[str, Any]:
-    """The fields of a Pod that choose its node."""
+    """The fields of a Pod spec that constrain its node."""
     placement = context.services[name].deploy.placement
     selector: dict[str, str] = {}
     expressions = []
@@ -72,7 +72,7 @@ def placement_of(context: Context, name: str) -> dict[str, Any]:
     if platform := context.services[name].platform:
         system, _, processor = platform.partition("/")
         architecture, _, variant = processor.partition("/")
-        selector |= filled({"kubernetes.io/os": system, "kubernetes.io/arch": architecture})
+        selector |= non_empty({"kubernetes.io/os": system, "kubernetes.io/arch": architecture})
         if variant:
             context.say(name, f'the platform variant "{variant}" is lost: nodes have no label for it')
     spread = [_spread(context, name, each["spread"]) for each in placement.preferences if "spread" in each]

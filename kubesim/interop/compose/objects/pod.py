@@ -1,4 +1,4 @@
-"""The Pod of a service: its container, and the init containers that wait for what it depends on."""
+"""Builds the Pod of a service: its container, its volumes, and init containers that wait for its dependencies."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from kubesim.api.files import read_file
 from kubesim.api.quantity import BINARY_SI, format_quantity
 from kubesim.api.stored import Object
 from kubesim.interop.compose.interpolation import read_env_file, read_raw_env_file
-from kubesim.interop.compose.objects.context import Context, add_once, dns_name, filled, literal, manifest
+from kubesim.interop.compose.objects.context import Context, add_once, dns_name, literal, manifest, non_empty
 from kubesim.interop.compose.objects.losses import NO_NEW_PRIVILEGES, PULL_POLICIES
 from kubesim.interop.compose.objects.placement import placement_of, resources_of
 from kubesim.interop.compose.schema.service import FileMount, Healthcheck, Hook, Mount, Service
@@ -33,7 +33,7 @@ def pod_spec(context: Context, name: str, objects: list[Object]) -> Object:
     first = _init_containers(context, name, objects)
     mounts = mounts_of(context, name, objects)
     volumes = {volume["name"]: volume for _, others in first for volume in others.volumes.values()}
-    return filled(
+    return non_empty(
         {
             "initContainers": list({each["name"]: each for each, _ in first}.values()),
             "containers": [_container(context, name, mounts, objects)],
@@ -46,17 +46,17 @@ def pod_spec(context: Context, name: str, objects: list[Object]) -> Object:
             "hostPID": service.pid == "host",
             "hostIPC": service.ipc == "host",
             "hostAliases": _host_aliases(context, name),
-            "dnsConfig": filled(
+            "dnsConfig": non_empty(
                 {
                     "nameservers": service.dns,
                     "searches": service.dns_search,
                     "options": [
-                        filled(dict(zip(("name", "value"), option.split(":", 1), strict=False)))
+                        non_empty(dict(zip(("name", "value"), option.split(":", 1), strict=False)))
                         for option in service.dns_opt
                     ],
                 }
             ),
-            "securityContext": filled(
+            "securityContext": non_empty(
                 {
                     "supplementalGroups": [int(group) for group in service.group_add if group.isdigit()],
                     "sysctls": [{"name": key, "value": value or ""} for key, value in service.sysctls.items()],
@@ -73,7 +73,7 @@ def _container(context: Context, name: str, mounts: Mounts, objects: list[Object
     service = context.services[name]
     known = service.environment
     ports = {} if is_init else context.ports(name)
-    return filled(
+    return non_empty(
         {
             "name": context.names[name],
             "image": context.image(name),
@@ -127,7 +127,7 @@ def _hook_container(context: Context, name: str, number: int, mounts: Mounts) ->
     """A command of `pre_start`, which finds the volumes of its service."""
     hook = context.services[name].pre_start[number]
     environment = [{"name": key, "value": value or ""} for key, value in hook.environment.items()]
-    return filled(
+    return non_empty(
         {
             "name": f"pre-start-{number + 1}",
             "image": hook.image or context.image(name),
@@ -167,11 +167,11 @@ def _security(context: Context, name: str) -> Object:
     confined = any(option in NO_NEW_PRIVILEGES for option in service.security_opt)
     return {
         **{key: value for key, value in identity.items() if value is not None},
-        **filled(
+        **non_empty(
             {
                 "privileged": service.privileged,
                 "readOnlyRootFilesystem": service.read_only,
-                "capabilities": filled(capabilities),
+                "capabilities": non_empty(capabilities),
             }
         ),
         **({"allowPrivilegeEscalation": False} if confined else {}),
@@ -331,7 +331,7 @@ class Mounts(msgspec.Struct, frozen=True):
         if self.volumes.get(name, {"name": name, **volume}) != {"name": name, **volume}:
             name = f"{name}-{len(self.volumes) + 1}"
         self.volumes[name] = {"name": name, **volume}
-        self.mounts.append({"name": name, "mountPath": target, **filled(options)})
+        self.mounts.append({"name": name, "mountPath": target, **non_empty(options)})
 
 
 def mounts_of(context: Context, name: str, objects: list[Object]) -> Mounts:

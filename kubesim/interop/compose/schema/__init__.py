@@ -1,6 +1,8 @@
-"""The fields of a Compose file and their types: an unknown field or a wrong value is an error with a line.
+"""The schema of a Compose file. An unknown field or an invalid value is reported with its line.
 
-Short forms become long ones on the way (`short_forms`). Upstream: compose-spec/compose-spec, schema/compose-spec.json.
+Validation also expands short forms (`short_forms`).
+
+Upstream: compose-spec/compose-spec, schema/compose-spec.json.
 """
 
 from kubesim.interop.compose.schema.project import Project

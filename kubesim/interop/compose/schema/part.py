@@ -1,4 +1,4 @@
-"""What all mappings of a Compose file have in common, and the types of their values."""
+"""The base class of all mappings in a Compose file, and the types of their values."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from kubesim.interop.compose import short_forms as short
 
 
 class Part(BaseModel):
-    """A mapping with fixed fields; those that begin with `x-` are the user's own."""
+    """A mapping with fixed fields, which also allows `x-` extension fields."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, coerce_numbers_to_str=True)
 

@@ -1,4 +1,4 @@
-"""The fields at the top of a Compose file."""
+"""The top-level fields of a Compose file."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from kubesim.interop.compose.schema.service import Service
 
 
 class Shared(Part):
-    """What several services can use. `external`: it is there already, and Compose does not make it."""
+    """A resource that several services can use. `external` means that it must already exist."""
 
     name: str = ""
     external: bool = False
@@ -45,7 +45,7 @@ class Volume(Shared):
 
 
 class File(Shared):
-    """A config or a secret: a file that services get."""
+    """A config or a secret: a file that is mounted into services."""
 
     file: str = ""
     environment: str = ""

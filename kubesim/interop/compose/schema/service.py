@@ -15,7 +15,7 @@ from kubesim.interop.compose.schema.part import Anything, Mode, Pairs, Part, Sca
 
 
 class VolumeOptions(Part):
-    """Of a volume: what is mounted of it."""
+    """Options for mounting a named volume."""
 
     labels: Pairs = Field(default_factory=dict)
     nocopy: bool = False
@@ -23,7 +23,7 @@ class VolumeOptions(Part):
 
 
 class TmpfsOptions(Part):
-    """Of a volume in memory."""
+    """Options for mounting a tmpfs."""
 
     size: Size | None = None
     mode: Mode | None = None
@@ -69,14 +69,14 @@ class Amount(Part):
 
 
 class Resources(Part):
-    """What a container may use, and what is kept free for it."""
+    """The resource limits and reservations of a container."""
 
     limits: Amount = Field(default_factory=Amount)
     reservations: Amount = Field(default_factory=Amount)
 
 
 class Update(Part):
-    """How a new version replaces the old one."""
+    """The update strategy."""
 
     parallelism: int = 1
     order: Literal["start-first", "stop-first"] = "stop-first"
@@ -87,7 +87,7 @@ class Update(Part):
 
 
 class Restart(Part):
-    """When a container is started again."""
+    """The restart policy."""
 
     condition: str = "any"
     delay: Seconds = 0
@@ -96,7 +96,7 @@ class Restart(Part):
 
 
 class Placement(Part):
-    """On which nodes containers run."""
+    """Constraints on the nodes that containers run on."""
 
     constraints: Texts = Field(default_factory=list)
     preferences: list[dict[str, str]] = Field(default_factory=list)
@@ -171,7 +171,7 @@ class EnvFile(Part):
 
 
 class Dependency(Part):
-    """A service that has to be there first."""
+    """A service that must start first."""
 
     condition: Literal["service_started", "service_healthy", "service_completed_successfully"] = "service_started"
     restart: bool = False
@@ -179,7 +179,7 @@ class Dependency(Part):
 
 
 class Healthcheck(Part):
-    """How it is seen that a container works."""
+    """The health check of a container."""
 
     test: Annotated[list[str], BeforeValidator(short.test)] = Field(default_factory=list)
     disable: bool = False
@@ -191,7 +191,7 @@ class Healthcheck(Part):
 
 
 class Attachment(Part):
-    """A service's place in a network."""
+    """A service's settings in one network."""
 
     aliases: Texts = Field(default_factory=list)
     driver_opts: Anything = Field(default_factory=dict)
@@ -205,7 +205,7 @@ class Attachment(Part):
 
 
 class Hook(Part):
-    """A command that runs before a container, after its start or before its end."""
+    """A command that runs before a container starts, after it starts, or before it stops."""
 
     command: Words
     image: str = ""  # Of `pre_start`, which has a container of its own.
@@ -216,7 +216,7 @@ class Hook(Part):
 
 
 class Extends(Part):
-    """A service whose fields this one begins with."""
+    """The service that this one inherits its fields from."""
 
     service: str
     file: str = ""

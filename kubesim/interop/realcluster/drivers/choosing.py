@@ -1,4 +1,4 @@
-"""Which driver acts upon the nodes of a context."""
+"""Selects the node driver for a context, and reads custom driver files."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ DRIVERS = ("auto", safety.MINIKUBE, safety.KIND, safety.K3D, safety.KUBESIM, "ex
 
 
 def choose(wanted: str, access: Access) -> Driver:
-    """The driver of that name; `auto` goes by the context."""
+    """The driver with that name; `auto` selects one based on the context."""
     if wanted.startswith("exec:"):
         return Driver("exec", read_templates(Path(wanted.removeprefix("exec:"))), {"context": access.context})
     name = safety.kind_of(access) if wanted == "auto" else wanted
@@ -91,7 +91,7 @@ FIELDS = ("node", "context")
 
 
 def read_templates(path: Path) -> Templates:
-    """The file's commands; RealClusterError in one sentence."""
+    """Reads the command templates of a driver file. Raises RealClusterError if the file is invalid."""
     try:
         content = go_yaml.load(read_file(path).decode(), go_yaml.StrictLoader)
     except (OSError, UnicodeDecodeError) as error:
@@ -113,13 +113,13 @@ def read_templates(path: Path) -> Templates:
                 raise RealClusterError(f'{path}: {what} has no verb "{verb}"; valid verbs: {", ".join(VERBS[what])}')
             lines = tuple(command) if isinstance(command, list) else (command,)
             for line in lines:
-                check(line, f"{path}: {what}.{verb}")
+                check_template(line, f"{path}: {what}.{verb}")
             found[what, verb] = lines
     return found
 
 
-def check(line: Any, where: str) -> None:
-    """Whether a template can be used."""
+def check_template(line: Any, where: str) -> None:
+    """Validates a command template."""
     if not isinstance(line, str) or not line.strip():
         raise RealClusterError(f"{where}: a command must be a string")
     try:

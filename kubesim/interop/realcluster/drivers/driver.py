@@ -1,7 +1,7 @@
-"""A driver is a table: which commands make which fault. Everything about running them is here.
+"""Node drivers: tables that map faults to commands, and the code that runs those commands.
 
-A fault of a scenario becomes an `Operation`: a verb and a node (`crash node-2`, `stop kubelet/node-2`,
-`partition node-2 control-plane`). The driver has a template for it, or cannot do it; that is known before a run.
+A fault in a scenario becomes an `Operation`: a verb and a node (`crash node-2`, `stop kubelet/node-2`, `partition
+node-2 control-plane`). A driver supports an operation if it has a template for it, which is checked before the replay.
 """
 
 from __future__ import annotations
@@ -41,11 +41,11 @@ class Operation(NamedTuple):
 
 
 class CommandFailedError(Exception):
-    """A driver's command did not do what it was asked for; the message has the command and what it said."""
+    """A driver's command failed; the message has the command and its output."""
 
 
 class Driver(msgspec.Struct, frozen=True):
-    """One way to act upon nodes. `fields` are what its templates may name beside {node}."""
+    """One way to inject faults into nodes. `fields` are the placeholders for its templates, besides {node}."""
 
     name: str
     templates: Templates
@@ -62,7 +62,7 @@ class Driver(msgspec.Struct, frozen=True):
 
 
 def operations(fault: Fault) -> list[Operation] | None:
-    """What a fault means for nodes; None if it is about something else, or cannot be done to a real machine."""
+    """The node operations for a fault; None if the fault cannot be injected into a real node."""
     verb = fault.verbs[0]
     value: Any = getattr(fault, verb)
     if verb in ("crash", "stop", "restart", "pause", "resume"):
@@ -79,7 +79,7 @@ def operations(fault: Fault) -> list[Operation] | None:
 
 
 def undo_of(done: Sequence[Operation]) -> list[Operation]:
-    """What brings the machines back, the last fault first."""
+    """The operations that undo these faults, in reverse order."""
     open_: dict[Operation, None] = {}
     for operation in done:
         undo = UNDOES.get(operation.verb)
@@ -91,7 +91,7 @@ def undo_of(done: Sequence[Operation]) -> list[Operation]:
 
 
 async def run_command(command: Sequence[str]) -> str:
-    """Runs one command to its end; what it printed. CommandFailedError if it did not succeed."""
+    """Runs a command and returns its output. Raises CommandFailedError if it fails."""
     shown = shlex.join(command)
     try:
         process = await asyncio.create_subprocess_exec(

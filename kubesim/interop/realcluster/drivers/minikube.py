@@ -1,7 +1,8 @@
-"""The driver for minikube's clusters, by the way in which minikube makes machines: in Docker, in Podman, or as VMs.
+"""The node driver for minikube clusters, whose nodes run in Docker, in Podman or as VMs.
 
-minikube stops and starts nodes itself. Freezing one is up to docker or podman, where the containers bear the names of
-the nodes; a VM cannot be frozen by any command of minikube's.
+minikube itself stops and starts nodes. Freezing a node uses docker or podman, where the container is named after the
+node; minikube has no command to freeze a VM.
+
 Upstream: `minikube node`, `minikube ssh`, pkg/minikube/{localpath,config}.
 """
 
@@ -31,7 +32,7 @@ ENGINES = {"docker": "docker", "podman": "sudo -n podman"}
 
 
 def machines_of(profile: str, environment: Mapping[str, str]) -> str:
-    """What the machines of a profile are made with (docker, podman, kvm2 …), as minikube notes it; "" if unknown."""
+    """The minikube driver of a profile (docker, podman, kvm2 …); "" if unknown."""
     home = Path(environment.get("MINIKUBE_HOME") or environment.get("HOME") or Path.home())
     folder = home if home.name == ".minikube" else home / ".minikube"
     try:
@@ -42,7 +43,7 @@ def machines_of(profile: str, environment: Mapping[str, str]) -> str:
 
 
 def templates_for(machines: str) -> Templates:
-    """What can be done to machines that are made so."""
+    """The command templates for nodes of that minikube driver."""
     if machines == "none":
         return {}
     engine = ENGINES.get(machines)
