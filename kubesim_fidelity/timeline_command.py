@@ -172,7 +172,7 @@ def print_trial(trial: Trial, verbose: bool) -> None:
     counts = [f"{comparison.count('agrees')}/{comparison.entries} entries agree"]
     counts += [f"{number} {word}" for word in ("differs", "missing", "extra") if (number := comparison.count(word))]
     counts += [f"{len(comparison.settled)} counters differ"] if comparison.settled else []
-    counts += [f"{trial.unreplayed} steps not replayed"] if trial.unplayed else []
+    counts += [f"{trial.unplayed} steps not replayed"] if trial.unplayed else []
     click.echo(f"{'✔' if trial.agrees else '✘'} {trial.name}: {', '.join(counts)} (seed {trial.seed})")
     for note in trial.notes:
         click.echo(f"    note: {note}")
