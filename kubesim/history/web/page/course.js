@@ -2,12 +2,13 @@
 
 import { make, mark } from "./dom.js";
 import { inline } from "./prose.js";
+import { definitions, glossaryView, searchView } from "./search.js";
 
 const LEVELS = ["", "easy", "medium", "hard"];
 
 // Fills `place`. Choosing a step replaces the cluster, unless that is the user's own.
 export async function showPath(place, ask) {
-  const { courses, topics, course, loaded, canGo } = await ask("do/course", {});
+  const { courses, topics, glossary, course, loaded, canGo } = await ask("do/course", {});
   const note = make("p", { role: "status", class: "note" }), list = make("div", { class: "chapters" });
   const say = (text) => note.replaceChildren(...inline(text));
   const go = (name, step) => {
@@ -17,17 +18,23 @@ export async function showPath(place, ask) {
     return say(`This is your own cluster, so it is not replaced. Run this in a terminal: \`kubesim ${command}\``);
   };
   const item = (name, step) => make("li", {}, make("button", { type: "button", "aria-current": step.id === loaded && "step", onclick: () => go(name, step) },
-    mark(step.done ? "met" : "open"), make("span", {}, step.done ? make("span", { class: "heard" }, "Done: ") : "", step.title), make("small", {}, [step.kind, LEVELS[step.level]].filter(Boolean).join(", "))));
-  const views = [...courses, { name: "", title: "By topic", chapters: topics.map(({ title, items }) => ({ title, steps: items })) }];
+    mark(step.done ? "met" : "open"), make("span", {}, step.done ? make("span", { class: "heard" }, "Done: ") : "", step.title), make("small", {}, [step.kind, LEVELS[step.level], ...step.matchedTags ?? []].filter(Boolean).join(", "))));
+  const views = [...courses, { name: "", title: "By topic", chapters: topics.map(({ title, items }) => ({ title, steps: items })) }, glossaryView(glossary)];
   const open = (view) => {
     tabs.forEach((tab, number) => tab.setAttribute("aria-pressed", views[number] === view));
-    say([view.about, canGo && "Each step replaces this cluster with a new one."].filter(Boolean).join(" "));
-    list.replaceChildren(...view.chapters.map(({ title, minutes, about, steps }) => make("section", {},
-      make("h3", {}, title, minutes ? make("small", {}, ` ${minutes} min`) : ""), about ? make("small", {}, ...inline(about)) : "", make("ul", {}, ...steps.map((step) => item(view.name, step))))));
+    say([view.about, canGo && view.chapters.some((chapter) => chapter.steps?.length) && "Each step replaces this cluster with a new one."].filter(Boolean).join(" "));
+    list.replaceChildren(...view.chapters.map(({ title, minutes, about, steps = [], terms = [] }) => make("section", {},
+      make("h3", {}, title, minutes ? make("small", {}, ` ${minutes} min`) : ""), about ? make("small", {}, ...inline(about)) : "", make("ul", {}, ...steps.map((step) => item(view.name, step))),
+      definitions(terms))));
   };
+  const firstView = views.find((view) => course && view.name === course) ?? views[0];
+  const search = make("input", {
+    type: "search", class: "choice", "aria-label": "Search", placeholder: "Search: RBAC, PDB, Raft …",
+    oninput: () => open(search.value.trim() ? searchView(search.value, topics, glossary) : firstView),
+  });
   const tabs = views.map((view) => make("button", { type: "button", class: "act-on", onclick: () => open(view) }, view.title, view.name ? ` · ${view.done} of ${view.steps}` : ""));
-  place.replaceChildren(make("p", { class: "acts" }, ...tabs), note, list);
-  open(views.find((view) => course && view.name === course) ?? views[0]);
+  place.replaceChildren(make("p", { class: "acts" }, ...tabs, search), note, list);
+  open(firstView);
 }
 
 // The button to the step after this cluster's: the next of its course, or else of its topic. "" if there is none.
