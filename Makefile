@@ -1,4 +1,4 @@
-# The developer interface: `make demo`, `make test`, `make e2e`. Needs git, make and Python 3.11 to 3.14.
+# The developer interface: `make help` lists the targets. Needs git, make and Python 3.11 to 3.14.
 
 PYTHON ?= python3
 VENV := .venv
@@ -9,9 +9,13 @@ SOURCES := kubesim kubesim_fidelity tests benchmarks examples tools
 LOCKED := --no-deps --require-hashes
 COMPILE := $(BIN)/uv --quiet pip compile --upgrade --no-annotate --custom-compile-command "make lock" pyproject.toml
 EVERYWHERE := --universal --generate-hashes --python-version 3.11
-QUICK := tests/api tests/apiserver/http tests/cli tests/client tests/kubectl tests/serve/service
+PYTEST := $(BIN)/pytest -q -n 2
+CORE_TESTS := $(addprefix tests/,apiserver etcd scheduler controllers kubelet proxy cluster sim)
+DEPENDENCY_TESTS := tests/api tests/apiserver/http tests/cli tests/client tests/kubectl tests/serve/service
+JS_BIN := tools/js/node_modules/.bin
+CHECKED_JS = $(shell git grep -l '^// @ts-check' -- '*.js')
 
-.PHONY: demo site test lint types layers unit e2e kubelet nightly pythons newest bench reference screenshot fmt lock clean
+.PHONY: help demo site quick test lint types layers unit slow js e2e kubelet nightly pythons newest bench reference screenshot fmt lock clean
 .DEFAULT_GOAL := help
 
 help:  ## Show this list
@@ -31,13 +35,16 @@ $(VENV)/.dev: $(VENV)/.run requirements/dev.txt
 	$(PIP) install $(LOCKED) -r requirements/dev.txt
 	@touch $@
 
-demo: $(VENV)/.run  ## Watch a node die and its Pods move
+demo: $(VENV)/.run  ## Run the node-failure lesson
 	$(BIN)/kubesim run node-failure --no-ask
 
-site: $(VENV)/.run  ## Write the cluster in a browser tab to site/ (needs Node.js)
+site: $(VENV)/.run  ## Build the browser version in site/ (needs Node.js)
 	$(BIN)/kubesim site site
 
-test: lint types layers unit  ## Lint, types, import layers and tests
+quick: lint  ## Lint, and the fast tests of the six components
+	$(PYTEST) --dist worksteal -m 'not slow' $(CORE_TESTS)
+
+test: lint types layers unit  ## Lint, types, import layers, and all tests but the slow and e2e ones
 
 lint: $(VENV)/.dev
 	$(BIN)/ruff format --check $(SOURCES)
@@ -50,10 +57,21 @@ layers: $(VENV)/.dev
 	$(BIN)/lint-imports
 
 unit: $(VENV)/.dev
-	$(BIN)/pytest -q -n 2 --dist worksteal -m 'not e2e'
+	$(PYTEST) --dist worksteal -m 'not slow and not e2e'
 
-e2e: $(VENV)/.dev  ## Tests that need other programs
-	$(BIN)/pytest -q -m e2e
+slow: $(VENV)/.dev  ## Long searches, and runs of the whole library
+	$(PYTEST) --dist worksteal -m 'slow and not e2e' --durations 15
+
+$(JS_BIN): tools/js/package-lock.json
+	npm ci --silent --prefix tools/js
+
+js: $(JS_BIN)  ## Lint and type-check the JavaScript files that begin with `// @ts-check` (needs Node.js)
+	$(JS_BIN)/biome lint --error-on-warnings $(CHECKED_JS)
+	$(JS_BIN)/tsc --allowJs --noEmit --strict --target es2022 --module es2022 --moduleResolution bundler $(CHECKED_JS)
+
+# The tests of one file share a served cluster or a site, so they stay on one worker.
+e2e: $(VENV)/.dev  ## Tests with real programs: kubectl, helm, etcd, browsers
+	$(PYTEST) --dist loadfile -m e2e tests/e2e --durations 25
 
 kubelet: $(VENV)/.dev  ## A real kubelet with containerd joins a served cluster (needs root)
 	tools/own_node.sh $(BIN)/pytest -q tests/e2e/real_node.py
@@ -64,7 +82,7 @@ EXAMPLES ?= 1000
 MINUTES ?= 30
 DAYS ?= 10
 
-nightly: $(VENV)/.dev  ## Random tests with many more examples than in `make test`
+nightly: $(VENV)/.dev  ## Random tests with many more examples (two hours), and `make newest`
 	ETCD_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -q tests/etcd/cluster/test_promises.py
 	RAFT_SCHEDULES=$(SCHEDULES) $(BIN)/pytest -q tests/etcd/raft
 	KILLS=$(KILLS) $(BIN)/pytest -q tests/etcd/test_durability.py
@@ -75,39 +93,41 @@ nightly: $(VENV)/.dev  ## Random tests with many more examples than in `make tes
 	WHOLE_LIBRARY=1 $(BIN)/pytest -q -m e2e tests/e2e/test_course.py
 	DASHBOARD_MINUTES=$(MINUTES) $(BIN)/pytest -q -m e2e tests/e2e/test_dashboard_memory.py
 	CLASS_DAYS=$(DAYS) $(BIN)/pytest -q -s -m e2e tests/e2e/test_long_use.py -k class
+	$(MAKE) newest
 
-pythons: $(VENV)/.dev  ## Try every Python that is installed here
+pythons: $(VENV)/.dev  ## Compare the lessons' traces on every installed Python, and with the lowest dependency versions
 	$(BIN)/python tools/pythons.py
 
-newest: $(BIN)/python  ## Quick tests with the newest versions of everything, as users install them
+newest: $(BIN)/python  ## Test with the newest versions of the dependencies
 	$(BIN)/python -m venv --clear $(VENV)/newest
 	$(VENV)/newest/bin/python -m pip install --quiet -e '.[etcd,mqtt,testing,tui]' pytest-timeout pytest-xdist jsonpatch jsonschema kubernetes
-	$(VENV)/newest/bin/python -m pytest -q -n 2 -m 'not e2e' $(QUICK)
+	$(VENV)/newest/bin/python -m pytest -q -n 2 -m 'not e2e' $(DEPENDENCY_TESTS)
 
-bench: $(VENV)/.dev  ## Measure against the budgets
+bench: $(VENV)/.dev  ## Run the benchmarks
 	$(BIN)/python -m benchmarks
 
-reference: $(VENV)/.dev  ## Renew the generated pages in docs/reference
+reference: $(VENV)/.dev  ## Regenerate the generated pages in docs/
 	$(BIN)/python -m kubesim.cli.reference > docs/reference/cli.md
 	$(BIN)/python -m kubesim_fidelity.kubectl.reference > docs/reference/kubectl.md
 	$(BIN)/python -m kubesim.lessons.scenario.reference > docs/reference/scenarios.md
 	$(BIN)/python -m kubesim.lessons.exercise.reference > docs/reference/exercises.md
 	$(BIN)/python -m kubesim.lessons.glossary > docs/glossary.md
+	$(BIN)/python -m tools.python_reference > docs/reference/python.md
 	$(BIN)/python -m tools.first_class
 	$(BIN)/python -m kubesim.cli.coverage.reference > docs/reference/coverage.md
 
-screenshot: $(VENV)/.dev  ## Renew the picture in the README
+screenshot: $(VENV)/.dev  ## Update the screenshot in the README
 	$(BIN)/python -m tools.screenshot
 
-fmt: $(VENV)/.dev  ## Format and repair what can be repaired
+fmt: $(VENV)/.dev  ## Format, and fix lint errors where possible
 	$(BIN)/ruff format $(SOURCES)
 	$(BIN)/ruff check --fix $(SOURCES)
 
-lock: $(BIN)/python  ## Renew requirements/ with the newest versions
+lock: $(BIN)/python  ## Update requirements/ to the newest versions
 	$(PIP) install uv
 	$(COMPILE) $(EVERYWHERE) --extra dev --group build --output-file requirements/dev.txt
 	$(COMPILE) $(EVERYWHERE) --group build --constraints requirements/dev.txt --output-file requirements/run.txt
 	$(COMPILE) --python-version 3.11 --resolution lowest-direct --extra mqtt --extra testing --output-file requirements/lowest.txt
 
-clean:  ## Remove what was made
-	rm -rf $(VENV) dist build site .mypy_cache .ruff_cache .pytest_cache .hypothesis
+clean:  ## Remove the environment, caches and build output
+	rm -rf $(VENV) tools/js/node_modules dist build site .mypy_cache .ruff_cache .pytest_cache .hypothesis

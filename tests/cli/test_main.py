@@ -122,7 +122,7 @@ def test_a_scenario_is_shown_with_its_lesson(call: Any) -> None:
 
 def test_the_version_says_which_kubernetes(call: Any) -> None:
     """Teaches: kubesim emulates one version."""
-    assert call("version").out == "kubesim 0.1.0 (Kubernetes v1.36.2)\n"
+    assert call("version").out == "kubesim 0.2.0 (Kubernetes v1.36.2)\n"
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])

@@ -1,3 +1,4 @@
+// @ts-check
 // Two views of the library page: the glossary, and the steps and terms that match a search.
 
 import { make } from "./dom.js";
