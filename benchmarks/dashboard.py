@@ -51,7 +51,12 @@ def dashboard() -> list[Figure]:
     ]
 
 
-async def watched(nodes: int, changes_a_second: float, look: Callable[[str], list[float]]) -> list[float]:
+async def watched(
+    nodes: int,
+    changes_a_second: float,
+    look: Callable[[str], list[float]],
+    on_change: Callable[[], None] = lambda: None,
+) -> list[float]:
     """What `look` finds in a browser, given the address of a page, while Pods change all the time."""
     loop = asyncio.get_running_loop()
     assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
@@ -62,7 +67,7 @@ async def watched(nodes: int, changes_a_second: float, look: Callable[[str], lis
         control = Control(cluster)
         url, *others = [await address(control) for _ in range(1 + OTHER_VIEWERS)]
         tasks = [
-            loop.create_task(change(cluster, changes_a_second)),
+            loop.create_task(change(cluster, changes_a_second, on_change)),
             *(loop.create_task(view(each)) for each in others),
         ]
         try:
@@ -82,12 +87,13 @@ async def address(control: Control) -> str:
     return url
 
 
-async def change(cluster: SimCluster, a_second: float) -> None:
+async def change(cluster: SimCluster, a_second: float, on_change: Callable[[], None]) -> None:
     """Pods get labels, one after the other."""
     pods = [pod for pod in cluster.all(PODS) if pod.namespace == "default"]
     for number in count():
         pod = pods[number % len(pods)]
         await cluster.client.merge_patch(PODS, pod.name, {"metadata": {"labels": {"turn": str(number)}}}, "default")
+        on_change()
         await asyncio.sleep(1 / a_second)
 
 

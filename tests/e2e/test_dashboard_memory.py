@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import threading
 import time
 from typing import Any
 
@@ -14,12 +15,14 @@ from kubesim.sim import run
 MINUTES = float(os.environ.get("DASHBOARD_MINUTES", "1"))
 CHANGES_A_SECOND = 10 if MINUTES >= 30 else 300  # In a short time as many: the page begins anew after 4,000.
 LOOKS = 30
+CHANGES_PER_LOOK = 500  # Each third of the looks must include a reset of the page, however busy the machine is.
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(MINUTES * 60 + 300)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(MINUTES * 60 + 600)]
 
 
 def test_a_page_that_stays_open_does_not_grow(browser: Any) -> None:
     """Teaches: it forgets what the cluster has forgotten."""
+    changes = threading.Semaphore(0)
 
     def look(url: str) -> list[float]:
         browser.open(url)
@@ -27,10 +30,11 @@ def test_a_page_that_stays_open_does_not_grow(browser: Any) -> None:
         found = []
         for _ in range(LOOKS):
             time.sleep(MINUTES * 60 / LOOKS)
+            assert all(changes.acquire(timeout=60) for _ in range(CHANGES_PER_LOOK))
             found.append(browser.megabytes())
         return found
 
-    megabytes = run(lambda: watched(3, CHANGES_A_SECOND, look))
+    megabytes = run(lambda: watched(3, CHANGES_A_SECOND, look, changes.release))
     before, after = megabytes[LOOKS // 3 : 2 * LOOKS // 3], megabytes[2 * LOOKS // 3 :]
     assert min(after) < 1.2 * min(before), megabytes  # It goes up and down by half, as changes come and are forgotten.
     assert browser.complaints == []
