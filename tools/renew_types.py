@@ -2,7 +2,7 @@
 
 Writes a file for each package that is there already, and for new versions of API groups. What the files hold is said in
 `kubesim/api/types/__init__.py`; only names, numbers and marks are taken, no comments. Afterwards `git diff
-kubesim/api/types` shows what the release has changed, and the tests name what else has to follow (docs/changing.md).
+kubesim/api/types` shows what the release has changed, and the tests name what else has to follow (CONTRIBUTING.md).
 """
 
 from __future__ import annotations

@@ -47,15 +47,15 @@ def test_a_lesson_is_narrated_as_it_is_pinned(
     assert told == pinned, "\n".join(["", *difference])
 
 
-def test_the_readme_shows_the_first_lesson_from_the_crash_on(
+def test_the_readme_shows_how_the_first_lesson_detects_the_crash(
     request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Teaches: what `make demo` shows."""
     monkeypatch.delenv("COLUMNS", raising=False)
     told = CliRunner().invoke(run, ["node-failure"]).output
-    told = told[told.index("  1:00.000") : told.rindex("\n\n") + 1]
+    told = told[told.index("  1:00.000") : told.index("  1:45.001")]
     before, shown, after = re.split(
-        r"(?<=```text\n)(  1:00\.000.*?\n)(?=\n\d+ of \d+ expect)", README.read_text(encoding="utf-8"), flags=re.DOTALL
+        r"(?<=```text\n)(  1:00\.000.*?\n)(?=```)", README.read_text(encoding="utf-8"), flags=re.DOTALL
     )
     if request.config.getoption("--write-narrations"):
         README.write_text(before + told + after, encoding="utf-8")
