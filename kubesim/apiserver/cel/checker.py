@@ -184,14 +184,14 @@ class Checker:
             return self._undeclared(node.at, node.name)
         for entry in node.entries:
             assert isinstance(entry.key, str), "fields of messages have names"
-            wanted = self.field(entry.at, type_, entry.key)
+            expected = self.field(entry.at, type_, entry.key)
             found = self._infer(entry.value)
             if entry.optional:
-                wanted = optional_of(wanted)
-            if not self._types.is_assignable(wanted, found):
+                expected = optional_of(expected)
+            if not self._types.is_assignable(expected, found):
                 printed = self._types.resolve(found, final=True)
                 self._fail(
-                    entry.at, f"expected type of field '{entry.key}' is '{wanted}' but provided type is '{printed}'"
+                    entry.at, f"expected type of field '{entry.key}' is '{expected}' but provided type is '{printed}'"
                 )
         return type_
 
@@ -229,8 +229,8 @@ class Checker:
             self._fail(node.condition.at, f"expected type 'bool' but found '{printed}'")
         step = self._infer(node.step)
         if not self._types.is_assignable(start, step):
-            wanted, given = (self._types.resolve(one, final=True) for one in (start, step))
-            self._fail(node.step.at, f"expected type '{wanted}' but found '{given}'")
+            expected, given = (self._types.resolve(one, final=True) for one in (start, step))
+            self._fail(node.step.at, f"expected type '{expected}' but found '{given}'")
         self._scope = {**outer, node.accumulator: start}
         result = self._infer(node.result)
         self._scope = outer
@@ -248,8 +248,8 @@ class Checker:
         *tests, body = (self._infer(argument) for argument in node.arguments[2:])
         self._scope = outer
         macro = PAIR_MACROS[node.function]
-        wanted = [*tests, body] if macro.is_test else tests
-        for argument, found in zip(node.arguments[2:], wanted, strict=False):
+        expected = [*tests, body] if macro.is_test else tests
+        for argument, found in zip(node.arguments[2:], expected, strict=False):
             if not self._types.is_assignable(BOOL, found):
                 self._fail(argument.at, f"expected type 'bool' but found '{self._types.resolve(found, final=True)}'")
         if macro.is_test:

@@ -3,7 +3,7 @@
 A token is the longest match of any rule. Unmatched text is an error that includes all that the lexer read: `a = b` has
 the invalid token `= `. Numbers have 64 bits.
 
-Upstream: the lexer rules in cel-go parser/gen/CEL.g4, parser/parser.go (VisitInt and its kin), parser/unescape.go.
+Upstream: the lexer rules in cel-go parser/gen/CEL.g4, parser/parser.go (the Visit methods), parser/unescape.go.
 """
 
 from __future__ import annotations

@@ -36,10 +36,10 @@ class Unifier:
             return type_
         return Type(type_.name, tuple(self.resolve(param, final=final) for param in type_.params), type_.fields)
 
-    def is_assignable(self, wanted: Type, given: Type) -> bool:
-        """Whether `given` is assignable to `wanted`. If so, the type variables stay bound."""
+    def is_assignable(self, expected: Type, given: Type) -> bool:
+        """Whether `given` is assignable to `expected`. If so, the type variables stay bound."""
         before = dict(self._known)
-        if self._unify(wanted, given):
+        if self._unify(expected, given):
             return True
         self._known = before
         return False
@@ -65,24 +65,24 @@ class Unifier:
             return type_
         return Type(type_.name, tuple(self._instantiate(param, names) for param in type_.params))
 
-    def _unify(self, wanted: Type, given: Type) -> bool:
-        wanted = self.resolve(wanted)
+    def _unify(self, expected: Type, given: Type) -> bool:
+        expected = self.resolve(expected)
         given = self.resolve(given)
-        if wanted == given or wanted in ANY:
+        if expected == given or expected in ANY:
             return True
-        if wanted.name.startswith("?"):
-            self._known[wanted.name] = given
+        if expected.name.startswith("?"):
+            self._known[expected.name] = given
             return True
         if given.name.startswith("?"):
-            self._known[given.name] = wanted
+            self._known[given.name] = expected
             return True
         if given in ANY:
             return True
-        if NULL in (wanted, given):
-            other = given if wanted == NULL else wanted
+        if NULL in (expected, given):
+            other = given if expected == NULL else expected
             return other.name not in _NOT_NULL
-        return wanted.name == given.name == "type" or (
-            wanted.name == given.name
-            and len(wanted.params) == len(given.params)
-            and all(map(self._unify, wanted.params, given.params))
+        return expected.name == given.name == "type" or (
+            expected.name == given.name
+            and len(expected.params) == len(given.params)
+            and all(map(self._unify, expected.params, given.params))
         )

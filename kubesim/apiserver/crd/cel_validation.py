@@ -170,31 +170,33 @@ def rule_violation(path: str, value: Any, detail: str) -> FieldError:
 
 def validate_rule_expressions(schema: Object, path: str) -> list[FieldError]:
     """Returns the compile errors of all rules in a schema."""
-    return _validate_expressions(schema, path, is_root=True, lost="")
+    return _validate_expressions(schema, path, is_root=True, uncorrelatable_path="")
 
 
-def _validate_expressions(schema: Object, path: str, *, is_root: bool, lost: str) -> list[FieldError]:
-    """Compiles the rules recursively. `lost` is the path below which old and new values cannot be correlated."""
+def _validate_expressions(schema: Object, path: str, *, is_root: bool, uncorrelatable_path: str) -> list[FieldError]:
+    """Compiles the rules recursively. Below `uncorrelatable_path`, old and new values cannot be paired."""
     problems: list[FieldError] = []
     if rules := schema.get(VALIDATIONS):
         type_ = schema_type(schema, is_resource=is_root)
         for index, rule in enumerate(rules):
-            problems += _validate_expression(rule, type_, f"{path}.{VALIDATIONS}[{index}]", lost)
+            problems += _validate_expression(rule, type_, f"{path}.{VALIDATIONS}[{index}]", uncorrelatable_path)
     for name, field in (schema.get("properties") or {}).items():
-        below = lost or (path if schema.get("x-kubernetes-map-type") == "atomic" else "")
-        problems += _validate_expressions(field, f"{path}.properties[{name}]", is_root=False, lost=below)
+        below = uncorrelatable_path or (path if schema.get("x-kubernetes-map-type") == "atomic" else "")
+        problems += _validate_expressions(field, f"{path}.properties[{name}]", is_root=False, uncorrelatable_path=below)
     if isinstance(items := schema.get("items"), dict):
-        below = lost or ("" if schema.get("x-kubernetes-list-type") == "map" else path)
-        problems += _validate_expressions(items, f"{path}.items", is_root=False, lost=below)
+        below = uncorrelatable_path or ("" if schema.get("x-kubernetes-list-type") == "map" else path)
+        problems += _validate_expressions(items, f"{path}.items", is_root=False, uncorrelatable_path=below)
     if isinstance(additional := schema.get("additionalProperties"), dict):
-        problems += _validate_expressions(additional, f"{path}.additionalProperties", is_root=False, lost=lost)
+        problems += _validate_expressions(
+            additional, f"{path}.additionalProperties", is_root=False, uncorrelatable_path=uncorrelatable_path
+        )
     return problems
 
 
-def _validate_expression(rule: Object, type_: Type, path: str, lost: str) -> list[FieldError]:
+def _validate_expression(rule: Object, type_: Type, path: str, uncorrelatable_path: str) -> list[FieldError]:
     problems = []
     variables = {"self": type_, "oldSelf": optional_of(type_) if rule.get("optionalOldSelf") else type_}
-    for name, wanted, message, what in (
+    for name, expected, message, what in (
         ("rule", BOOL, "cel expression must evaluate to a bool", ""),
         ("messageExpression", STRING, "messageExpression must evaluate to a string", "messageExpression "),
     ):
@@ -208,11 +210,11 @@ def _validate_expression(rule: Object, type_: Type, path: str, lost: str) -> lis
         except InternalError as error:
             return [forbidden(f"{path}.{name}", error.message)]
         else:
-            if result not in (wanted, DYN):
+            if result not in (expected, DYN):
                 problems.append(_invalid_rule(f"{path}.{name}", rule, message))
     if OLD_SELF.search(rule["rule"]):
-        if lost:
-            message = f"oldSelf cannot be used on the uncorrelatable portion of the schema within {lost}"
+        if uncorrelatable_path:
+            message = f"oldSelf cannot be used on the uncorrelatable portion of the schema within {uncorrelatable_path}"
             problems.append(invalid(f"{path}.rule", rule["rule"], message))
     elif rule.get("optionalOldSelf") is not None:
         message = "may not be set if oldSelf is not used in rule"

@@ -45,7 +45,7 @@ def with_condition(definition: Object, kind: str, status: str, reason: str, mess
 def with_accepted_names(definition: Object, others: Iterable[Object], now: str) -> Object:
     """Returns the CRD with its accepted names and conditions, given the `others` in its group."""
     names, kinds = _used_names(others)
-    wanted = definition["spec"]["names"]
+    requested = definition["spec"]["names"]
     accepted = (definition.get("status") or {}).get("acceptedNames") or {}
     new = dict(accepted)
     status = "Unknown"
@@ -58,14 +58,14 @@ def with_accepted_names(definition: Object, others: Iterable[Object], now: str) 
         ("kind", kinds),
         ("listKind", kinds),
     ):
-        error_message = _conflict(wanted.get(field), accepted.get(field), taken)
+        error_message = _conflict(requested.get(field), accepted.get(field), taken)
         if error_message:
             status = "False"
             reason = f"{field[0].upper()}{field[1:]}Conflict"
             message = error_message
         else:
-            new[field] = wanted.get(field)
-    new["categories"] = wanted.get("categories")
+            new[field] = requested.get(field)
+    new["categories"] = requested.get("categories")
     if status == "Unknown":
         status = "True"
         reason = "NoConflicts"
@@ -112,12 +112,12 @@ def _used_names(others: Iterable[Object]) -> tuple[set[str], set[str]]:
     return names - {""}, kinds - {""}
 
 
-def _conflict(wanted: str | list[str] | None, accepted: str | list[str] | None, taken: set[str]) -> str:
-    wanted = wanted or ""
-    if isinstance(wanted, str):
-        return f'"{wanted}" is already in use' if wanted and wanted != accepted and wanted in taken else ""
+def _conflict(requested: str | list[str] | None, accepted: str | list[str] | None, taken: set[str]) -> str:
+    requested = requested or ""
+    if isinstance(requested, str):
+        return f'"{requested}" is already in use' if requested and requested != accepted and requested in taken else ""
     own = accepted if isinstance(accepted, list) else []
-    messages = [f'"{name}" is already in use' for name in wanted if name not in own and name in taken]
+    messages = [f'"{name}" is already in use' for name in requested if name not in own and name in taken]
     if len(messages) > 1:
         return f"[{', '.join(messages)}]"
     return messages[0] if messages else ""

@@ -68,7 +68,7 @@ class Converter:
     async def handle(self, handle: Handler, registry: Registry, context: RequestContext) -> Response:
         """Handles a request in any served version. `registry` is that of the storage version."""
         request = context.request
-        wanted = context.request.resource.api_version
+        api_version = context.request.resource.api_version
         if request.options.field_selector and request.verb in ("list", "deletecollection"):
             return await self._filter_event(registry, context)
         if request.verb == "patch" and request.patch_type != APPLY_PATCH:
@@ -76,13 +76,13 @@ class Converter:
         else:
             body = request.body
             if request.verb in ("create", "update", "patch") and isinstance(body, dict):
-                (body,) = await self.convert([{"apiVersion": wanted, **body}], registry.resource.api_version)
+                (body,) = await self.convert([{"apiVersion": api_version, **body}], registry.resource.api_version)
             response = await handle(registry, self._stored_context(registry, context, body))
         stored = response.stored
         if stored is not None:
-            (stored,) = await self._convert_stored([stored], wanted)
+            (stored,) = await self._convert_stored([stored], api_version)
         return msgspec.structs.replace(
-            response, stored=stored, items=await self._convert_stored(response.items, wanted)
+            response, stored=stored, items=await self._convert_stored(response.items, api_version)
         )
 
     async def _filter_event(self, registry: Registry, context: RequestContext) -> Response:
@@ -122,19 +122,19 @@ class Converter:
         request: Request = msgspec.structs.replace(context.request, resource=registry.resource, body=body)
         return RequestContext(context.sim, request, context.user)
 
-    async def _convert_stored(self, stored: Sequence[Stored], wanted: str) -> list[Stored]:
-        objects = await self.convert([each.object for each in stored], wanted)
+    async def _convert_stored(self, stored: Sequence[Stored], api_version: str) -> list[Stored]:
+        objects = await self.convert([each.object for each in stored], api_version)
         return [
             old if old.object is new else Stored(old.revision, new) for old, new in zip(stored, objects, strict=True)
         ]
 
-    async def convert(self, objects: Sequence[Object], wanted: str) -> list[Object]:
+    async def convert(self, objects: Sequence[Object], api_version: str) -> list[Object]:
         """Converts objects to another version. Those already in that version are not sent to the webhook."""
-        others = [obj for obj in objects if obj.get("apiVersion") != wanted]
+        others = [obj for obj in objects if obj.get("apiVersion") != api_version]
         if not others:
             return list(objects)
         uid = self._server.sim.chance.uid("conversion")
-        request = {"uid": uid, "desiredAPIVersion": wanted, "objects": others}
+        request = {"uid": uid, "desiredAPIVersion": api_version, "objects": others}
         review = {"kind": "ConversionReview", "apiVersion": self._api_version, "request": request}
         first = others[0]
         what = f"conversion webhook for {first.get('apiVersion')}, Kind={first.get('kind')} failed"
@@ -145,7 +145,7 @@ class Converter:
             raise InternalError(f"{what}: {error.text}") from None
         response = answer.get("response") if isinstance(answer, dict) else None
         if not isinstance(response, dict) or response.get("uid") != uid:
-            raise InternalError(f"{what}: the answer is no ConversionReview of this request")
+            raise InternalError(f"{what}: the response is not a ConversionReview for this request")
         result = response.get("result") or {}
         if result.get("status") != "Success":
             raise InternalError(f"{what}: {result.get('message', '')}")
@@ -153,8 +153,8 @@ class Converter:
         if len(converted) != len(others):
             message = f"webhook returned {len(converted)} objects, expected {len(others)}"
             raise InternalError(f"{what}: {message}")
-        updated = iter(_restore_object_meta(old, new) for old, new in zip(others, converted, strict=True))
-        return [obj if obj.get("apiVersion") == wanted else next(updated) for obj in objects]
+        restored = iter(_restore_object_meta(old, new) for old, new in zip(others, converted, strict=True))
+        return [obj if obj.get("apiVersion") == api_version else next(restored) for obj in objects]
 
     async def watch(self, registry: Registry, context: RequestContext, etcd: EtcdClient) -> WatchStream:
         """Starts a watch that converts objects and then applies the field selector."""
@@ -163,27 +163,27 @@ class Converter:
         stream = await watch(registry, self._stored_context(registry, without_field_selector(context), None), etcd)
         return _ConvertedStream(self, stream, request.resource.api_version, matches)
 
-    async def convert_events(self, events: Sequence[WatchEvent], wanted: str) -> list[WatchEvent]:
+    async def convert_events(self, events: Sequence[WatchEvent], api_version: str) -> list[WatchEvent]:
         """Converts the objects of watch events, except for bookmarks."""
         real = [event for event in events if event.type != "BOOKMARK"]
-        printed = iter(await self._convert_stored([event.stored for event in real], wanted))
-        return [event if event.type == "BOOKMARK" else WatchEvent(event.type, next(printed)) for event in events]
+        converted = iter(await self._convert_stored([event.stored for event in real], api_version))
+        return [event if event.type == "BOOKMARK" else WatchEvent(event.type, next(converted)) for event in events]
 
 
 class _ConvertedStream:
-    def __init__(self, converter: Converter, stream: WatchStream, wanted: str, matches: Matches | None) -> None:
+    def __init__(self, converter: Converter, stream: WatchStream, api_version: str, matches: Matches | None) -> None:
         self._converter = converter
         self._stream = stream
-        self._wanted = wanted
+        self._api_version = api_version
         self._matches = matches
         self._known: dict[str, None] = {}  # The keys of the objects that currently match.
 
     async def next(self) -> Sequence[WatchEvent]:
         """The next events."""
         while events := await self._stream.next():
-            converted = await self._converter.convert_events(events, self._wanted)
-            if printed := [result for event in converted if (result := self._filter_event(event)) is not None]:
-                return printed
+            converted = await self._converter.convert_events(events, self._api_version)
+            if matching := [result for event in converted if (result := self._filter_event(event)) is not None]:
+                return matching
         return ()
 
     def _filter_event(self, event: WatchEvent) -> WatchEvent | None:

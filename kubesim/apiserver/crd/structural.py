@@ -148,15 +148,15 @@ def body_error(path: str, value: Any, message: str) -> FieldError:
 
 def validate_type(value: Any, schema: Object, path: str) -> list[FieldError]:
     """Returns an error if the value has the wrong type."""
-    wanted = schema.get("type") or ("integer,string" if schema.get(INT_OR_STRING) else "")
-    if not wanted or (value is None and schema.get("nullable")):
+    expected = schema.get("type") or ("integer,string" if schema.get(INT_OR_STRING) else "")
+    if not expected or (value is None and schema.get("nullable")):
         return []
     found = "null" if value is None else JSON_TYPES[type(value)]
-    if found in wanted.split(",") or (wanted == "number" and found == "integer"):
+    if found in expected.split(",") or (expected == "number" and found == "integer"):
         return []
-    if wanted == "integer" and found == "number" and float(value).is_integer():
+    if expected == "integer" and found == "number" and float(value).is_integer():
         return []
-    problem = body_error(path, found, f'must be of type {wanted}: "{found}"')
+    problem = body_error(path, found, f'must be of type {expected}: "{found}"')
     return [problem._replace(reason=TYPE_INVALID)]
 
 

@@ -61,7 +61,7 @@ def _validate_structural_invariants(schema: Object, level: str, path: str) -> li
             for name in (PRESERVE, EMBEDDED)
             if schema.get(name)
         ]
-    problems += _validate_value_validation(schema, path, skips=True)
+    problems += _validate_value_validation(schema, path, allow_int_or_string=True)
     return problems + _validate_types(schema, level, kind, path) + _validate_metadata(schema, level, path)
 
 
@@ -100,16 +100,16 @@ def _validate_metadata(schema: Object, level: str, path: str) -> list[FieldError
     return problems
 
 
-def _validate_value_validation(schema: Object, path: str, *, skips: bool = False) -> list[FieldError]:
-    """Validates the junctors and the pattern of a schema. `skips` allows the standard anyOf of int-or-string."""
+def _validate_value_validation(schema: Object, path: str, *, allow_int_or_string: bool = False) -> list[FieldError]:
+    """Validates the junctors and the pattern of a schema. The standard anyOf of int-or-string can be exempt."""
     problems = []
     for name in ("anyOf", "allOf", "oneOf"):
         parts = schema.get(name) or []
-        if skips and name == "anyOf" and parts == INT_OR_STRING_CHOICE:
+        if allow_int_or_string and name == "anyOf" and parts == INT_OR_STRING_CHOICE:
             continue
         for index, part in enumerate(parts):
-            first = skips and name == "allOf" and index == 0
-            problems += _validate_nested_value_validation(part, f"{path}.{name}[{index}]", skips=first)
+            first = allow_int_or_string and name == "allOf" and index == 0
+            problems += _validate_nested_value_validation(part, f"{path}.{name}[{index}]", allow_int_or_string=first)
     if isinstance(schema.get("not"), dict):
         problems += _validate_nested_value_validation(schema["not"], f"{path}.not")
     return problems + (_validate_pattern(schema["pattern"], path) if schema.get("pattern") else [])
@@ -125,10 +125,12 @@ def _validate_pattern(pattern: str, path: str) -> list[FieldError]:
     return []
 
 
-def _validate_nested_value_validation(schema: Object, path: str, *, skips: bool = False) -> list[FieldError]:
+def _validate_nested_value_validation(
+    schema: Object, path: str, *, allow_int_or_string: bool = False
+) -> list[FieldError]:
     """Rejects the keywords that are not allowed inside a junctor."""
     problems = _validate_value_validation(
-        {**schema, "anyOf": []} if skips and schema.get("anyOf") == INT_OR_STRING_CHOICE else schema, path
+        {**schema, "anyOf": []} if allow_int_or_string and schema.get("anyOf") == INT_OR_STRING_CHOICE else schema, path
     )
     if isinstance(schema.get("items"), dict):
         problems += _validate_nested_value_validation(schema["items"], f"{path}.items")

@@ -45,9 +45,9 @@ class APIServiceStrategy(Strategy):
         group = spec.get("group", "")
         version = spec.get("version", "")
         problems: list[FieldError] = []
-        wanted = f"{version}.{group}"
-        if name != wanted:
-            problems.append(invalid("metadata.name", name, f'must be `spec.version+"."+spec.group`: "{wanted}"'))
+        expected = f"{version}.{group}"
+        if name != expected:
+            problems.append(invalid("metadata.name", name, f'must be `spec.version+"."+spec.group`: "{expected}"'))
         if not group and version != "v1":
             problems.append(required("spec.group", EMPTY_GROUP))
         if group:

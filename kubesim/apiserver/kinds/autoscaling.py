@@ -232,10 +232,10 @@ def _autoscaler_cells(autoscaler: Object, _now: Moment) -> list[Any]:
     ]
 
 
-def _metrics_text(wanted: list[Object], current: list[Object]) -> str:
-    if not wanted:
+def _metrics_text(desired: list[Object], current: list[Object]) -> str:
+    if not desired:
         return NONE
-    texts = [_metric_text(metric, current[i] if i < len(current) else {}) for i, metric in enumerate(wanted)]
+    texts = [_metric_text(metric, current[i] if i < len(current) else {}) for i, metric in enumerate(desired)]
     printed = ", ".join(texts[:METRICS_SHOWN_MAX])
     more = len(texts) - METRICS_SHOWN_MAX
     return f"{printed} + {more} more..." if more > 0 else printed
@@ -245,10 +245,10 @@ def _metric_text(metric: Object, current: Object) -> str:
     """Formats a metric, for example `cpu: <unknown>/80%`."""
     kind = metric.get("type", "")
     source = kind[:1].lower() + kind[1:]
-    wanted = metric.get(source) or {}
+    desired = metric.get(source) or {}
     seen = (current.get(source) or {}).get("current") or {}
-    target = wanted.get("target") or {}
-    prefix = f"{wanted.get('name', '')}: " if source in ("resource", "containerResource") else ""
+    target = desired.get("target") or {}
+    prefix = f"{desired.get('name', '')}: " if source in ("resource", "containerResource") else ""
     if target.get("averageUtilization") is not None:
         now = f"{seen['averageUtilization']}%" if seen.get("averageUtilization") is not None else UNKNOWN
         return f"{prefix}{now}/{target['averageUtilization']}%"

@@ -146,10 +146,10 @@ def _apply(
     owners: Owners = {identity_of(entry): entry["fieldsV1"] for entry in entries}
     last = owners.get(applier, EMPTY)
     owners[applier] = recursive_difference(to_field_set(node, config), tracker.reset(subresource))
-    wanted: Object = merge(node, live, config) if live else config
+    desired: Object = merge(node, live, config) if live else config
     if last:
-        wanted = _prune(node, wanted, last, union_all(owners.values()))
-    change = tracker.without_reset_fields(tracker.compare(live, wanted), subresource)
+        desired = _prune(node, desired, last, union_all(owners.values()))
+    change = tracker.without_reset_fields(tracker.compare(live, desired), subresource)
     others = {owner: fields for owner, fields in owners.items() if owner != applier}
     taken_from = {owner: common for owner, fields in others.items() if (common := intersection(fields, change.taken))}
     if taken_from and not force:
@@ -157,22 +157,22 @@ def _apply(
     lost = union(change.taken, change.removed)
     kept = {owner: difference(fields, lost) for owner, fields in others.items()}
     kept[applier] = difference(owners[applier], SERVER_FIELDS)
-    is_same = wanted == live
+    is_same = desired == live
     now = "" if is_same else context.sim.clock.timestamp()
-    return ApplyResult(live if is_same else wanted, _encode_entries(tracker, entries, kept, applier, now))
+    return ApplyResult(live if is_same else desired, _encode_entries(tracker, entries, kept, applier, now))
 
 
-def _prune(node: TypeNode, wanted: Object, last: FieldSet, owned: FieldSet) -> Object:
+def _prune(node: TypeNode, desired: Object, last: FieldSet, owned: FieldSet) -> Object:
     """Removes the fields that were applied last time and have no owner now. `owned` includes the current apply."""
-    everything = ensure_named_fields_are_members(node, to_field_set(node, wanted))
+    everything = ensure_named_fields_are_members(node, to_field_set(node, desired))
     named_last = ensure_named_fields_are_members(node, last)
-    pruned = remove_items(node, wanted, named_last) or {}
+    pruned = remove_items(node, desired, named_last) or {}
     remaining = ensure_named_fields_are_members(node, to_field_set(node, pruned))
     kept = union(remaining, ensure_named_fields_are_members(node, owned))
-    pruned = remove_items(node, wanted, difference(everything, kept)) or {}
+    pruned = remove_items(node, desired, difference(everything, kept)) or {}
     remaining = ensure_named_fields_are_members(node, to_field_set(node, pruned))
     dangling = intersection(difference(everything, remaining), named_last)
-    return remove_items(node, wanted, dangling) or {} if dangling else wanted
+    return remove_items(node, desired, dangling) or {} if dangling else desired
 
 
 def _encode_entries(tracker: FieldTracker, entries: Entries, kept: Owners, applier: Identity, now: str) -> Entries:

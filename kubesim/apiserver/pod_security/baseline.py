@@ -73,8 +73,8 @@ def capabilities(_: Object, spec: Object) -> Violation | None:
     added: set[str] = set()
 
     def is_bad(container: Object) -> bool:
-        wanted = (security_context_of(container).get("capabilities") or {}).get("add") or ()
-        beyond = [capability for capability in wanted if capability not in CAPABILITIES]
+        requested = (security_context_of(container).get("capabilities") or {}).get("add") or ()
+        beyond = [capability for capability in requested if capability not in CAPABILITIES]
         added.update(beyond)
         return bool(beyond)
 

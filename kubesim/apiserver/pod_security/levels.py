@@ -143,16 +143,18 @@ def _parse_minor_version(version: str) -> int | None:
     return int(match[1]) if match else None
 
 
-def evaluate_pod(wanted: LevelVersion, metadata: Object, spec: Object) -> list[Violation]:
+def evaluate_pod(level_version: LevelVersion, metadata: Object, spec: Object) -> list[Violation]:
     """Returns the violations of a Pod or a template."""
-    if wanted.level == PRIVILEGED:
+    if level_version.level == PRIVILEGED:
         return []
     checks = {
-        name: check for name, versions in BASELINE_CHECKS if (check := _check_for_version(versions, wanted.minor))
+        name: check
+        for name, versions in BASELINE_CHECKS
+        if (check := _check_for_version(versions, level_version.minor))
     }
-    if wanted.level == RESTRICTED:
+    if level_version.level == RESTRICTED:
         for name, versions in RESTRICTED_CHECKS:
-            check = _check_for_version(versions, wanted.minor)
+            check = _check_for_version(versions, level_version.minor)
             if check is not None:
                 checks.pop(OVERRIDES.get(name, ""), None)
                 checks[name] = check

@@ -53,8 +53,8 @@ def capabilities(_: Object, spec: Object) -> Violation | None:
         return "ALL" not in ((security_context_of(container).get("capabilities") or {}).get("drop") or ())
 
     def adds(container: Object) -> bool:
-        wanted = (security_context_of(container).get("capabilities") or {}).get("add") or ()
-        bad = [capability for capability in wanted if capability != "NET_BIND_SERVICE"]
+        requested = (security_context_of(container).get("capabilities") or {}).get("add") or ()
+        bad = [capability for capability in requested if capability != "NET_BIND_SERVICE"]
         added.update(bad)
         return bool(bad)
 

@@ -33,11 +33,11 @@ def validate_persistent_volume_claim_spec(spec: Object, path: str) -> list[Field
     """Validates the spec of a PVC."""
     problems = validate_access_modes(spec, path, "at least 1 access mode is required")
     problems += validate_label_selector(spec.get("selector"), f"{path}.selector")
-    wanted = ((spec.get("resources") or {}).get("requests") or {}).get("storage")
-    if wanted is None:
+    requested = ((spec.get("resources") or {}).get("requests") or {}).get("storage")
+    if requested is None:
         problems.append(required(f"{path}.resources[storage]"))
-    elif parse(wanted).nano <= 0:
-        problems.append(invalid(f"{path}.resources[storage]", canonical(wanted), NOT_POSITIVE))
+    elif parse(requested).nano <= 0:
+        problems.append(invalid(f"{path}.resources[storage]", canonical(requested), NOT_POSITIVE))
     for name in ("storageClassName", "volumeAttributesClassName"):
         if spec.get(name):
             problems += each(f"{path}.{name}", spec[name], dns_subdomain(spec[name]))

@@ -40,6 +40,6 @@ def parse_overload(signature: str, implementation: Implementation) -> Overload:
     return Overload(name, bool(is_member), types, parse_type(result), implementation)
 
 
-def _fits(wanted: Type, value: Any) -> bool:
-    name = wanted.name
+def _fits(expected: Type, value: Any) -> bool:
+    name = expected.name
     return len(name) == 1 or name == "dyn" or type_of(value).name == name

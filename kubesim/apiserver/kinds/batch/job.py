@@ -140,7 +140,7 @@ class JobStrategy(Strategy):
         """The template cannot change, except for scheduling fields of a suspended Job."""
         problems = super().validate_update(obj, old)
         return problems + validate_job_spec_update(
-            obj.get("spec") or {}, old.get("spec") or {}, halted=is_suspended_and_inactive(old)
+            obj.get("spec") or {}, old.get("spec") or {}, suspended=is_suspended_and_inactive(old)
         )
 
 
@@ -170,9 +170,9 @@ def is_suspended_and_inactive(job: Object) -> bool:
 
 
 def validate_job_spec_update(
-    spec: Object, old: Object, *, halted: bool = False, path: str = "spec"
+    spec: Object, old: Object, *, suspended: bool = False, path: str = "spec"
 ) -> list[FieldError]:
-    """Returns an error for each change to an immutable field. `halted` means suspended and inactive."""
+    """Returns an error for each change to an immutable field. `suspended` implies that no Pod is active."""
     problems = [
         invalid(f"{path}.{name}", spec.get(name), IMMUTABLE)
         for name in IMMUTABLE_FIELDS
@@ -180,7 +180,7 @@ def validate_job_spec_update(
     ]
     template = spec.get("template") or {}
     before = old.get("template") or {}
-    if halted:
+    if suspended:
         template = without_scheduling_fields(template)
         before = without_scheduling_fields(before)
     if template != before:

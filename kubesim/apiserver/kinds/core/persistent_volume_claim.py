@@ -62,12 +62,12 @@ class ClaimStrategy(Strategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """`volumeName` can be set once. A bound PVC can also change its storage request and attributes class."""
-        wanted = obj.get("spec") or {}
+        requested = obj.get("spec") or {}
         before = old.get("spec") or {}
-        if wanted == before:
+        if requested == before:
             return []
         problems = self.validate(obj)
-        spec = wanted
+        spec = requested
         status = obj.get("status") or {}
         if not before.get("volumeName"):
             before = with_fields(before, {"volumeName": spec.get("volumeName")})
@@ -80,12 +80,12 @@ class ClaimStrategy(Strategy):
             problems.append(forbidden("spec", f"{CLAIM_IMMUTABLE}\n{printed}"))
         sizes = [
             milli(part.get("storage", 0))
-            for part in (_requests(wanted), _requests(before), status.get("capacity") or {})
+            for part in (_requests(requested), _requests(before), status.get("capacity") or {})
         ]
         if sizes[0] < sizes[1] and sizes[0] <= sizes[2]:
             problems.append(forbidden("spec.resources.requests.storage", "field can not be less than status.capacity"))
-        if wanted.get("volumeMode") != before.get("volumeMode"):
-            problems.append(invalid("volumeMode", wanted.get("volumeMode"), IMMUTABLE))
+        if requested.get("volumeMode") != before.get("volumeMode"):
+            problems.append(invalid("volumeMode", requested.get("volumeMode"), IMMUTABLE))
         return problems
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:

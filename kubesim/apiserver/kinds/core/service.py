@@ -15,7 +15,7 @@ from random import Random
 from typing import Any, ClassVar, Self
 
 from kubesim.api.errors import FieldError, InternalError
-from kubesim.api.errors import invalid as refuse
+from kubesim.api.errors import invalid as invalid_object_error
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
@@ -217,7 +217,7 @@ class ServiceStrategy(Strategy):
                 self._addresses.allocate(address)
             except PoolError as error:
                 problem = invalid("spec.clusterIPs", [address], str(error))
-                raise refuse(self.resource, obj["metadata"]["name"], [problem]) from None
+                raise invalid_object_error(self.resource, obj["metadata"]["name"], [problem]) from None
         spec["clusterIP"] = address
         spec["clusterIPs"] = [address]
         spec.setdefault("ipFamilies", ["IPv4"])
@@ -226,22 +226,22 @@ class ServiceStrategy(Strategy):
     def _allocate_ports(self, obj: Object, ports: list[Object], held: list[int]) -> list[Object]:
         given = []
         for index, port in enumerate(ports):
-            wanted = port.get("nodePort")
-            if not wanted:
+            requested = port.get("nodePort")
+            if not requested:
                 given.append({**port, "nodePort": self._ports.allocate_next()})
                 continue
             at = f"spec.ports[{index}].nodePort"
             name = obj["metadata"]["name"]
-            if not NODE_PORT_FIRST <= wanted <= NODE_PORT_LAST:
+            if not NODE_PORT_FIRST <= requested <= NODE_PORT_LAST:
                 valid = f"The range of valid ports is {NODE_PORT_FIRST}-{NODE_PORT_LAST}"
                 message = f"provided port is not in the valid range. {valid}"
-                raise refuse(self.resource, name, [invalid(at, wanted, message)])
-            if wanted not in held:
+                raise invalid_object_error(self.resource, name, [invalid(at, requested, message)])
+            if requested not in held:
                 try:
-                    self._ports.allocate(wanted)
+                    self._ports.allocate(requested)
                 except PoolError:
                     message = "provided port is already allocated"
-                    raise refuse(self.resource, name, [invalid(at, wanted, message)]) from None
+                    raise invalid_object_error(self.resource, name, [invalid(at, requested, message)]) from None
             given.append(port)
         return given
 

@@ -37,7 +37,7 @@ FLAT_MAX = 32  # The number of cached sets per type.
 
 
 class Comparison(NamedTuple):
-    """`taken`: added or modified. No field is in both sets."""
+    """The fields that were added or modified (`taken`), and those that were removed. The sets are disjoint."""
 
     taken: FieldSet
     removed: FieldSet
@@ -56,13 +56,13 @@ def compare(node: TypeNode, old: dict[str, Any], new: dict[str, Any]) -> Compari
     return Comparison(taken, removed)
 
 
-def _compare_maps(walk: Walker, old: dict[str, Any], new: dict[str, Any], taken: FieldSet, removed: FieldSet) -> None:
-    known = walk.known
+def _compare_maps(walker: Walker, old: dict[str, Any], new: dict[str, Any], taken: FieldSet, removed: FieldSet) -> None:
+    known = walker.known
     for name, after in new.items():
         before = old.get(name, LEFT_OUT)
         if before is after:
             continue
-        element, child, zero = known.get(name) or walk.step(name)
+        element, child, zero = known.get(name) or walker.step(name)
         if before is LEFT_OUT:
             before = zero
         if type(after) in SCALARS and type(before) in SCALARS:  # The usual case, without a call.
@@ -72,39 +72,45 @@ def _compare_maps(walk: Walker, old: dict[str, Any], new: dict[str, Any], taken:
             _compare_values(element, child, before, after, taken, removed)
     for name, before in old.items():
         if name not in new:
-            element, child, zero = known.get(name) or walk.step(name)
+            element, child, zero = known.get(name) or walker.step(name)
             _compare_values(element, child, before, zero, taken, removed)
 
 
-def _compare_values(element: str, walk: Walker, before: Any, after: Any, taken: FieldSet, removed: FieldSet) -> None:
+def _compare_values(element: str, walker: Walker, before: Any, after: Any, taken: FieldSet, removed: FieldSet) -> None:
     """Compares one value, which can be missing on one side."""
     if before is LEFT_OUT:
-        taken[element] = subtree_fields(walk, after)
+        taken[element] = subtree_fields(walker, after)
     elif after is LEFT_OUT:
-        removed[element] = subtree_fields(walk, before)
-    elif not (before or after) or not _is_granular(walk, before, after):
+        removed[element] = subtree_fields(walker, before)
+    elif not (before or after) or not _is_granular(walker, before, after):
         if before != after:
             taken[element] = LEAF
     else:
-        _compare_children(element, walk, before, after, taken, removed)
+        _compare_children(element, walker, before, after, taken, removed)
 
 
-def _is_granular(walk: Walker, before: Any, after: Any) -> bool:
+def _is_granular(walker: Walker, before: Any, after: Any) -> bool:
     if type(after) is dict or type(before) is dict:
-        return walk.is_map
-    return (type(after) is list or type(before) is list) and walk.is_list
+        return walker.is_map
+    return (type(after) is list or type(before) is list) and walker.is_list
 
 
-def _compare_children(element: str, walk: Walker, before: Any, after: Any, taken: FieldSet, removed: FieldSet) -> None:
+def _compare_children(
+    element: str, walker: Walker, before: Any, after: Any, taken: FieldSet, removed: FieldSet
+) -> None:
     taken_inside: FieldSet = {}
     removed_inside: FieldSet = {}
-    if walk.is_list:
-        _compare_lists(walk, before or [], after or [], taken_inside, removed_inside)
+    if walker.is_list:
+        _compare_lists(walker, before or [], after or [], taken_inside, removed_inside)
     else:
         old = before if type(before) is dict else {}
         new = after if type(after) is dict else {}
-        _compare_maps(walk, old, new, taken_inside, removed_inside)
-        if walk.node is None and (type(before) is not dict or type(after) is not dict) and None not in (before, after):
+        _compare_maps(walker, old, new, taken_inside, removed_inside)
+        if (
+            walker.node is None
+            and (type(before) is not dict or type(after) is not dict)
+            and None not in (before, after)
+        ):
             taken_inside = {SELF: LEAF, **taken_inside} if taken_inside else LEAF  # The value's type changed.
             taken[element] = taken_inside
     if taken_inside:
@@ -113,17 +119,17 @@ def _compare_children(element: str, walk: Walker, before: Any, after: Any, taken
         removed[element] = removed_inside
 
 
-def _compare_lists(walk: Walker, old: list[Any], new: list[Any], taken: FieldSet, removed: FieldSet) -> None:
-    item = walk.item
-    node = walk.node
+def _compare_lists(walker: Walker, old: list[Any], new: list[Any], taken: FieldSet, removed: FieldSet) -> None:
+    item = walker.item
+    node = walker.node
     assert node is not None, "an associative list has a schema"
-    if walk.key and have_same_keys(walk.key, old, new):  # The usual case: conditions, containers.
+    if walker.key and have_same_keys(walker.key, old, new):  # The usual case: conditions, containers.
         for index, after in enumerate(new):
             if old[index] is not after:
                 _compare_values(item_element(node, index, after), item, old[index], after, taken, removed)
         return
-    old_items = _by_element(walk, old)
-    new_items = _by_element(walk, new)
+    old_items = _by_element(walker, old)
+    new_items = _by_element(walker, new)
     for element, after in new_items.items():
         before = old_items.get(element)
         if before is None and len(after) == 1:
@@ -167,51 +173,55 @@ def _compare_duplicates(
         removed[element] = LEAF
 
 
-def _by_element(walk: Walker, items: list[Any]) -> dict[str, list[Any]]:
+def _by_element(walker: Walker, items: list[Any]) -> dict[str, list[Any]]:
     if type(items) is not list:  # A custom resource is compared before it is validated.
         raise TypedError(f": expected list, got {items!r}")
-    assert walk.node is not None, "an associative list has a schema"
+    assert walker.node is not None, "an associative list has a schema"
     result: dict[str, list[Any]] = {}
     for index, item in enumerate(items):
-        result.setdefault(item_element(walk.node, index, item), []).append(item)
+        result.setdefault(item_element(walker.node, index, item), []).append(item)
     return result
 
 
-def subtree_fields(walk: Walker, value: Any) -> FieldSet:
+def subtree_fields(walker: Walker, value: Any) -> FieldSet:
     """Returns the set of a value that exists on only one side: the value itself and all of its fields."""
     if type(value) is dict:
-        if not walk.is_map:
+        if not walker.is_map:
             return LEAF
-        return _flat_fields(walk, value) if COMPOUND.isdisjoint(map(type, value.values())) else _all_fields(walk, value)
-    if type(value) is list and value and walk.is_list:
+        return (
+            _flat_fields(walker, value)
+            if COMPOUND.isdisjoint(map(type, value.values()))
+            else _all_fields(walker, value)
+        )
+    if type(value) is list and value and walker.is_list:
         result = {SELF: LEAF}
-        item = walk.item
-        for element, items in _by_element(walk, value).items():
+        item = walker.item
+        for element, items in _by_element(walker, value).items():
             result[element] = subtree_fields(item, items[0]) if len(items) == 1 else LEAF
         return result
     return LEAF
 
 
-def _flat_fields(walk: Walker, value: dict[str, Any]) -> FieldSet:
+def _flat_fields(walker: Walker, value: dict[str, Any]) -> FieldSet:
     """Returns the set of a map of scalars. It depends only on the keys, so Pod conditions share a few cached sets."""
     names = tuple(value)
-    found = walk.flat.get(names)
+    found = walker.flat.get(names)
     if found is None:
-        found = _all_fields(walk, value)
-        if len(walk.flat) < FLAT_MAX and walk.known.keys() >= value.keys():  # Arbitrary map keys are not cached.
-            found = walk.flat[names] = sorted_set(found)
+        found = _all_fields(walker, value)
+        if len(walker.flat) < FLAT_MAX and walker.known.keys() >= value.keys():  # Arbitrary map keys are not cached.
+            found = walker.flat[names] = sorted_set(found)
     return found
 
 
-def _all_fields(walk: Walker, value: dict[str, Any]) -> FieldSet:
+def _all_fields(walker: Walker, value: dict[str, Any]) -> FieldSet:
     result: FieldSet = {SELF: LEAF}
-    known = walk.known
+    known = walker.known
     for name, part in value.items():
-        element, child, _ = known.get(name) or walk.step(name)
+        element, child, _ = known.get(name) or walker.step(name)
         result[element] = subtree_fields(child, part) if type(part) in COMPOUND else LEAF
-    for name in walk.always:
+    for name in walker.always:
         if name not in value:
-            element, child, zero = known.get(name) or walk.step(name)
+            element, child, zero = known.get(name) or walker.step(name)
             result[element] = subtree_fields(child, zero)
     return result if len(result) > 1 else LEAF
 

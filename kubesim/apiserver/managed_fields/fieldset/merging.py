@@ -64,7 +64,7 @@ def _merge_lists(node: Node, live: list[Any], config: list[Any]) -> list[Any]:
     """Merges associative lists. Shared items follow the configuration's order; the others keep their position."""
     old_items = [item_element(node, index, item) for index, item in enumerate(live)]
     new_items = [item_element(node, index, item) for index, item in enumerate(config)]
-    wanted = dict(zip(new_items, config, strict=True))
+    desired = dict(zip(new_items, config, strict=True))
     live_by_element: dict[str, Any] = {}
     for element, item in zip(old_items, live, strict=True):
         live_by_element[element] = None if element in live_by_element else item  # Duplicates are not merged into.
@@ -77,7 +77,7 @@ def _merge_lists(node: Node, live: list[Any], config: list[Any]) -> list[Any]:
     def take(element: str) -> None:
         done.add(element)
         before = live_by_element.get(element)
-        result.append(wanted[element] if before is None else merge(item_type, before, wanted[element]))
+        result.append(desired[element] if before is None else merge(item_type, before, desired[element]))
 
     while left < len(old_items) or right < len(new_items):
         following = shared[turn] if turn < len(shared) else None
@@ -88,11 +88,11 @@ def _merge_lists(node: Node, live: list[Any], config: list[Any]) -> list[Any]:
                 right += 1
                 turn += 1
                 continue
-            if old_items[left] in wanted and following is not None and following != old_items[left]:
+            if old_items[left] in desired and following is not None and following != old_items[left]:
                 left += 1
                 continue
         if left < len(old_items):
-            if old_items[left] not in wanted:
+            if old_items[left] not in desired:
                 result.append(live[left])
                 left += 1
                 continue

@@ -82,7 +82,7 @@ def test_what_may_change_and_what_may_not() -> None:
     moved = {**old, "template": {"spec": {**POD, "nodeSelector": {"a": "b"}}}}
     fields = [each.field for each in validate_job_spec_update(moved, old)]
     assert fields == ["spec.template"]
-    assert validate_job_spec_update(moved, old, halted=True) == []
+    assert validate_job_spec_update(moved, old, suspended=True) == []
     assert validate_job_spec_update({**old, "completions": 3, "parallelism": 3}, old) == []
     (problem,) = validate_job_spec_update({**old, "completions": 3}, old)
     assert problem.message == "Invalid value: 3: can only be modified in tandem with spec.parallelism"
