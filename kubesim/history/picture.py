@@ -439,7 +439,7 @@ def slice_of(obj: Object) -> Slice:
 
 def clock_of(node: Node, seconds: float) -> str:
     """What is wrong with a node, and for how long or until when."""
-    trouble = ("partitioned" if node.is_cut else "") if node.has_power else "powered off"
+    trouble = ("partitioned" if node.is_cut else "") if node.has_power else "down"
     if node.wait is None or seconds >= node.wait.due:
         return trouble
     if node.wait.why == "silence":

@@ -63,7 +63,7 @@ def test_a_recording_without_lines_has_a_picture() -> None:
 def test_lines_without_types_are_read_at_the_door() -> None:
     """Teaches: faults and deadlines of an old recording are known only by their texts."""
     clocks = [clock_of(picture_of("untyped-lines.jsonl.gz", at).nodes["Node node-2"], at) for at in (30, 95, 200, 450)]
-    assert clocks == ["", "powered off, no heartbeat for 41 s", "Pods evicted in 3 min 25 s", "powered off"]
+    assert clocks == ["", "down, no heartbeat for 41 s", "Pods evicted in 3 min 25 s", "down"]
 
 
 def test_a_moment_is_seconds_or_a_duration(call: Call) -> None:

@@ -134,7 +134,7 @@ def test_a_dead_node_is_seen_before_the_control_plane_knows_of_it(service: Servi
         await screen.news()
         assert "node-2 has sent no heartbeat for " in screen.text("news")
         assert "Until then 1 failed Pod still shows as Ready." in screen.text("news")
-        assert "node-2  ○ shows Ready  powered off, no heartbeat for " in screen.text("list")
+        assert "node-2  ○ shows Ready  down, no heartbeat for " in screen.text("list")
         service.passing(60)
         await screen.news()
         service.passing(5)

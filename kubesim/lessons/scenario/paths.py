@@ -54,7 +54,7 @@ def _problem_with_path(path: str, wanted: Any, resource: Resource, schema: Schem
         if node is None or node.kind in (ANY, SCHEMA_OR_OTHER):
             return ""
         if node.kind not in (OBJECT, LIST, MAP):
-            return f"a {node.go_type} has no fields"
+            return f"a value of type {node.go_type} has no fields"
         if node.kind == LIST and name:
             return f"select a list element with […] before .{name}"
         inner = node.item if node.kind in (LIST, MAP) else node.child(name or chosen)

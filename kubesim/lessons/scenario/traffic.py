@@ -88,12 +88,12 @@ def traffic_expectations(load: Load, end: float) -> list[TrafficExpectation]:
     traffic, report = load.traffic, load.report
     found = []
     for verb, count, number in (
-        ("answered", traffic.answered, report.answered),
+        ("were answered", traffic.answered, report.answered),
         ("failed", traffic.failed, report.failed),
     ):
         if count is not None:
             holds = count.min <= number and (count.max is None or number <= count.max)
-            text = f"{verb}: {amount(count)} of {traffic.name}"
+            text = f"{amount(count)} from {traffic.name} {verb}"
             verdict = Verdict.MET if holds else Verdict.FAILED
             found.append(TrafficExpectation(text, f"until {load.until:g} s", end, report.words(), verdict))
     for index, answers in enumerate(traffic.answers):
@@ -118,11 +118,11 @@ def describe_share(answers: Answers, name: str) -> str:
 
 
 def amount(count: Count) -> str:
-    """`no request`, `at most 3 requests` …"""
+    """`no requests`, `at most 3 requests` …"""
     if count.max is None:
-        return f"{count.min} requests or more"
+        return f"at least {count.min} requests"
     if not count.max:
-        return "no request"
+        return "no requests"
     return f"{count.min} to {count.max} requests" if count.min else f"at most {count.max} requests"
 
 

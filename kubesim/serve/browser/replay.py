@@ -61,7 +61,7 @@ def read_journal(path: Path, shared: Path | None) -> Journal:
         raise OpeningError(f"{path} cannot be read ({error.strerror})") from None
     if shared is None and journal.start.shared:
         raise OpeningError(
-            f"{path} was started from a `kubesim share` link; pass your copy of that directory with --shared"
+            f"{path} was started from a `kubesim share` link; pass your copy of that directory with --shared FOLDER"
         )
     if shared is None:
         return journal

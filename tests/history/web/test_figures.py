@@ -66,5 +66,5 @@ def test_markdown_ends_at_its_moment(data: Object) -> None:
     """Teaches: the story so far, then the nodes."""
     told = markdown_of(data, "", 95)
     assert "| 1:00.0 | fault | **crash node-2** |  |" in told
-    assert "| node-2 | shows Ready, powered off, no heartbeat for 41 s | web-" in told
+    assert "| node-2 | shows Ready, down, no heartbeat for 41 s | web-" in told
     assert "is now Ready=Unknown" not in told

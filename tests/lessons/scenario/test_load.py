@@ -118,7 +118,7 @@ def test_an_unknown_kubectl_verb_is_found_before_the_run(tmp_path: Path) -> None
 
 def test_steps_stand_in_order_of_time(tmp_path: Path) -> None:
     """Teaches: a scenario reads from top to bottom."""
-    assert "order of time" in refused(tmp_path, "at: 1m\n", "at: 0s\n")
+    assert "time order" in refused(tmp_path, "at: 1m\n", "at: 0s\n")
 
 
 def test_a_step_and_a_fault_and_an_expectation_do_exactly_one_thing(tmp_path: Path) -> None:
@@ -162,7 +162,7 @@ def test_a_step_cannot_be_later_than_the_end(tmp_path: Path) -> None:
         ("status.conditions[Available", "expected a path such as status.conditions[Ready].status"),
         ("statuss.readyReplicas", 'unknown field "statuss"; did you mean "status"?'),
         ("status.conditions.status", "select a list element with […] before .status"),
-        ("status.readyReplicas.deeper", "there is nothing inside a int32"),
+        ("status.readyReplicas.deeper", "a value of type int32 has no fields"),
     ],
 )
 def test_a_path_that_names_no_field_is_refused(tmp_path: Path, path: str, words: str) -> None:

@@ -74,7 +74,7 @@ def test_on_a_terminal_the_run_waits_for_each_answer() -> None:
             assert "Correct." in until("Press any key", "q")
             end = until("expectations met")
             assert "The bug:" in end
-            assert "Right answers: 1 of 1." in end
+            assert "Correct answers: 1 of 1." in end
             assert "How do you fix it" not in end
             assert process.wait() == 0
         finally:

@@ -58,7 +58,7 @@ def test_requests_that_find_nobody_are_counted_by_what_went_wrong(folder: Path) 
     up = {"at": "25s", "kubectl": "scale deployment web --replicas=1"}
     result, told = play(folder, {"rate": 2, "failed": {"max": 0}}, down, up)
     assert not result.ok
-    assert [entry.text for entry in result.judged] == ["failed: no request of load"]
+    assert [entry.text for entry in result.judged] == ["no requests from load failed"]
     assert told[0].startswith("requests fail: ")
     assert "requests succeed again" in told[1]
     assert "refused" in told[-1]

@@ -98,9 +98,9 @@ def test_a_link_carries_a_folder_without_its_secrets_and_never_python(tmp_path: 
     [
         (link_of({"a/scenario.yaml": "x"})[:-4], "truncated"),
         ("ü", "truncated"),
-        (link_of({"a/../../beside": "x"}), "changed"),
-        (link_of({"a/scenario.yaml": " " * 2**21}), "changed"),
-        (link_of({"a/b.yaml": ""}), "holds no exercise.yaml"),
+        (link_of({"a/../../beside": "x"}), "corrupted"),
+        (link_of({"a/scenario.yaml": " " * 2**21}), "corrupted"),
+        (link_of({"a/b.yaml": ""}), "contains no exercise.yaml"),
     ],
     ids=range(5),
 )
@@ -115,7 +115,7 @@ def test_a_package_is_fetched_once_and_only_with_its_hash(tmp_path: Path, monkey
     """Teaches: after the first build no network is needed."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     digest = sha256(b"right\n").hexdigest()
-    with pytest.raises(SiteError, match="another a 1"):
+    with pytest.raises(SiteError, match="the downloaded a 1 does not have the expected SHA-256"):
         fetched("a 1", digest, ["sh", "-c", "echo wrong > a"], print)
     with pytest.raises(SiteError, match="no-such-npm is missing"):
         fetched("a 1", digest, ["no-such-npm"], print)

@@ -234,7 +234,7 @@ export class Cluster {
     for (const [name, { wait: box }] of this.nodes) {
       const { hasPower = true, isCut = false, wait: set } = picture.nodes.get(name) ?? {};
       const wait = t < set?.due && set;
-      const trouble = hasPower ? (isCut ? "partitioned" : "") : "powered off";
+      const trouble = hasPower ? (isCut ? "partitioned" : "") : "down";
       const label = wait ? (wait.why === "silence" ? `${trouble && `${trouble}, `}no heartbeat for ${span(t - wait.begin)}` : `Pods evicted in ${span(wait.due - t)}`) : trouble;
       if (box.firstChild.textContent !== label) box.firstChild.textContent = label;
       box.classList.toggle("is-on", label !== "");

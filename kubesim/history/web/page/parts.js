@@ -1,7 +1,7 @@
 // The parts of a control plane as the page shows them, and whose work a writer's is.
 
 export const PARTS = [
-  ["you", "you", "set desired state"],
+  ["you", "you", "desired state"],
   ["controllers", "controller manager", "reconciles"],
   ["scheduler", "scheduler", "assigns nodes"],
 ];
