@@ -1,4 +1,4 @@
-"""The data of behaviours and of known images: frozen structs that scenarios and annotations can write as JSON."""
+"""Container behaviours: frozen structs that scenarios and annotations specify as JSON."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ from typing import Literal
 
 import msgspec
 
-MINIMUM_PERIOD_SECONDS = 0.1  # A log is read as far as the present moment: each line of it costs something.
+MINIMUM_PERIOD_SECONDS = 0.1  # Every line up to the current time is computed when the log is read.
 
 
 class LogLine(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
-    """A line that a container prints: once, or again and again. `dated`: strftime's signs in it are replaced."""
+    """A line that a container logs once or periodically. If `dated`, its strftime directives are expanded."""
 
     text: str
     after_seconds: float = 0.0
@@ -24,40 +24,40 @@ class LogLine(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields
 
 
 class Usage(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
-    """What a container uses from some time on. `ramp`: it got there evenly from the point before, not in a step."""
+    """Resource usage from a point in time. With `ramp`, usage changes linearly since the previous point."""
 
     after_seconds: float
     cpu_milli: int
-    memory_bytes: int | None = None  # None: as its behaviour says.
+    memory_bytes: int | None = None  # None: the behaviour's value.
     ramp: bool = False
 
 
 class Answer(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
-    """What a web server says to requests whose path begins with `path`; the longest match counts."""
+    """The HTTP response to requests whose path starts with `path`; the longest prefix wins."""
 
     path: str = "/"
     code: int = 200
     body: str = ""
     content_type: str = "text/plain; charset=utf-8"
-    after_seconds: float = 0.0  # From when on, counted from the start of the container.
+    after_seconds: float = 0.0  # Since the start of the container.
     until_seconds: float | None = None
     port: int | None = None  # None: at every port of the container.
-    every: int = 1  # Only every so many-th request: 3 is an error now and then.
+    every: int = 1  # Applies to every nth request, for intermittent errors.
 
 
 class Dependency(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
-    """A Service that a program needs: `db` or `db.namespace`. What it does while that has no ready endpoint."""
+    """A Service that a program needs (`db` or `db.namespace`), and its reaction while no endpoint is ready."""
 
     service: str
     otherwise: Literal["unready", "exit"] = "unready"
-    patience_seconds: float = 0.0  # For "exit": how long it tries before it gives up.
+    patience_seconds: float = 0.0  # For "exit": how long the program retries before it exits.
     exit_code: int = 1
 
 
 class ImageConfig(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True, omit_defaults=True):
-    """What the Dockerfile of a user's own image says; the fields are those of a row (`known_images.py`)."""
+    """The configuration of a custom image, with the same fields as a row in `known_images.py`."""
 
-    like: str = ""  # The image that it is built from.
+    like: str = ""  # The base image.
     base: Literal["", "alpine", "busybox", "debian", "redhat"] | None = None
     programs: tuple[str, ...] = ()
     entrypoint: tuple[str, ...] | None = None
@@ -70,55 +70,55 @@ class ImageConfig(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fi
 
 
 class Behaviour(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
-    """What one container does. Times in seconds count from its start, unless said."""
+    """What one container does. Times are seconds since its start unless stated otherwise."""
 
     start_seconds: float = 0.2  # From "start" until the process runs.
-    start_jitter_seconds: float = 0.0  # Up to so much more, by chance.
+    start_jitter_seconds: float = 0.0  # The maximum random delay that is added.
     start_error: str = ""  # Why the program cannot be started at all: `exec: "x": executable file not found …`.
-    run_seconds: float | None = None  # After this it exits by itself; None: runs until stopped.
-    exit_after_requests: int | None = None  # It exits when it has answered so many requests.
+    run_seconds: float | None = None  # When it exits by itself; None: it runs until it is stopped.
+    exit_after_requests: int | None = None  # It exits after serving this many requests.
     exit_code: int = 0
-    reason: str = ""  # Of the exit; "" means Completed for code 0 and Error for others.
+    reason: str = ""  # The termination reason; "" means Completed for exit code 0 and Error otherwise.
     message: str = ""  # The termination message.
-    failures: int | None = None  # Only the first so many starts exit by themselves; None: every one.
+    failures: int | None = None  # Only this many starts exit by themselves; None: all do.
     ready_after_seconds: float = 0.0  # Startup and readiness probes fail before.
     ready_for_seconds: float | None = None  # Readiness probes fail again from here on; None: never.
     live_for_seconds: float | None = None  # Liveness probes fail from here on; None: never.
     answer_seconds: float = 0.0  # How long it takes to answer a probe; longer than its timeout is a failure.
     stop_seconds: float | None = 0.1  # From SIGTERM until it ends; None: ignores SIGTERM and waits for SIGKILL.
-    stop_jitter_seconds: float = 0.0  # Up to so much more, by chance.
+    stop_jitter_seconds: float = 0.0  # The maximum random delay that is added.
     stop_exit_code: int = 0
     cpu_milli: int = 10
     memory_bytes: int = 20 << 20
-    usage: tuple[Usage, ...] = ()  # How that changes with time, in order.
-    leak_bytes_per_second: int = 0  # Memory that it never gives back.
+    usage: tuple[Usage, ...] = ()  # Changes of the usage over time, in order.
+    leak_bytes_per_second: int = 0  # Memory that is never freed.
     request_cpu_milliseconds: float = 0.0  # What one request costs.
     request_leak_bytes: int = 0
-    disk_bytes: int = 0  # What it writes at once, into its own layer or into `disk_volume` (an emptyDir's name) …
-    disk_bytes_per_second: int = 0  # … and more every second.
+    disk_bytes: int = 0  # Written at the start, to the writable layer or to the emptyDir `disk_volume`.
+    disk_bytes_per_second: int = 0  # Written continuously.
     disk_volume: str = ""
     processes: int = 1
-    processes_per_second: float = 0.0  # A fork bomb's fuse.
-    http: tuple[Answer, ...] = ()  # What it answers; none: what its image answers.
+    processes_per_second: float = 0.0  # Simulates a fork bomb.
+    http: tuple[Answer, ...] = ()  # HTTP responses; if empty, those of the image.
     depends_on: tuple[Dependency, ...] = ()
     log: tuple[LogLine, ...] = ()
-    has_trap: bool = False  # Its script does something at SIGTERM that is worth playing.
-    image: ImageConfig | None = None  # With it, all above is what the image does unless a Pod runs something else.
+    has_trap: bool = False  # Its script has a SIGTERM trap that must be run.
+    image: ImageConfig | None = None  # If set, the fields above apply unless the Pod overrides the command.
 
     def __post_init__(self) -> None:
         for name in ("start_seconds", "start_jitter_seconds", "run_seconds", "ready_after_seconds", "memory_bytes"):
             if (getattr(self, name) or 0) < 0:
                 camel = name.split("_")[0] + "".join(word.capitalize() for word in name.split("_")[1:])
-                raise ValueError(f"{camel} is negative")
+                raise ValueError(f"{camel} must not be negative")
         if not (0 <= self.exit_code <= 255 and 0 <= self.stop_exit_code <= 255):
-            raise ValueError("an exit code is a number from 0 to 255")
+            raise ValueError("an exit code must be between 0 and 255")
 
     def exits_by_itself(self, attempt: int) -> bool:
-        """Whether the start number `attempt` (from 0) ends without being stopped."""
+        """Whether start number `attempt` (from 0) exits without being stopped."""
         return self.run_seconds is not None and (self.failures is None or attempt < self.failures)
 
     def usage_at(self, seconds: float) -> tuple[int, int]:
-        """Thousandths of a core and bytes, some seconds after the start, without what requests cost."""
+        """Millicores and bytes of memory at a time after the start, excluding the cost of requests."""
         before = Usage(0.0, self.cpu_milli, self.memory_bytes)
         cpu = float(self.cpu_milli)
         memory = float(self.memory_bytes)
@@ -139,7 +139,7 @@ class Behaviour(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fiel
         return round(cpu), round(memory + self.leak_bytes_per_second * max(0.0, seconds))
 
     def seconds_until(self, memory_bytes: int, since_seconds: float = 0.0) -> float | None:
-        """When it first uses more than so much memory, looked at from `since_seconds` on; None: never."""
+        """When memory usage first exceeds `memory_bytes`, searching from `since_seconds`; None if never."""
         later = (point.after_seconds for point in self.usage if point.after_seconds > since_seconds)
         points = [since_seconds, *later]
         for begin, end in zip(points, [*points[1:], None], strict=True):

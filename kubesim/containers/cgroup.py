@@ -1,6 +1,6 @@
-"""What the kernel lets a container use, as it stands in its own cgroup: /sys/fs/cgroup, version 2.
+"""The cgroup v2 files in /sys/fs/cgroup that show a container its resource limits.
 
-A limit of the processor is a quota of microseconds in each period of 100 ms, a request a weight from 1 to 10,000.
+A CPU limit is a quota of microseconds per 100 ms period, and a CPU request is a weight from 1 to 10,000.
 Upstream: MilliCPUToQuota and MilliCPUToShares in pkg/kubelet/cm, ConvertCPUSharesToCgroupV2Value in
 github.com/opencontainers/cgroups.
 """
@@ -37,7 +37,7 @@ def cgroup_files(container: Container) -> dict[str, File]:
 
 
 def weight_of(thousandths: int) -> int:
-    """The weight of a request for the processor: 100 for a core, as far as a curve through both ends allows."""
+    """Converts a CPU request to a cgroup weight, with a curve that maps one core to about 100."""
     shares = min(max(thousandths * SHARES_OF_A_CORE // 1000, SHARES_MIN), SHARES_MAX)
     if shares in (SHARES_MIN, SHARES_MAX):
         return 1 if shares == SHARES_MIN else 10_000

@@ -1,9 +1,8 @@
-"""Understands the commands of manifests that need no shell: `sleep 5`, `false`, `tail -f`.
+"""Recognizes container commands that need no shell interpreter: `sleep 5`, `false`, `tail -f`.
 
-Scripts and other programs are played ahead (`foresight.py`). How they take SIGTERM is in `sigterm.py`.
-At the end is `stress`, with which lessons fill memory and keep
-processors busy: `stress --vm 1 --vm-bytes 250M --vm-hang 1` (polinux/stress, stress-ng) and `-cpus 2 -mem-total 250Mi`
-(vish/stress).
+Scripts and other programs are run ahead of time (`prediction.py`); `sigterm.py` decides how they handle SIGTERM.
+This module also parses the arguments of the load generators that lessons use: `stress --vm 1 --vm-bytes 250M`
+(polinux/stress, stress-ng) and `-cpus 2 -mem-total 250Mi` (vish/stress).
 """
 
 from __future__ import annotations
@@ -32,8 +31,8 @@ KEY_SECONDS = 3.0  # For one RSA key of 4096 bits.
 STRESS_FILL_SECONDS = 0.5  # Until the memory is touched.
 
 
-class Outcome(msgspec.Struct, frozen=True):
-    """How a command ends: after how long (None: never) and with which code."""
+class CommandOutcome(msgspec.Struct, frozen=True):
+    """When a command exits (None: never), and its exit code."""
 
     seconds: float | None
     code: int = 0
@@ -41,7 +40,7 @@ class Outcome(msgspec.Struct, frozen=True):
 
 @lru_cache(maxsize=1024)
 def uses_network(words: tuple[str, ...]) -> bool:
-    """Whether a command that we can play asks the network: what it does depends on when it asks."""
+    """Whether a simulated command uses the network, so that its result depends on when it runs."""
     if not words:
         return False
     name = words[0].rsplit("/", 1)[-1]
@@ -49,21 +48,21 @@ def uses_network(words: tuple[str, ...]) -> bool:
 
 
 @lru_cache(maxsize=1024)
-def run_words(words: tuple[str, ...]) -> Outcome | None:
-    """How a command ends that is no script; None if it has to be played."""
+def simple_outcome(words: tuple[str, ...]) -> CommandOutcome | None:
+    """The outcome of a command that is not a script; None if it has to be interpreted."""
     name = words[0].rsplit("/", 1)[-1]
     rest = words[1:]
     if name == "sleep":
-        return Outcome(sleep_seconds(rest))
+        return CommandOutcome(sleep_seconds(rest))
     if name == "false":
-        return Outcome(0.0, 1)
+        return CommandOutcome(0.0, 1)
     if name in STRESS_NAMES or (name == "tail" and rest in (("-f", "/dev/null"), ("-F", "/dev/null"))):
-        return Outcome(None)
-    return Outcome(0.0) if name in INSTANT and not (name == "env" and rest) else None
+        return CommandOutcome(None)
+    return CommandOutcome(0.0) if name in INSTANT and not (name == "env" and rest) else None
 
 
 def simple_commands(script: str) -> list[tuple[str, str]]:
-    """The simple commands of a script, each with what joins it to the one before; quoted text stays whole."""
+    """Splits a script into simple commands, each with the preceding operator; quoted text is not split."""
     commands = [(";", "")]
     for piece in re.findall(r"""'[^']*'|"[^"]*"|&&|\|\||[;\n]|[^;&|\n'"]+|.""", script):
         if piece in (";", "&&", "||", "\n"):
@@ -86,7 +85,7 @@ def simple_words(text: str) -> tuple[str, ...]:
 
 
 def sleep_seconds(rest: tuple[str, ...]) -> float | None:
-    """What `sleep` was asked for: `5`, `1m`, `0.5`; None for `infinity`."""
+    """Parses the argument of `sleep`: `5`, `1m`, `0.5`; None for `infinity`."""
     total = 0.0
     for word in rest:
         match = re.fullmatch(r"(\d+(?:\.\d+)?)([smhd]?)", word)
@@ -96,8 +95,8 @@ def sleep_seconds(rest: tuple[str, ...]) -> float | None:
     return total
 
 
-def stressed(image: str, words: tuple[str, ...], behaviour: Behaviour) -> Behaviour:
-    """What the arguments ask for, if the container runs stress; else `behaviour`."""
+def with_stress(image: str, words: tuple[str, ...], behaviour: Behaviour) -> Behaviour:
+    """Applies the load that the arguments request if the container runs stress; otherwise returns `behaviour`."""
     if not words or not (words[0].rsplit("/", 1)[-1] in STRESS_NAMES or image in STRESS_NAMES):
         return behaviour
     options = stress_options(words)
@@ -150,6 +149,6 @@ def size_of(text: str) -> int:
 
 
 def seconds_of(text: str) -> float | None:
-    """`60s`, `5m`; None: without an end."""
+    """Parses `60s` or `5m`; None means no timeout."""
     match = re.fullmatch(r"([\d.]+)([smhd]?)", text)
     return float(match[1]) * {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}[match[2]] if match else None

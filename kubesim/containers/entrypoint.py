@@ -1,7 +1,7 @@
-"""What process 1 of a container is: its words, what it waits for, and what it leaves behind.
+"""Determines process 1 of a container from the image and the container spec.
 
-`command` replaces the ENTRYPOINT of an image and `args` its CMD. Most entrypoints are scripts that end with
-`exec "$@"`: they prepare their own server, give it arguments that begin with a dash, and run anything else as it is.
+`command` replaces the image's ENTRYPOINT and `args` replaces its CMD. Most entrypoints are scripts that end with
+`exec "$@"`: they pass arguments that start with a dash to the image's server, and run anything else unchanged.
 Upstream: WithProcessArgs in containerd's internal/cri/opts.
 """
 
@@ -20,14 +20,14 @@ from kubesim.containers.known_images import KnownImage
 Words = tuple[str, ...]
 TERMINATION_LOG = "/dev/termination-log"
 FALLBACK = "FallbackToLogsOnError"
-PLAYED = ("/agnhost", "/sample-apiserver", "kube-webhook-certgen", "nnp", "/bin/sh")  # Entrypoints that we play.
+PLAYED = ("/agnhost", "/sample-apiserver", "kube-webhook-certgen", "nnp", "/bin/sh")  # Entrypoints that are simulated.
 PASSES_ON = re.compile(r"entrypoint|jenkins\.sh|(?:tini|dumb-init|--)$")  # The last word of such a script's line.
 UNMISTAKABLE = (*SHELLS, *INSTANT, *NETWORK_TOOLS, "cat", "ls", "sleep")  # No server has a subcommand of this name.
 SERVING_SUBCOMMANDS = ("agent", "daemon", "run", "serve", "server", "start", "start-dev")
 
 
-class Main(NamedTuple):
-    """Process 1. `is_own`: it is the program that the image is for, and `words` are what the Pod adds to it."""
+class MainProcess(NamedTuple):
+    """Process 1. If `is_own`, it is the image's default program and `words` are the Pod's extra arguments."""
 
     known: KnownImage | None = None
     words: Words = ()
@@ -36,43 +36,43 @@ class Main(NamedTuple):
 
     @property
     def name(self) -> str:
-        """Of the program that is played; "" if it is the image's own."""
+        """The name of the simulated program; "" for the image's default program."""
         return "" if self.is_own else self.words[0].rpartition("/")[2]
 
 
 @lru_cache(maxsize=4096)
-def main_of(known: KnownImage | None, command: Words, arguments: Words) -> Main:
-    """What a container runs."""
+def main_process(known: KnownImage | None, command: Words, arguments: Words) -> MainProcess:
+    """Resolves the command that a container runs."""
     if command:
-        return Main(known, (*command, *arguments), is_own=False, is_direct=True)
+        return MainProcess(known, (*command, *arguments), is_own=False, is_direct=True)
     if known is not None and known.is_base and known.entrypoint[:1] and known.entrypoint[0] in PLAYED:
-        return Main(known, (*known.entrypoint, *(arguments or known.cmd)), is_own=False)
+        return MainProcess(known, (*known.entrypoint, *(arguments or known.cmd)), is_own=False)
     if not arguments:
-        return Main(known)
+        return MainProcess(known)
     name = arguments[0].rpartition("/")[2]
     if known is None or not (known.entrypoint or known.cmd or known.is_base):
-        return Main(known, arguments, is_own=name not in UNMISTAKABLE or name == "sync")
+        return MainProcess(known, arguments, is_own=name not in UNMISTAKABLE or name == "sync")
     if known.entrypoint and not PASSES_ON.search(known.entrypoint[-1]):
         return _with_program(known, known.entrypoint, arguments)
-    if not known.is_base and name in servers_of(known):
+    if not known.is_base and name in server_names(known):
         return _with_program(known, arguments[:1], arguments[1:])
     if not known.entrypoint and (known.is_base or known.is_complete):
-        return Main(known, arguments, is_own=False, is_direct=bool(known.cmd))
+        return MainProcess(known, arguments, is_own=False, is_direct=bool(known.cmd))
     is_program = arguments[0].rpartition("/")[0] in ("", *FOLDERS) and (
         has_program(known, name) or name in UNMISTAKABLE
     )
     only_runs = not known.server and known.is_complete and not arguments[0].startswith("-") and bool(known.cmd)
     if is_program or name.endswith(".sh") or (only_runs and has_program(known, known.cmd[0])):
-        return Main(known, arguments, is_own=False)
+        return MainProcess(known, arguments, is_own=False)
     return _with_program(known, known.server, arguments)
 
 
-def _with_program(known: KnownImage, program: Words, arguments: Words) -> Main:
-    """The image's program with arguments: a server serves, unless it is only asked for its version."""
+def _with_program(known: KnownImage, program: Words, arguments: Words) -> MainProcess:
+    """The image's program with arguments. A server keeps running unless it only prints its version."""
     only_asks = bool(program) and len(arguments) == 1 and arguments[0] in ASKED_ONLY
     if known.is_base or only_asks:
-        return Main(known, (*program, *arguments), is_own=False)
-    return Main(known, arguments)
+        return MainProcess(known, (*program, *arguments), is_own=False)
+    return MainProcess(known, arguments)
 
 
 def is_long_running(known: KnownImage | None, arguments: Sequence[str]) -> bool:
@@ -87,13 +87,13 @@ def is_long_running(known: KnownImage | None, arguments: Sequence[str]) -> bool:
     return arguments[0].startswith("-") or arguments[0] in (*SERVING_SUBCOMMANDS, *known.cmd)
 
 
-def servers_of(known: KnownImage) -> set[str]:
-    """The names by which the program of an image is started."""
+def server_names(known: KnownImage) -> set[str]:
+    """The command names that start an image's server."""
     words = (*known.server[:1], *known.cmd[:1], *known.entrypoint[:1], "httpd" * (known.serves == "httpd"))
     return {word.rpartition("/")[2] for word in words} - {*SHELLS, ""}
 
 
-def main_command(main: Main, image: str) -> str:
+def main_command(main: MainProcess, image: str) -> str:
     """Process 1 as `ps` shows it."""
     known = main.known
     words = main.words
@@ -102,21 +102,21 @@ def main_command(main: Main, image: str) -> str:
         program = known.server or known.cmd[:1] if is_script else known.entrypoint
         words = (*program, *words) if words else (*(() if is_script else program), *known.cmd)
     if main.name in SHELLS and words[1:2] == ("-c",) and not re.search(r"[;|&<>\n]", "".join(words[2:3])):
-        words = words[2:3]  # A shell becomes its only command.
+        words = words[2:3]  # A shell execs its only command.
     text = " ".join(words) or re.split(r"[:@]", image.rpartition("/")[2])[0]
     if text.startswith("nginx "):
         return f"nginx: master process {text}"
     return "redis-server *:6379" if text == "redis-server" else text
 
 
-def leaves_message(spec: ContainerSpec) -> bool:
-    """Whether its end may have a message: its command names the file, or its log is one."""
+def has_termination_message(spec: ContainerSpec) -> bool:
+    """Whether the command names the termination message file, or the log may be used instead."""
     path = spec.termination_message_path or TERMINATION_LOG
     return spec.termination_message_policy == FALLBACK or any(path in word for word in (*spec.command, *spec.args))
 
 
-def prompt_of(main: Main) -> Words:
-    """The words of process 1 if it reads commands from its input: a shell, or the client of a database."""
+def interactive_command(main: MainProcess) -> Words:
+    """The command of process 1 if it reads commands from stdin: a shell or a database client."""
     known = main.known
     words = main.words
     if main.is_own:

@@ -1,4 +1,4 @@
-"""What a process in a container finds: variables, files, and who it is."""
+"""The environment of a process in a container: variables, files, user and DNS configuration."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from kubesim.containers.program import Program
 
 
 class File(NamedTuple):
-    """A file: its content, the bits of its mode, and its owner. Directories are files whose path ends with a slash."""
+    """A file with its content, mode and owner. The path of a directory ends with a slash."""
 
     data: bytes = b""
     mode: int = 0o644
@@ -20,8 +20,8 @@ class File(NamedTuple):
     group: int = 0
 
 
-class MadeFile(File):
-    """A file whose content is made whenever it is read: a log that grows."""
+class GeneratedFile(File):
+    """A file whose content is generated on every read, such as a growing log."""
 
     make: Callable[[], bytes] | None = None  # None once something else was written to it.
 
@@ -31,49 +31,49 @@ class MadeFile(File):
         return self.make() if self.make is not None else self[0]
 
 
-def made_file(make: Callable[[], bytes]) -> MadeFile:
-    """A file with the content that `make` returns."""
-    file = MadeFile()
+def generated_file(make: Callable[[], bytes]) -> GeneratedFile:
+    """Creates a file whose content is the result of `make`."""
+    file = GeneratedFile()
     file.make = make
     return file
 
 
 class LargeFile(File):
-    """A file of which only the beginning is kept: what `dd if=/dev/zero` writes is the same over and over."""
+    """A file of which only the size and the beginning are stored, such as the output of `dd if=/dev/zero`."""
 
     size: int = 0
 
 
 def large_file(size: int, like: File, beginning: bytes) -> LargeFile:
-    """A file with so many bytes, with the mode and the owner of another."""
+    """Creates a file of the given size, with the mode and owner of another file."""
     file = LargeFile(beginning, like.mode, like.user, like.group)
     file.size = size
     return file
 
 
 def size_of(file: File) -> int:
-    """How many bytes it has."""
+    """The size of a file in bytes."""
     return file.size if isinstance(file, LargeFile) else len(file.data)
 
 
 class Resolver(NamedTuple):
-    """What /etc/resolv.conf says; without search path it is that of a Pod's namespace."""
+    """The content of /etc/resolv.conf. The default search path is that of the Pod's namespace."""
 
     servers: tuple[str, ...] = ("10.96.0.10",)
     searches: tuple[str, ...] | None = None
     options: tuple[str, ...] = ("ndots:5",)
 
 
-class Running(NamedTuple):
-    """A process that no session has started: the first of a container, or a worker of that one."""
+class ProcessInfo(NamedTuple):
+    """A process that no exec session started: process 1 of a container, or one of its workers."""
 
     pid: int
     user: str
     text: str
 
 
-def substituted(text: str, values: Mapping[str, str]) -> str:
-    """`$NAME` and `${NAME}` replaced where there is a value."""
+def expand_variables(text: str, values: Mapping[str, str]) -> str:
+    """Replaces `$NAME` and `${NAME}` for the variables that are set."""
     return VARIABLE.sub(lambda match: values.get(match[1] or match[2], match[0]), text)
 
 
@@ -82,12 +82,12 @@ LINK = 0o120777  # The mode of a symbolic link, whose content is its target.
 CLUSTER_FIRST = Resolver()
 DIRECTORY = File(mode=0o755)
 Programs = Mapping[str, Callable[[Any, Sequence[str]], Program]]
-Folder = dict[str, File | None]  # What was written to a file system, by path; None: removed.
+Folder = dict[str, File | None]  # The changes to a file system, by path; None marks a deleted file.
 
 
 @dataclass
 class ContainerEnvironment:
-    """What a process in a container finds: made by the kubelet from the Pod, its ConfigMaps and Secrets."""
+    """The environment of a process, which the kubelet builds from the Pod, its ConfigMaps and Secrets."""
 
     hostname: str = ""
     pod_ip: str = ""
@@ -95,12 +95,12 @@ class ContainerEnvironment:
     files: dict[str, File] = field(default_factory=dict)  # What volumes show, by absolute path.
     mounts: tuple[str, ...] = ()  # Where volumes are mounted, empty ones too.
     file_systems: dict[str, str] = field(default_factory=dict)  # Of mounts that are no part of the node's disk.
-    is_changing: bool = True  # Whether volumes may show something else later.
+    is_changing: bool = True  # Whether the content of volumes may change later.
     read_only: tuple[str, ...] = ()  # Mounts below which nothing can be written; "/" is the image.
     working_dir: str = "/"
     user_id: int = 0
     group_id: int = 0
-    groups: tuple[int, ...] = ()  # In which the user is, too.
+    groups: tuple[int, ...] = ()  # Supplementary groups.
     host_network: bool = False  # Whether it shares the addresses of its machine, 127.0.0.1 too.
     is_net_admin: bool = False  # Whether it may change the network.
     is_privileged: bool = False
@@ -115,13 +115,13 @@ class ContainerEnvironment:
     # By path: the programs that only a machine has, wherever its root is mounted.
     programs: Programs = field(default_factory=dict)
     row: KnownImage | None = None  # Of its image, which may be one that the user has written.
-    sizes: dict[str, int] = field(default_factory=dict)  # How many bytes fit into mounts that are in memory.
+    sizes: dict[str, int] = field(default_factory=dict)  # The capacity in bytes of each tmpfs mount.
     target_ports: tuple[int, ...] = ()  # Of the Services that select its Pod.
-    running: Callable[[], Sequence[Running]] = tuple  # What it sees of its own container and of others.
+    running: Callable[[], Sequence[ProcessInfo]] = tuple  # The visible processes of this container and others.
 
     @property
     def known(self) -> KnownImage | None:
-        """What is known of its image."""
+        """The image's row in the table of well-known images."""
         return self.row or known_image(self.image)
 
     @property
@@ -138,6 +138,6 @@ class ContainerEnvironment:
 
     @property
     def dots(self) -> int:
-        """`ndots`: a name with as many is tried as it is before the search path."""
+        """`ndots`: a name with at least this many dots is first tried without the search path."""
         values = (option.removeprefix("ndots:") for option in self.resolver.options if option.startswith("ndots:"))
         return next((int(value) for value in values if value.isdecimal()), 1)

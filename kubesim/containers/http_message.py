@@ -1,4 +1,4 @@
-"""A request to a web server in a container, and its answer."""
+"""The HTTP request and response of a simulated web server."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 
 class HttpRequest(NamedTuple):
-    """One request."""
+    """An HTTP request."""
 
     method: str
     path: str
@@ -17,9 +17,9 @@ class HttpRequest(NamedTuple):
 
 
 class HttpAnswer(NamedTuple):
-    """One answer."""
+    """An HTTP response."""
 
     code: int
     headers: dict[str, str]
     body: bytes
-    upstream: str = ""  # The URL whose answer is passed on instead.
+    upstream: str = ""  # The URL to which the request is proxied instead.

@@ -1,4 +1,4 @@
-"""What is in an image that people look at: its directories, its pages and its configuration."""
+"""The files of an image that users typically inspect: directories, web pages and configuration."""
 
 from __future__ import annotations
 
@@ -45,8 +45,8 @@ OWN_FILES = {
 }
 
 
-def with_folders(files: Mapping[str, File]) -> dict[str, File]:
-    """Files, and the directories in which they are."""
+def with_directories(files: Mapping[str, File]) -> dict[str, File]:
+    """Adds the parent directories of the files."""
     found = dict(files)
     for path in files:
         while (path := posixpath.dirname(path.rstrip("/"))) not in ("/", ""):
@@ -58,7 +58,7 @@ def with_folders(files: Mapping[str, File]) -> dict[str, File]:
 
 @lru_cache(maxsize=256)
 def files_of(known: KnownImage | None) -> Mapping[str, File]:
-    """The files of an image by path; None is any."""
+    """The files of an image by path; None stands for an unknown image."""
     files = {f"{path}/": File(mode=MODES.get(path, DIRECTORY.mode)) for path in FOLDERS}
     users = "root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/home:/bin/false\n"
     release = OS_RELEASES[""]
@@ -79,7 +79,7 @@ def files_of(known: KnownImage | None) -> Mapping[str, File]:
         "/etc/os-release": File(release),
         "/etc/passwd": File(users.encode()),
     }
-    return with_folders(files)
+    return with_directories(files)
 
 
 def _file(path: str, data: bytes) -> File:

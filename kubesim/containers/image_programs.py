@@ -1,7 +1,7 @@
-"""Which programs are in an image: so that a mistyped command fails as it does in life.
+"""Decides which programs an image contains, so that a mistyped command fails as on a real node.
 
-Of official images all programs are known. Of other rows it is known whether they have a shell, and which; an image
-without a row may have whatever it is asked to run. Upstream: opencontainers/runc's libcontainer (the texts).
+All programs of official images are known. For other well-known images only the shell is known. An unknown image is
+assumed to contain any program. Upstream: opencontainers/runc's libcontainer (the error messages).
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ FOLDERS = ("/bin", "/usr/bin", "/sbin", "/usr/sbin", "/usr/local/bin", "/usr/loc
 
 
 def words(text: str) -> frozenset[str]:
-    """Names with blanks between them."""
+    """Splits a space-separated list of names."""
     return frozenset(text.split())
 
 
@@ -38,10 +38,10 @@ REDHAT = words("bash curl dnf getent kill microdnf rpm su useradd yum")
 OF_BASE = {"alpine": BUSYBOX | {"apk", "getent"}, "busybox": BUSYBOX, "debian": DEBIAN | {"pidof"}, "redhat": REDHAT}
 
 
-def missing(known: KnownImage | None, word: str) -> str:
-    """Why an image cannot run a program, in runc's words; "" if it has the program, or may have it.
+def missing_program_error(known: KnownImage | None, word: str) -> str:
+    """runc's error if the image lacks the program; "" if it has or may have it.
 
-    Process 1, `kubectl exec`, probes and scripts all ask this.
+    This check is shared by process 1, `kubectl exec`, probes and scripts.
     """
     if known is None:
         return ""

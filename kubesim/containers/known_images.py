@@ -1,10 +1,11 @@
-"""The table of images: what they are made of, what their program is, and what that does.
+"""The table of well-known images: their contents, their default program and its behaviour.
 
-Its rows are data: `images/*.json`, one image a line. docs/containers.md explains the fields and how to add a row. The
-key of a row is the end of a repository's path, and the longest match wins: `redis` is any repository of that name,
-`bitnami/redis` that one. Rows are decoded when they are first asked for, since a cluster runs few of them.
-Sizes are those that a kubelet on containerd reports for amd64 (compressed layers), rounded. Times and memory are those
-of a program that has little to do.
+The rows are in `images/*.json`, one image per line; docs/containers.md explains the fields and how to add a row. A
+row's key is a suffix of the repository path, and the longest match wins: `bitnami/redis` takes precedence over
+`redis`. Rows are decoded on first use, because a cluster runs few images.
+
+Sizes are the rounded compressed sizes that a kubelet with containerd reports for amd64. Times and memory usage are
+those of an idle program.
 """
 
 from __future__ import annotations
@@ -33,18 +34,18 @@ USERS = {"": 0, "root": 0, "curl_user": 100, "nginx": 101, "nonroot": 65532, "no
 FIRST_USER = 1000
 
 
-class Demand(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
-    """What a server needs as it starts: a folder to write to, or as root a capability. Without, it `says` and ends."""
+class Requirement(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
+    """A writable directory or a capability that a server needs to start. Otherwise it logs `says` and exits."""
 
     says: str  # With {number} and {error} of the system call.
     folder: str = ""
     is_open: bool = False  # Whether every user may write there.
     capability: str = ""
-    unless: str = ""  # A file of configuration: who mounts another one may have changed that.
+    unless: str = ""  # A configuration file; mounting a custom one lifts the requirement.
 
 
 PARTS = {
-    "behavior": Behaviour, "complaint": LogLine, "demands": Demand, "dependsOn": Dependency, "http": Answer,
+    "behavior": Behaviour, "complaint": LogLine, "demands": Requirement, "dependsOn": Dependency, "http": Answer,
     "log": LogLine, "usage": Usage,
 }  # fmt: skip
 
@@ -52,52 +53,53 @@ PARTS = {
 class KnownImage(
     msgspec.Struct, frozen=True, kw_only=True, rename="camel", forbid_unknown_fields=True, cache_hash=True
 ):
-    """One row. Its names are those of an OCI image's configuration, or of a ContainerBehavior."""
+    """One row. Field names follow the OCI image configuration and ContainerBehavior."""
 
     size_mb: float = msgspec.field(name="sizeMB")  # Compressed.
-    base: Literal["", "alpine", "busybox", "debian", "redhat"] = ""  # Whose tools it has; "": no shell and no tools …
-    program_names: str = msgspec.field(default="", name="programs")  # … but these, with blanks between.
+    # The source of the shell and tools; "" if there are none.
+    base: Literal["", "alpine", "busybox", "debian", "redhat"] = ""
+    program_names: str = msgspec.field(default="", name="programs")  # Additional programs, separated by spaces.
     entrypoint: tuple[str, ...] = ()
     cmd: tuple[str, ...] = ()
     server: tuple[str, ...] = ()  # What its entrypoint script gives arguments to that begin with a dash.
-    user: str = ""  # As whom it runs; "" is root.
+    user: str = ""  # The default user; "" is root.
     working_dir: str = "/"
     ports: tuple[int, ...] = ()  # Where it listens.
     port_from: str = ""  # The option or the variable that names another port: `--port`, `PORT`.
-    http: tuple[Answer, ...] = ()  # What it answers, …
-    serves: str = ""  # … or which server of `web_servers.py` does.
-    logs_requests: bool = False  # A line for each.
-    log: tuple[str | LogLine, ...] = ()  # What it prints; a text has strftime's signs.
+    http: tuple[Answer, ...] = ()  # Static HTTP responses.
+    serves: str = ""  # The name of a server in `web_servers.py`.
+    logs_requests: bool = False  # Whether it logs a line per request.
+    log: tuple[str | LogLine, ...] = ()  # Startup log; plain strings may contain strftime directives.
     behaviour: Behaviour = msgspec.field(default=Behaviour(), name="behavior")
     version: str = ""  # Of `latest`, and then the last ones of other series: `1.29.3 1.28.0`.
     versions: str = ""  # Which exist (`well_known_tags.py`): `1.7-45`.
     needs: tuple[str, ...] = ()  # One of these variables must be set, or it ends with `complaint`.
     complaint: tuple[str | LogLine, ...] = ()
     heap: tuple[str, ...] = ()  # The variables that say how large its Java heap is; without them it follows its limit.
-    needs_memory: bool = False  # A limit below its memory kills it; others make do.
+    needs_memory: bool = False  # A limit below its memory usage kills it; other programs adapt to the limit.
     one_shot: bool = False  # Its server is also used for a single pass, in Jobs and init containers.
-    like: str = ""  # The row whose fields it has where it says nothing.
-    demands: tuple[Demand, ...] = ()
+    like: str = ""  # The row from which unset fields are inherited.
+    demands: tuple[Requirement, ...] = ()
     env: tuple[str, ...] = ()  # Variables that it sets: `NGINX_VERSION={version}`.
     files: tuple[tuple[str, str], ...] = ()  # Paths and contents; a folder ends with a slash, a program is empty.
-    replies: tuple[tuple[str, str], ...] = ()  # What it says at its first port to a line that is no HTTP.
+    replies: tuple[tuple[str, str], ...] = ()  # Replies to non-HTTP lines on its first port.
     # Not in the table, but from the name by which a row was found:
     name: str = ""  # The last part of the repository.
     is_complete: bool = False  # Whether it has no other programs and files than the known ones.
 
     @property
     def is_base(self) -> bool:
-        """Whether it has no server of its own, and is there to run something in it."""
+        """Whether it is a base image, which has no server."""
         return self.behaviour.run_seconds is not None
 
     @property
     def user_id(self) -> int:
-        """The number of its user."""
+        """The UID of the image's user."""
         return user_id(self.user)
 
     @property
     def size_bytes(self) -> int:
-        """Of its compressed layers."""
+        """The size of the compressed layers."""
         return round(self.size_mb * MB)
 
     @property
@@ -107,7 +109,7 @@ class KnownImage(
 
     @property
     def programs(self) -> tuple[str, ...]:
-        """What can be run in it beside the tools of its base."""
+        """The programs that the image adds to its base image."""
         return tuple(self.program_names.split())
 
     def lines(self, hostname: str = "") -> tuple[LogLine, ...]:
@@ -115,7 +117,7 @@ class KnownImage(
         return tuple(self._line(line, 0.0, 1, hostname) for line in self.log)
 
     def complaints(self) -> tuple[LogLine, ...]:
-        """What it prints if a variable is missing."""
+        """The error lines that it logs if a required variable is missing."""
         return tuple(self._line(line, COMPLAINT_SECONDS, 2) for line in self.complaint)
 
     def _line(self, line: str | LogLine, after_seconds: float, stream: int, hostname: str = "") -> LogLine:
@@ -134,7 +136,7 @@ def table() -> Mapping[str, msgspec.Raw]:
 
 
 def fields_of(key: str) -> dict[str, Any]:
-    """The fields of a row, with those of the row that it is like."""
+    """The fields of a row, including those inherited through `like`."""
     own: dict[str, Any] = msgspec.json.decode(table()[key])
     return {**fields_of(own["like"]), "demands": [], **own} if "like" in own else own
 
@@ -147,7 +149,7 @@ def row(key: str) -> KnownImage:
 
 
 def _made(kind: Any, fields: dict[str, Any]) -> Any:
-    """The struct with these fields, which have the names of its JSON."""
+    """Builds a struct from fields that have their JSON names."""
     names = dict(zip(kind.__struct_encode_fields__, kind.__struct_fields__, strict=True))
     return kind(**{names[name]: _value(name, value) for name, value in fields.items()})
 
@@ -159,14 +161,14 @@ def _value(name: str, value: Any) -> Any:
 
 
 def user_id(user: str) -> int:
-    """The number behind the USER of an image."""
+    """Resolves the USER of an image to a UID."""
     name = user.partition(":")[0]
     return int(name) if name.isdecimal() else USERS.get(name, FIRST_USER)
 
 
 @lru_cache(maxsize=4096)
 def known_image(image: str) -> KnownImage | None:
-    """What the table says of an image, with the variant and the version of its tag."""
+    """Looks up an image, and applies the variant and version of its tag."""
     repository = repository_of(image)
     tag = split_image(image.partition("@")[0])[2]
     path = repository
@@ -183,7 +185,7 @@ def known_image(image: str) -> KnownImage | None:
 
 
 def _variant(found: KnownImage, tag: str) -> KnownImage:
-    """A row as the words of a tag change it: `alpine`, `slim`, `debug`, `nonroot`."""
+    """Applies the variant in a tag to a row: `alpine`, `slim`, `debug`, `nonroot`."""
     changes: dict[str, Any] = {}
     if found.base == "debian" and "alpine" in tag:
         changes |= {"base": "alpine", "size_mb": max(ALPINE_BYTES + MB, round(found.size_bytes * ALPINE_SHARE)) / MB}
@@ -197,8 +199,8 @@ def _variant(found: KnownImage, tag: str) -> KnownImage:
 
 
 @lru_cache(maxsize=256)
-def own_image(behaviour: Behaviour) -> KnownImage | None:
-    """The row that a user has written: a behaviour with `image`."""
+def custom_image(behaviour: Behaviour) -> KnownImage | None:
+    """Builds the row for a custom image from the `image` field of a behaviour."""
     config = behaviour.image
     if config is None:
         return None
@@ -218,7 +220,7 @@ def own_image(behaviour: Behaviour) -> KnownImage | None:
 
 
 def version_of(tag: str, versions: str) -> str:
-    """The version behind a tag: `1.28` is the last release of that series, if the table knows it."""
+    """Resolves a tag to a version: `1.28` is the latest known release of that series."""
     match = re.match(r":v?(\d+(?:\.\d+)*)", tag)
     if match is None:
         return versions.partition(" ")[0]

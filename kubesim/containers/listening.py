@@ -1,8 +1,9 @@
-"""Which program of a container listens, and at which ports: probes, `kubectl exec`, port-forward and Services agree.
+"""Determines which program in a container listens, and on which ports.
 
-A server with a row listens where that says, or at the ports that its arguments, its environment or its configuration
-name; that a Pod declares a port opens none. Any other program is believed to listen where its Pod declares or probes a
-port, and if the Pod names none, at the `targetPort` of its Services. A shell, `sleep` and the like listen nowhere.
+Probes, `kubectl exec`, port forwarding and Services all use this module. A well-known server listens on its default
+port, or on the ports in its arguments, environment or configuration; `containerPort` does not open a port. Any other
+program is assumed to listen on the ports that its Pod declares or probes, or else on the `targetPort` of its
+Services. Shells, `sleep` and similar tools do not listen.
 """
 
 from __future__ import annotations
@@ -15,9 +16,9 @@ from typing import NamedTuple
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.commands import ASKED_ONLY, SHELLS
 from kubesim.containers.container import Container
-from kubesim.containers.entrypoint import Main, servers_of
-from kubesim.containers.foresight import TOKEN_FOLDER
+from kubesim.containers.entrypoint import MainProcess, server_names
 from kubesim.containers.known_images import KnownImage, known_image
+from kubesim.containers.prediction import TOKEN_FOLDER
 from kubesim.containers.web_servers import options_of
 
 Words = tuple[str, ...]
@@ -34,19 +35,19 @@ OF_PORT = re.compile(r"port|addr|listen|bind|url|^p$", re.IGNORECASE)  # In the 
 
 
 class Listener(NamedTuple):
-    """A program that listens. `known`: the row of the image whose server it is, if it is one."""
+    """A listening program. `known` is the image's row if the program is a well-known server."""
 
     known: KnownImage | None
     words: Words = ()
 
     @property
     def serves(self) -> str:
-        """Which of the servers it is that are written in Python; "" if none."""
+        """The name of the Python implementation of this server; "" if there is none."""
         return self.known.serves if self.known is not None else ""
 
 
 @lru_cache(maxsize=4096)
-def listener_of(main: Main) -> Listener | None:
+def listener_of(main: MainProcess) -> Listener | None:
     """The program of a container that listens; None if none does."""
     if not main.is_own:
         return _started(main.known, main.words)
@@ -57,7 +58,7 @@ def _started(known: KnownImage | None, words: Words) -> Listener | None:
     """The listener among the programs that these words start."""
     from kubesim.containers.python.command import NAMES as PYTHONS
     from kubesim.containers.python.command import reads_file
-    from kubesim.containers.shell.programs import STARTERS, is_played, is_tool
+    from kubesim.containers.shell.programs import STARTERS, is_simulated, is_tool
 
     name = words[0].rsplit("/", 1)[-1]
     if name in SHELLS:
@@ -72,16 +73,16 @@ def _started(known: KnownImage | None, words: Words) -> Listener | None:
     if (
         known is not None
         and not known.is_base
-        and (is_script or name in servers_of(known))
-        and not is_played(known, words)
+        and (is_script or name in server_names(known))
+        and not is_simulated(known, words)
     ):
         return Listener(known, words)
     if name in ("nc", "httpd"):
         listens = name == "httpd" or any("l" in word for word in words if word[:1] == "-")
         return Listener(None, words) if listens else None
     if name in PYTHONS and reads_file(words[1:]):
-        return Listener(None)  # It listens if it says so when it is run, and maybe if it cannot be.
-    if _is_builtin(name) or is_played(known, words) or is_tool(known, name):
+        return Listener(None)  # It may open a port when it runs, and is assumed to if it cannot be run.
+    if _is_builtin(name) or is_simulated(known, words) or is_tool(known, name):
         return None
     server = known_image(IMAGE_OF.get(name, name))
     return Listener(server if server is not None and not server.is_base else None, words)
@@ -91,7 +92,7 @@ def _of_script(known: KnownImage | None, words: Words) -> Listener | None:
     """The last server that a shell starts, or else the last program that may be one."""
     from kubesim.containers.shell.errors import ScriptError
     from kubesim.containers.shell.parse import parse
-    from kubesim.containers.shell.tails import simple_commands
+    from kubesim.containers.shell.script_analysis import simple_commands
 
     scripts = [word for word in words if not word.startswith("-")]
     if not scripts or not any(word.startswith("-") and "c" in word for word in words):
@@ -116,7 +117,7 @@ def listens_at(container: Container, port: int, protocol: str = "TCP") -> bool:
     if listener is None or spec is None:
         return False
     variables = container.environment or {}
-    is_wanted = (port, protocol) in wanted_ports(spec)
+    is_wanted = (port, protocol) in declared_ports(spec)
     named = numbers_in((*listener.words, *(variables.get(each.name, each.value or "") for each in spec.env)))
     known = listener.known
     if known is None or not known.ports:
@@ -136,16 +137,16 @@ def listens_at(container: Container, port: int, protocol: str = "TCP") -> bool:
 
 
 def follows_services(container: Container) -> bool:
-    """Whether nothing but a Service says where its program listens."""
+    """Whether the program's ports can only be inferred from its Services."""
     listener = listener_of(container.main)
     spec = container.spec
     if listener is None or spec is None or (listener.known is not None and listener.known.ports):
         return False
-    return not container.behaviour.http and not wanted_ports(spec)
+    return not container.behaviour.http and not declared_ports(spec)
 
 
 def is_unknown_without_ports(container: Container) -> bool:
-    """Whether nothing says where its program listens, so that it answers at any port that is forwarded to it."""
+    """Whether the program's ports are unknown, so that it accepts any forwarded port."""
     listener = listener_of(container.main)
     is_unknown = listener is not None and listener.known is None and not container.is_live
     return is_unknown and follows_services(container) and not numbers_in(container.main.words)
@@ -164,12 +165,12 @@ def _mounts_volumes(spec: ContainerSpec) -> bool:
 
 
 def numbers_in(words: Sequence[str]) -> frozenset[int]:
-    """All that could be ports."""
+    """The numbers that could be ports."""
     return frozenset(int(number) for word in words for number in NUMBER.findall(word))
 
 
-def wanted_ports(spec: ContainerSpec) -> set[tuple[int, str]]:
-    """The ports that a Pod says its container has: declared or probed."""
+def declared_ports(spec: ContainerSpec) -> set[tuple[int, str]]:
+    """The ports that the Pod declares or probes for a container."""
     found = {(port.container_port, port.protocol or "TCP") for port in spec.ports}
     for probe in (spec.startup_probe, spec.readiness_probe, spec.liveness_probe):
         for action in (probe.http_get, probe.tcp_socket, probe.grpc) if probe is not None else ():

@@ -1,9 +1,9 @@
-"""What a container has printed: found when it is read, and bounded like the file on a real node.
+"""A container's log, computed lazily and rotated as on a real node.
 
-A log is made of a source that can say what is printed when: the lines of a behaviour, or process 1's program
-(`program.py`). It is read only as far as the present moment, so a log that is never read costs nothing.
-One read computes a fixed number of steps; `runtime/catch_up.py` computes the rest of a longer backlog.
-The file is begun anew at 10 MiB, as kubelets rotate it; what `kubectl logs` shows is the present file.
+A log has a source that yields timestamped output: the lines of a behaviour, or the program of process 1
+(`program.py`). The source runs only when the log is read, and only up to the current time. One read computes a fixed
+number of steps; `runtime/catch_up.py` computes the rest of a longer backlog. The log is rotated at 10 MiB, and
+`kubectl logs` shows only the current file.
 Upstream: pkg/kubelet/logs/container_log_manager.go, staging/src/k8s.io/cri-client/pkg/logs/logs.go.
 """
 
@@ -31,7 +31,7 @@ Source = Iterator[tuple[int, int, bytes]]
 
 
 class Entry(NamedTuple):
-    """One line (or the beginning of one that is not ended yet) and when it was written, in Unix nanoseconds."""
+    """A complete or partial line, and when it was written, in Unix nanoseconds."""
 
     time_ns: int
     stream: int
@@ -44,7 +44,7 @@ class ContainerLog:
     def __init__(self, source: Source, started_unix_ns: int) -> None:
         self.entries: list[Entry] = []
         self.dropped = 0  # How many lines went with files that were rotated away.
-        self.listeners: dict[Callable[[], None], None] = {}  # Who follows it, told of what no source knows of.
+        self.listeners: dict[Callable[[], None], None] = {}  # Followers, notified of appended output.
         self.requested_ns = started_unix_ns  # The latest time up to which it was read.
         self.is_behind = False  # Whether `entries`, and the files of process 1, have not reached that time yet.
         self._pending: deque[Entry] = deque(maxlen=PENDING_MAX)  # Appended, but later than the source has come.
@@ -81,14 +81,14 @@ class ContainerLog:
         return True
 
     def append(self, unix_ns: int, stream: int, data: bytes) -> None:
-        """Something was printed that no source knows of: an answered request, an attached shell."""
+        """Adds output that does not come from the source, such as an access log line or an attached shell."""
         self._pending.append(Entry(unix_ns, stream, data))
         self.read_to(unix_ns)
         for listener in list(self.listeners):
             listener()
 
     def next_unix_ns(self) -> int | None:
-        """When to look again; None: nothing more will ever come by itself."""
+        """The time of the next output; None if the source is exhausted."""
         ahead = self._look()
         return None if ahead is None or ahead[0] >= FOR_EVER_NS else self._started_ns + ahead[0]
 
@@ -111,8 +111,8 @@ class ContainerLog:
         self._size += len(entry.data)
 
 
-def printed_by(program: Program) -> Source:
-    """What a program prints if it runs by itself; it finds nothing on its standard input."""
+def program_output(program: Program) -> Source:
+    """The output of a program that runs in isolation with empty standard input."""
     now_ns = 0
     answer: bytes | None = None
     while True:
@@ -135,8 +135,8 @@ def printed_by(program: Program) -> Source:
             yield now_ns, STDOUT, b""  # Every effect counts as a step.
 
 
-def printed_lines(lines: Sequence[LogLine], started_unix_ns: int) -> Source:
-    """The lines of a behaviour, in order; those that come again and again are merged in."""
+def behaviour_output(lines: Sequence[LogLine], started_unix_ns: int) -> Source:
+    """The log lines of a behaviour in order, including periodic lines."""
     queue = [(round(line.after_seconds * NANOSECONDS_PER_SECOND), index) for index, line in enumerate(lines)]
     while queue:
         queue.sort()
@@ -154,6 +154,6 @@ def _text(line: LogLine, unix_ns: int) -> str:
     return moment.strftime(line.text.replace("%f", f"{unix_ns % NANOSECONDS_PER_SECOND // 1_000_000:03d}"))
 
 
-def silent() -> Source:
-    """A container that prints nothing."""
+def no_output() -> Source:
+    """The source of an empty log."""
     return iter(())

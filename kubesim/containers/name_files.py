@@ -1,4 +1,4 @@
-"""/etc/hosts and /etc/resolv.conf of a container, as a kubelet writes them.
+"""Generates a container's /etc/hosts and /etc/resolv.conf as the kubelet does.
 
 Upstream: ensureHostsFile in pkg/kubelet/kubelet_pods.go, pkg/kubelet/network/dns.
 """
@@ -14,7 +14,7 @@ LOCAL = (
 
 
 def hosts(environment: ContainerEnvironment) -> str:
-    """Its own name, the local ones, and the Pod's `hostAliases`."""
+    """/etc/hosts: the Pod's hostname, localhost and the Pod's `hostAliases`."""
     network = " (host network)" if environment.host_network else ""
     full = f"{environment.hostname}.{environment.domain}\t" if environment.domain else ""
     text = f"# Kubernetes-managed hosts file{network}.\n{LOCAL}{environment.pod_ip}\t{full}{environment.hostname}\n"
@@ -24,7 +24,7 @@ def hosts(environment: ContainerEnvironment) -> str:
 
 
 def resolver(environment: ContainerEnvironment) -> str:
-    """Where names are searched, and who is asked."""
+    """/etc/resolv.conf: the search path and the name servers."""
     servers, _, options = environment.resolver
     searches = environment.searches
     lines = [f"search {' '.join(searches)}\n"] if searches else []

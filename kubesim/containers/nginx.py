@@ -1,10 +1,10 @@
-"""nginx: which pages it has, and what its configuration says.
+"""A simulated nginx: parses its configuration and serves requests accordingly.
 
-Of the configuration it understands what manifests use: `listen`, also with `ssl`, `ssl_certificate`, `server_name`,
-`root`, `alias`, `index`, `location`, `return`, `try_files`, `proxy_pass`, `add_header`, `default_type` and `include`;
-other directives are accepted. An error of syntax ends it, as in life, and so does a certificate that is missing.
+Supported directives: `listen` (also with `ssl`), `ssl_certificate`, `server_name`, `root`, `alias`, `index`,
+`location`, `return`, `try_files`, `proxy_pass`, `add_header`, `default_type` and `include`. Others are ignored. A
+syntax error or a missing certificate makes nginx exit.
 Upstream: ngx_conf_file.c, ngx_http_core_module.c, ngx_http_ssl_module.c.
-Left out: `rewrite`, `if`, `upstream` with weights (the first server answers), caches, certificates of clients.
+Not supported: `rewrite`, `if`, load balancing in `upstream` (the first server is used), caches, client certificates.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ TEMPLATES = "/etc/nginx/templates"  # Its entrypoint fills in variables and puts
 
 
 class ConfigurationError(Exception):
-    """nginx does not start with this; the text is its own."""
+    """An invalid configuration, with nginx's error message."""
 
 
 class Directive(NamedTuple):
@@ -67,7 +67,7 @@ class Directive(NamedTuple):
     place: str = ""  # Of a block: FILE:LINE.
 
     def all(self, name: str) -> list[Directive]:
-        """Those of its block that are called so."""
+        """The child directives with this name."""
         return [each for each in self.block if each.words[0] == name]
 
     def value(self, name: str, otherwise: str = "") -> str:
@@ -78,7 +78,7 @@ class Directive(NamedTuple):
 
 @lru_cache(maxsize=256)
 def parse(text: str, path: str) -> tuple[Directive, ...]:
-    """The directives of a file; ConfigurationError if it is none."""
+    """Parses a configuration file; raises ConfigurationError if it is invalid."""
     tokens: list[tuple[str, bool, int]] = []  # Text, whether it is a sign, line.
     place = 0
     line = 1
@@ -87,7 +87,7 @@ def parse(text: str, path: str) -> tuple[Directive, ...]:
         if match is None:
             raise ConfigurationError(f'unexpected end of file, expecting ";" or "}}" in {path}:{line}')
         if match[0].strip() and not match[0].startswith("#"):
-            word = match[1] or match[4] or unescaped(match[2] or match[3] or "")
+            word = match[1] or match[4] or unescape(match[2] or match[3] or "")
             tokens.append((word, bool(match[1]), line))
         line += match[0].count("\n")
         place = match.end()
@@ -96,8 +96,8 @@ def parse(text: str, path: str) -> tuple[Directive, ...]:
     return found
 
 
-def unescaped(text: str) -> str:
-    """What a quoted word means."""
+def unescape(text: str) -> str:
+    """Resolves the escape sequences of a quoted word."""
     return re.sub(r"\\(.)", lambda match: {"n": "\n", "t": "\t", "r": "\r"}.get(match[1], match[1]), text)
 
 
@@ -134,7 +134,7 @@ def _block(
 
 
 class Site(NamedTuple):
-    """One `server` block: its ports, and where its `http` block adds to it."""
+    """A `server` block with its ports and the enclosing `http` block."""
 
     server: Directive
     http: Directive
@@ -149,7 +149,7 @@ class Site(NamedTuple):
 
 
 def files_of_image(port: int) -> dict[str, bytes]:
-    """What the image has, with a site at a port."""
+    """The image's default files, with a site on the given port."""
     site = (DEFAULT_SITE % port).encode()
     return {
         f"{LOGS}/": b"",
@@ -207,7 +207,7 @@ class Nginx:
                 yield f"{folder}/{each}", data.decode(errors="replace")
 
     def tls(self, port: int) -> Tls | None:
-        """How it speaks TLS at a port; None if it does not."""
+        """The TLS settings of a port; None if it serves plain HTTP."""
         if not any(port in site.tls_ports for site in self.sites):
             return None
 
@@ -240,7 +240,7 @@ class Nginx:
         return next(iter(named or sites), None)
 
     def answer(self, request: HttpRequest, hostname: str, port: int) -> HttpAnswer:
-        """What it says to a request at a port."""
+        """Handles a request on a port."""
         host = request.headers.get("host", "").partition(":")[0]
         site = self._site(host, port)
         if site is None:
@@ -253,15 +253,15 @@ class Nginx:
             "server_name": site.server.value("server_name"), "nginx_version": self._name.partition("/")[2],
             **{f"http_{name.replace('-', '_')}": value for name, value in request.headers.items()},
         }  # fmt: skip
-        found = _Answering(self._files, site, request, values).at(path)
+        found = _RequestHandler(self._files, site, request, values).at(path)
         if "off" in (site.http.value("server_tokens"), site.server.value("server_tokens")):
             return found
         body = found.body.replace(b"<hr><center>nginx<", f"<hr><center>{self._name}<".encode())
         return found._replace(headers={**found.headers, "Server": self._name}, body=body)
 
 
-class _Answering:
-    """One request to one site."""
+class _RequestHandler:
+    """Handles one request to one site."""
 
     def __init__(self, files: Readable, site: Site, request: HttpRequest, values: dict[str, str]) -> None:
         self._files = files
@@ -270,7 +270,7 @@ class _Answering:
         self._values = values
 
     def at(self, path: str, depth: int = 0) -> HttpAnswer:
-        """What is at a path."""
+        """The response for a path."""
         self._values["uri"] = path
         try:
             location = location_of(self._site.server.all("location"), path)
@@ -334,7 +334,7 @@ class _Answering:
         return HttpAnswer(code, self._headers(scopes, plain), text.encode())
 
     def _upstream(self, url: str, location: Directive, path: str) -> str:
-        """The URL that is asked in its place."""
+        """The URL to which the request is proxied."""
         url = self._filled(url)
         scheme, _, rest = url.partition("://")
         host, slash, inside = rest.partition("/")
@@ -353,7 +353,7 @@ class _Answering:
 
 
 def location_of(locations: Sequence[Directive], path: str) -> Directive | None:
-    """The block that a path belongs to: an exact one, then a pattern, then the longest beginning."""
+    """Selects the `location` for a path: exact match, then regular expression, then longest prefix."""
     best: Directive | None = None
     for each in locations:
         sign, prefix = (each.words[1], each.words[-1]) if len(each.words) > 2 else ("", each.words[-1])
@@ -387,7 +387,7 @@ def _ports(server: Directive, parameter: str = "") -> Iterator[int]:
 
 
 def error(code: int, headers: Mapping[str, str] | None = None, *, more: str = "") -> HttpAnswer:
-    """Its own page for a code; `more` is another title, which is also a second line."""
+    """The default error page for a status code; `more` replaces the title and adds a second line."""
     text = NGINX_ERROR.format(code=code, reason=REASONS.get(code, ""))
     if more:
         text = text.replace(REASONS[code], more, 1).replace("<hr>", f"<center>{more}</center>\r\n<hr>")

@@ -1,16 +1,16 @@
-"""What a container does once it runs: data, looked up by image, command and annotation.
+"""Chooses the behaviour of a container from its annotation, image and command.
 
-A real container runs a program; ours runs a `Behaviour`: how long it starts, when it exits and with which
-code, from when and until when its probes succeed, how it takes SIGTERM, what it uses and answers. Nothing in the
-kubelet knows a special case. The order of precedence, for one container of a Pod:
+A real container runs a program; a simulated one follows a `Behaviour`, which specifies its start time, exit, probe
+results, SIGTERM handling, resource usage and responses. The kubelet has no special cases. In order of precedence:
 
-1. the Pod's annotation `kubesim.dev/behavior` (JSON: a behaviour for all containers, or one per container name),
-2. what was built into the image, if the user published it (`Registries.publish`),
-3. what the scenario says for the image (`Profile.behaviours`): a behaviour, or a class derived from `Workload`,
-4. what the command does when it is played (`foresight.py`),
-5. the library of well-known images, 6. ends after a moment in Jobs, init containers and hooks, else runs until deleted.
+1. the Pod's annotation `kubesim.dev/behavior` (JSON: one behaviour for all containers, or one per container name),
+2. the behaviour that was published with the image (`Registries.publish`),
+3. the scenario's entry for the image (`Profile.behaviours`): a behaviour or a subclass of `Workload`,
+4. the result of simulating the command (`prediction.py`),
+5. the table of well-known images,
+6. the default: exit after a second in Jobs, init containers and hooks; otherwise keep running.
 
-Profiles bundle that with the delays of the runtime: `PLAUSIBLE` and `HOLLOW`.
+A profile (`PLAUSIBLE` or `HOLLOW`) combines these rules with the latencies of the container runtime.
 """
 
 from __future__ import annotations
@@ -26,25 +26,25 @@ from kubesim.api.image_names import repository_of, short_name
 from kubesim.api.quantity import value
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.behaviour import Behaviour, LogLine
-from kubesim.containers.commands import stressed, uses_network, with_keygen
-from kubesim.containers.entrypoint import Main, is_long_running, main_of, prompt_of
-from kubesim.containers.foresight import NOTHING, Around, foresee
+from kubesim.containers.commands import uses_network, with_keygen, with_stress
+from kubesim.containers.entrypoint import MainProcess, interactive_command, is_long_running, main_process
 from kubesim.containers.known_images import KnownImage, known_image
 from kubesim.containers.listening import listener_of
+from kubesim.containers.prediction import EMPTY_CONTEXT, StartContext, predict_exit
 from kubesim.containers.program import ENDS, MOMENT_SECONDS
-from kubesim.containers.sigterm import answering_sigterm
-from kubesim.containers.start_errors import start_error, unmet_demand
+from kubesim.containers.sigterm import with_sigterm_handling
+from kubesim.containers.start_errors import start_error, unmet_requirement
 from kubesim.containers.workload import Workload
 
 BEHAVIOUR_ANNOTATION = "kubesim.dev/behavior"
 JAVA_OWN_BYTES = 120 << 20  # What a Java server takes beside its heap.
-JAVA_LIMIT_MIN = 256 << 20  # Below it does not come up.
+JAVA_LIMIT_MIN = 256 << 20  # The JVM does not start with a lower limit.
 TOOL_BYTES = 10 << 20
-SHARE_OF_LIMIT = 0.6  # What a program makes do with that is not known to need more.
+SHARE_OF_LIMIT = 0.6  # The share of its limit that a program uses unless it is known to need more.
 
 
 class BehaviourError(ValueError):
-    """The annotation `kubesim.dev/behavior` cannot be read; the message says why."""
+    """The annotation `kubesim.dev/behavior` is invalid."""
 
 
 class Profile(msgspec.Struct, frozen=True):
@@ -55,7 +55,8 @@ class Profile(msgspec.Struct, frozen=True):
     create_seconds: float = 0.05
     cleanup_seconds: float = 0.1  # Unmounting volumes and removing cgroups once all containers are gone.
     pulls_images: bool = True  # False: every image is on every node.
-    is_hollow: bool = False  # As kubemark's nodes: containers are only said to run, without events, hooks, evictions.
+    # As in kubemark: containers are only reported as running, without events, hooks or evictions.
+    is_hollow: bool = False
     reports_creating: bool = True  # False: a Pod's first status is the one in which it runs.
     always_ready: bool = False  # True: a container is ready unless it has ended, also while it is started again.
     interprets_commands: bool = True
@@ -64,10 +65,10 @@ class Profile(msgspec.Struct, frozen=True):
     missing_images: tuple[str, ...] = ()  # Registries, repositories or images that cannot be pulled.
     # By image or repository, as the manifest writes it.
     behaviours: Mapping[str, Behaviour | type[Workload]] = MappingProxyType({})
-    emits_events: bool = True  # False is `is_hollow=True`, as the first release wrote it.
+    emits_events: bool = True  # False is an alias for `is_hollow=True`.
 
     def behaviour(
-        self, image: str, command: tuple[str, ...], arguments: tuple[str, ...], around: Around = NOTHING
+        self, image: str, command: tuple[str, ...], arguments: tuple[str, ...], context: StartContext = EMPTY_CONTEXT
     ) -> Behaviour:
         """What a container of `image` does when started with `command` and `arguments`."""
         told = self.told(image)
@@ -75,28 +76,30 @@ class Profile(msgspec.Struct, frozen=True):
             return told if isinstance(told, Behaviour) else told.behaviour
         if not self.interprets_commands:
             return self.default
-        return self.of_main(main_of(known_image(image), command, arguments), around)
+        return self.of_main(main_process(known_image(image), command, arguments), context)
 
-    def of_main(self, main: Main, around: Around) -> Behaviour:
-        """What process 1 does, by its row and its words."""
+    def of_main(self, main: MainProcess, context: StartContext) -> Behaviour:
+        """The behaviour of process 1, derived from its image and command."""
         known = main.known
         words = main.words
         own = known.behaviour if known is not None else self.default
         name = known.name if known is not None else ""
         if main.is_own:
-            ends = around.how == ENDS and own.run_seconds is None and not is_long_running(known, words)
+            ends = context.how == ENDS and own.run_seconds is None and not is_long_running(known, words)
             own = msgspec.structs.replace(own, run_seconds=MOMENT_SECONDS) if ends else own
             return with_keygen(name, words, own)
         is_base = own.run_seconds is not None
         if known is not None and not is_base and listener_of(main) is None:  # Only a tool of a server's image.
             own = Behaviour(start_seconds=own.start_seconds, memory_bytes=min(own.memory_bytes, TOOL_BYTES))
-        foreseen = foresee(words, known, around)
-        cpu_milli = 1000 * foreseen.cores or own.cpu_milli
-        own = msgspec.structs.replace(own, run_seconds=foreseen.seconds, exit_code=foreseen.code, cpu_milli=cpu_milli)
-        return answering_sigterm(words, with_keygen(name, words, stressed(name, words, own)), is_base=is_base)
+        prediction = predict_exit(words, known, context)
+        cpu_milli = 1000 * prediction.cores or own.cpu_milli
+        own = msgspec.structs.replace(
+            own, run_seconds=prediction.seconds, exit_code=prediction.code, cpu_milli=cpu_milli
+        )
+        return with_sigterm_handling(words, with_keygen(name, words, with_stress(name, words, own)), is_base=is_base)
 
     def told(self, image: str) -> Behaviour | type[Workload] | None:
-        """What the scenario or the Python code says for an image."""
+        """The behaviour or Workload class that the scenario or Python code configures for an image."""
         if self.behaviours:
             for name in (image, repository_of(image), short_name(image)):
                 if name in self.behaviours:
@@ -121,10 +124,10 @@ HOLLOW = Profile(
 PROFILES = {profile.name: profile for profile in (PLAUSIBLE, HOLLOW)}
 
 
-def told_behaviour(
+def configured_behaviour(
     spec: ContainerSpec, annotation: str, profile: Profile, built_in: Behaviour | None
 ) -> Behaviour | None:
-    """The behaviour that is set for a container; None: that of its image and command."""
+    """The behaviour that is configured for a container; None if it is derived from its image and command."""
     if annotation:
         behaviours = annotated_behaviours(annotation)
         behaviour = behaviours.get(spec.name) or behaviours.get("")
@@ -137,38 +140,42 @@ def told_behaviour(
     return None
 
 
-def is_live(spec: ContainerSpec, main: Main, around: Around, *, is_told: bool) -> bool:
-    """Whether process 1 is a program that has to run while time passes. `is_told`: its behaviour was said."""
-    if main.is_own or (spec.stdin and prompt_of(main)):
+def is_live(spec: ContainerSpec, main: MainProcess, context: StartContext, *, is_configured: bool) -> bool:
+    """Whether process 1 has to run step by step. `is_configured`: the user has set its behaviour."""
+    if main.is_own or (spec.stdin and interactive_command(main)):
         return False
     if uses_network(main.words):
         return True
-    foreseen = foresee(main.words, main.known, around)
-    return foreseen.serves if is_told else foreseen.is_live
+    prediction = predict_exit(main.words, main.known, context)
+    return prediction.serves if is_configured else prediction.is_live
 
 
-def behaviour_of(spec: ContainerSpec, main: Main, profile: Profile, around: Around = NOTHING) -> Behaviour:
-    """What a container does whose behaviour is not set."""
-    if error := start_error(spec, main, around):
+def behaviour_of(
+    spec: ContainerSpec, main: MainProcess, profile: Profile, context: StartContext = EMPTY_CONTEXT
+) -> Behaviour:
+    """The behaviour of a container for which none is configured."""
+    if error := start_error(spec, main, context):
         return Behaviour(start_error=error)
     known = main.known
-    behaviour = profile.of_main(main, around)
-    if spec.stdin and (prompt_of(main) or (main.is_own and known is not None and known.is_base and known.shell)):
+    behaviour = profile.of_main(main, context)
+    if spec.stdin and (
+        interactive_command(main) or (main.is_own and known is not None and known.is_base and known.shell)
+    ):
         return msgspec.structs.replace(behaviour, run_seconds=None, stop_seconds=None)
     listener = listener_of(main) if known is not None else None
-    if known is None or listener is None or (around.how == ENDS and listener.known is None):
+    if known is None or listener is None or (context.how == ENDS and listener.known is None):
         return _made_do(spec, behaviour)
-    if listener.known is known and (words := unmet_demand(spec, known)):
+    if listener.known is known and (words := unmet_requirement(spec, known)):
         return Behaviour(run_seconds=0.3, exit_code=1, log=(LogLine(words, stream=2),))
-    if main.is_own and around.variables and known.needs and not any(map(around.variables.get, known.needs)):
+    if main.is_own and context.variables and known.needs and not any(map(context.variables.get, known.needs)):
         return Behaviour(run_seconds=0.3, exit_code=1, log=known.complaints())
     if known.heap:
-        return _with_heap(spec, behaviour, known, around.variables)
+        return _with_heap(spec, behaviour, known, context.variables)
     return behaviour if known.needs_memory or not known.name else _made_do(spec, behaviour)
 
 
 def _with_heap(spec: ContainerSpec, behaviour: Behaviour, known: KnownImage, variables: Mapping[str, str]) -> Behaviour:
-    """A Java server: its heap is as large as it was told, or follows its limit."""
+    """Sets the memory of a Java server from its configured heap size or its limit."""
     text = " ".join((*(variables.get(name, "") for name in known.heap), *spec.command, *spec.args))
     if match := re.search(r"(?:-Xmx|^)(\d+)([kmgKMG])", text):
         heap = int(match[1]) << {"k": 10, "m": 20, "g": 30}[match[2].lower()]
@@ -180,7 +187,7 @@ def _with_heap(spec: ContainerSpec, behaviour: Behaviour, known: KnownImage, var
 
 
 def _made_do(spec: ContainerSpec, behaviour: Behaviour) -> Behaviour:
-    """A program that fits below its limit: what the library says of its memory is only typical."""
+    """Lowers a program's typical memory usage so that it fits its limit."""
     limits = spec.resources.limits if spec.resources is not None else {}
     if not limits or "memory" not in limits or behaviour.usage:
         return behaviour
@@ -189,22 +196,22 @@ def _made_do(spec: ContainerSpec, behaviour: Behaviour) -> Behaviour:
 
 
 def annotated_behaviours(text: str) -> dict[str, Behaviour]:
-    """The behaviours in an annotation by container name; "" stands for all others. BehaviourError if unreadable."""
+    """Parses the annotation into behaviours by container name ("" is the default), or raises BehaviourError."""
     try:
         fields = msgspec.json.decode(text, type=dict[str, object])
         if fields and all(isinstance(each, dict) for each in fields.values()):
             return msgspec.convert(fields, dict[str, Behaviour])
         return {"": msgspec.convert(fields, Behaviour)}
     except msgspec.MsgspecError as error:
-        raise BehaviourError(f"annotation {BEHAVIOUR_ANNOTATION}: {plainly(str(error))}") from None
+        raise BehaviourError(f"annotation {BEHAVIOUR_ANNOTATION}: {explain_decode_error(str(error))}") from None
 
 
-def plainly(error: str) -> str:
-    """msgspec's message in the terms of the annotation."""
+def explain_decode_error(error: str) -> str:
+    """Rewrites msgspec's error for an unknown field, with a suggestion."""
     match = re.match(r"Object contains unknown field `(\w+)`(?: - at `\$(.*)`)?", error)
     if match is None:
         return error
     names = [field.encode_name for field in msgspec.structs.fields(Behaviour)]
     close = get_close_matches(match[1], names, 1)
-    hint = f'; did you mean "{close[0]}"?' if close else f"; there is {', '.join(names)}"
-    return f'there is no field "{match[1]}"{hint}'
+    hint = f'; did you mean "{close[0]}"?' if close else f"; valid fields: {', '.join(names)}"
+    return f'unknown field "{match[1]}"{hint}'

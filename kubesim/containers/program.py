@@ -1,7 +1,7 @@
-"""A program as a generator: it yields what it wants to do (write, sleep, read), and its runner does that.
+"""Programs are generators that yield effects (write, sleep, read), which a runner performs.
 
-So the same program serves two ends. `exec` runs it at once, on virtual time. What process 1 of a container would
-have printed until now is found by running its program when the log is read, and not before.
+The same program can therefore run in two ways. `exec` runs it as virtual time passes. Process 1 of most containers
+runs lazily, when its log is read.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ class Write(NamedTuple):
 
 
 class Sleep(NamedTuple):
-    """Nothing for some seconds; None: until it is stopped."""
+    """Waits for some seconds; with None, until the program is stopped."""
 
     seconds: float | None
 
 
-class Editing(NamedTuple):
-    """What a shell offers to who types at its prompt."""
+class LineEditing(NamedTuple):
+    """The prompt, history and completion that an interactive shell offers."""
 
     prompt: str
     history: Sequence[str]
@@ -37,21 +37,21 @@ class Editing(NamedTuple):
 
 
 class Read(NamedTuple):
-    """Wants a line of standard input: it is answered with one, with its newline, or with nothing at the end."""
+    """Reads a line of standard input, including its newline. The result is empty at the end of input."""
 
-    whole: bool = False  # All that is there is welcome, not only a line.
-    editing: Editing | None = None  # Of a line that is typed at a prompt.
+    whole: bool = False  # Accept all available data, not only a line.
+    editing: LineEditing | None = None  # Of a line that is typed at a prompt.
 
 
 class Signal(NamedTuple):
-    """A signal for the first process of a container, from one that sees it."""
+    """Sends a signal to process 1 of a visible container."""
 
     number: int
-    pid: int = 1  # 0: that of its own container, whatever its number.
+    pid: int = 1  # 0 means process 1 of the sender's container, whatever its PID.
 
 
-class Use(NamedTuple):
-    """It has computed for so long, and holds so much memory from now on; None: as much as before."""
+class ResourceUse(NamedTuple):
+    """Reports CPU time and the current memory usage; None leaves the memory usage unchanged."""
 
     cpu_seconds: float
     memory_bytes: int | None = None
@@ -59,12 +59,12 @@ class Use(NamedTuple):
 
 @dataclass(slots=True)
 class Lookup:
-    """Wants the addresses or other records of a name; its runner fills in `found`."""
+    """A DNS query. The runner sets `found`."""
 
     name: str
     source: str
     namespace: str
-    seconds: float = 0.0  # At most so long; 0: as long as a resolver tries.
+    seconds: float = 0.0  # The timeout; 0 means the resolver's default.
     found: Addresses | None = None
     type: str = "A"
     asks_cluster: bool = True  # Whether its resolver asks kube-dns.
@@ -75,48 +75,48 @@ class Lookup:
 
 @dataclass(slots=True)
 class Dial:
-    """Wants a connection; its runner fills in `reply`. Left empty: there is no network."""
+    """Opens a connection. The runner sets `reply`, or leaves it empty if there is no network."""
 
     source: str
     address: str
     port: int
     protocol: str = TCP
     data: HttpCall | bytes | None = None
-    seconds: float = 0.0  # At most so long; 0: as long as the kernel tries.
+    seconds: float = 0.0  # The timeout; 0 means the kernel's default.
     reply: Reply | None = None
 
 
 @dataclass(slots=True)
 class Await:
-    """Wants nothing until a coroutine has ended: of a program that is a task, as kubectl in the student's shell."""
+    """Waits for a coroutine, for programs that run as a task, such as kubectl in `kubesim shell`."""
 
     begin: Callable[[], Awaitable[object]]
 
 
 @dataclass(slots=True)
-class Either:
-    """Wants several things at once, and goes on when one has come.
+class WaitAny:
+    """Waits for the first of several effects.
 
-    Its runner fills in the answers by place. Who leaves them empty is asked for one thing after the other.
+    The runner sets `answers` by index. If it leaves them empty, the effects are yielded one at a time.
     """
 
-    wishes: tuple[Effect, ...]
+    effects: tuple[Effect, ...]
     answers: dict[int, bytes | None] = field(default_factory=dict)
 
 
 @dataclass(slots=True, frozen=True)
 class ServeHttp:
-    """Answers the requests that come to a port from now on; `answer` is a program for each."""
+    """Starts serving HTTP on a port; `answer` returns a program for each request."""
 
     port: int
-    answer: Callable[[HttpRequest], Answering]
+    answer: Callable[[HttpRequest], HttpHandling]
     tls: bool = False
     certificates: str = ""  # As PEM, if it is known which it has.
 
 
 @dataclass(slots=True, frozen=True)
 class ServeBytes:
-    """Answers what else comes to a port from now on: a datagram, or what is sent on a connection, and by whom."""
+    """Starts serving raw TCP or UDP on a port; `answer` receives the data and the client's address."""
 
     port: int
     answer: Callable[[bytes, str], Generator[Effect, bytes | None, bytes]]
@@ -124,7 +124,7 @@ class ServeBytes:
 
 
 class Exit(NamedTuple):
-    """The container ends now: a server was asked to, or the kernel has killed it."""
+    """Terminates the container: a server was asked to exit, or the kernel killed it."""
 
     code: int
     reason: str = ""
@@ -132,42 +132,42 @@ class Exit(NamedTuple):
 
 @dataclass(slots=True, frozen=True)
 class Until:
-    """Wants nothing until something is so that another program does; its session answers it (`processes.py`)."""
+    """Waits for a condition that another process of the session fulfils (`shell/processes.py`)."""
 
     holds: Callable[[], bool]
     answer: Callable[[], bytes | None] = lambda: None
 
 
-Control = Signal | Use | Exit | ServeHttp | ServeBytes  # What a program wants of the container that it is in.
-Effect = Write | Sleep | Read | Lookup | Dial | Await | Either | Until | Control
+Control = Signal | ResourceUse | Exit | ServeHttp | ServeBytes  # Effects on the container itself.
+Effect = Write | Sleep | Read | Lookup | Dial | Await | WaitAny | Until | Control
 Program = Generator[Effect, bytes | None, int]  # Returns its exit code.
-Answering = Generator[Effect, bytes | None, HttpAnswer]
+HttpHandling = Generator[Effect, bytes | None, HttpAnswer]
 
 Result = TypeVar("Result")
 OUT = STDOUT
 ERR = STDERR
-KEPT_BYTES = 8 << 20  # Of what a program holds beyond this, only the count is real.
+KEPT_BYTES = 8 << 20  # Beyond this, only the size of a program's data is tracked.
 FILL_BYTES = 64 << 20
 FILL_SECONDS = 0.5
 PREEMPT = Sleep(0.0)  # A time slice is over, and the event loop must run. Compare with `is`: `sleep 0` is equal.
 SLICES_AT_ONCE_MAX = 20  # For a runner that cannot return to the event loop.
 
 
-class Interrupted(Exception):  # noqa: N818 - it is no error: the user pressed ^C
-    """Thrown into a program at what it waits for: SIGINT."""
+class Interrupted(Exception):  # noqa: N818 - Ctrl-C is not an error
+    """SIGINT, raised in a program at the effect that it is waiting for."""
 
 
-def filling() -> Generator[Effect, bytes | None, NoReturn]:
-    """Takes ever more memory, until the kernel ends that."""
+def exhaust_memory() -> Generator[Effect, bytes | None, NoReturn]:
+    """Allocates memory until the container is OOMKilled."""
     held = 0
     while True:
         yield Sleep(FILL_SECONDS)
         held += FILL_BYTES
-        yield Use(FILL_SECONDS, held)
+        yield ResourceUse(FILL_SECONDS, held)
 
 
-def at_once(program: Generator[Effect, bytes | None, Result]) -> Result:
-    """What a program returns if no time passes and it is alone."""
+def run_immediately(program: Generator[Effect, bytes | None, Result]) -> Result:
+    """Runs a program without performing its effects, and returns its result."""
     try:
         while True:
             program.send(None)
@@ -176,7 +176,7 @@ def at_once(program: Generator[Effect, bytes | None, Result]) -> Result:
         return result
 
 
-FOR_EVER = Use(float("inf"))  # The effect of a busy loop in a program that is evaluated ahead of time.
+FOR_EVER = ResourceUse(float("inf"))  # The effect of a busy loop in a program that is evaluated ahead of time.
 
 # What a program that is not simulated is assumed to do.
 ENDS = "ends"  # It exits after MOMENT_SECONDS.

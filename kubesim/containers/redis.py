@@ -1,8 +1,9 @@
-"""A Redis server: strings, lists, hashes and sets, its configuration, a password, and replicas that ask their master.
+"""A simulated Redis server: strings, lists, hashes, sets, configuration, authentication and replicas.
 
-It takes commands as lines, which a real one does too (`echo PING | nc redis 6379`), and answers in RESP. Every change
-is written to its folder at once, so data outlives the container exactly if a volume is mounted there.
-Upstream: redis.io/docs/latest/commands. Left out: sorted sets, streams, transactions, Pub/Sub, eviction of keys.
+It accepts inline commands (`echo PING | nc redis 6379`) and replies in RESP. Every change is saved to its data
+directory, so the data outlives the container only if a volume is mounted there. Replicas forward reads to the
+master.
+Upstream: redis.io/docs/latest/commands. Not supported: sorted sets, streams, transactions, Pub/Sub, key eviction.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from typing import Any
 
 from kubesim.api.regexp.limited import LimitedMatcher, matching_names
 from kubesim.api.regexp.searcher import TooComplexError
-from kubesim.containers.environment import ContainerEnvironment, substituted
+from kubesim.containers.environment import ContainerEnvironment, expand_variables
 from kubesim.containers.program import KEPT_BYTES, PREEMPT, Dial, Effect, Lookup
 from kubesim.containers.shell.files import Files
 from kubesim.sim import NANOSECONDS_PER_SECOND
@@ -40,24 +41,24 @@ class Status(str):
 
 
 class RedisError(Exception):
-    """An answer that begins with a minus."""
+    """A RESP error reply."""
 
 
 OK = Status("OK")
 Reply = RedisError | str | int | list[Any] | None
 
 
-def encoded(reply: Reply) -> bytes:
-    """An answer in RESP."""
+def encode_resp(reply: Reply) -> bytes:
+    """Encodes a reply in RESP."""
     if isinstance(reply, list):
-        return b"*%d\r\n" % len(reply) + b"".join(map(encoded, reply))
+        return b"*%d\r\n" % len(reply) + b"".join(map(encode_resp, reply))
     if isinstance(reply, RedisError | Status | int):
         return f"{ {RedisError: '-', Status: '+'}.get(type(reply), ':') }{reply}\r\n".encode()
     return b"$-1\r\n" if reply is None else b"$%d\r\n%s\r\n" % (len(reply.encode()), reply.encode())
 
 
-def decoded(data: bytes) -> tuple[Reply, bytes]:
-    """The first answer in RESP, and what follows it."""
+def decode_resp(data: bytes) -> tuple[Reply, bytes]:
+    """Decodes the first RESP reply; also returns the remaining bytes."""
     head, _, rest = data.partition(b"\r\n")
     sign = head[:1]
     text = head[1:].decode(errors="replace")
@@ -76,13 +77,13 @@ def decoded(data: bytes) -> tuple[Reply, bytes]:
             else (rest[:number].decode(), rest[number + 2 :])
         )
     for _ in range(number):
-        one, rest = decoded(rest)
+        one, rest = decode_resp(rest)
         found.append(one)
     return found, rest
 
 
 class Redis:
-    """One server, started with `words`."""
+    """A server that was started with the arguments `words`."""
 
     def __init__(
         self, files: Files, environment: ContainerEnvironment, words: Sequence[str], unix_ns: Callable[[], int]
@@ -96,7 +97,7 @@ class Redis:
         for line in (*lines, *f" {' '.join(words)}".split(" --")[1:]):
             name, _, text = line.strip().partition(" ")
             if name and not name.startswith("#"):
-                self._configure(name, substituted(text.strip().strip("\"'"), environment.variables))
+                self._configure(name, expand_variables(text.strip().strip("\"'"), environment.variables))
         self._dump_bytes = 0  # As of the last write.
         self._dump = f"{self.settings['dir'].rstrip('/')}/dump.rdb"
         try:
@@ -119,23 +120,23 @@ class Redis:
             if number:
                 yield PREEMPT
             if len(line) > LINE_LENGTH_MAX:
-                return bytes(said) + encoded(RedisError("ERR Protocol error: too big inline request"))
+                return bytes(said) + encode_resp(RedisError("ERR Protocol error: too big inline request"))
             if len(said) > KEPT_BYTES:
-                return bytes(said) + encoded(RedisError(TOO_LARGE))
+                return bytes(said) + encode_resp(RedisError(TOO_LARGE))
             try:
                 verb, *words = shlex.split(line)
             except ValueError:
-                return bytes(said) + encoded(RedisError("ERR Protocol error: unbalanced quotes in request"))
+                return bytes(said) + encode_resp(RedisError("ERR Protocol error: unbalanced quotes in request"))
             if verb.lower() == "auth":
                 is_known = not password or words[-1:] == [password]
                 wrong = RedisError("WRONGPASS invalid username-password pair or user is disabled.")
-                said += encoded(OK if is_known else wrong)
+                said += encode_resp(OK if is_known else wrong)
             elif not is_known:
-                said += encoded(RedisError("NOAUTH Authentication required."))
+                said += encode_resp(RedisError("NOAUTH Authentication required."))
             elif self.settings["replicaof"] and READING.fullmatch(verb.lower()) and not line.endswith("\t"):
-                said += (yield from self._of_master(line)) or encoded(self._run(verb, words))
+                said += (yield from self._of_master(line)) or encode_resp(self._run(verb, words))
             else:
-                said += encoded(self._run(verb, words))
+                said += encode_resp(self._run(verb, words))
         return bytes(said)
 
     def _of_master(self, line: str) -> Generator[Effect, bytes | None, bytes]:
@@ -148,7 +149,7 @@ class Redis:
         lines = f"AUTH {shlex.quote(self.settings.get('masterauth', ''))}\n{line}\t\n".encode()
         dial = Dial(self._environment.pod_ip, wanted.found.addresses[0], int(port), data=lines, seconds=1.0)
         yield dial
-        return decoded(dial.reply.body)[1] if dial.reply is not None else b""
+        return decode_resp(dial.reply.body)[1] if dial.reply is not None else b""
 
     def _run(self, typed: str, words: list[str]) -> Reply:
         verb = typed.lower()

@@ -1,6 +1,6 @@
-"""Inside of one start of a container: its files, its log, and the programs that are run in it.
+"""The inside of one container instance: its files, its log, its servers and the programs that run in it.
 
-Made when it is first needed (logs, exec, attach, a port), never before.
+This state is created lazily, when logs, exec, attach or a connection first need it.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ from kubesim.containers.container import Container
 from kubesim.containers.entrypoint import (
     FALLBACK,
     TERMINATION_LOG,
+    interactive_command,
     main_command,
-    prompt_of,
 )
-from kubesim.containers.environment import ContainerEnvironment, File, Folder, Running, substituted
-from kubesim.containers.foresight import TOKEN_FOLDER
+from kubesim.containers.environment import ContainerEnvironment, File, Folder, ProcessInfo, expand_variables
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
-from kubesim.containers.image_programs import missing
+from kubesim.containers.image_programs import missing_program_error
 from kubesim.containers.known_images import KnownImage
-from kubesim.containers.listening import DATABASES, Listener, listener_of, listens_at, serves_files, wanted_ports
-from kubesim.containers.log import ContainerLog, Source, printed_by, printed_lines, silent
+from kubesim.containers.listening import DATABASES, Listener, declared_ports, listener_of, listens_at, serves_files
+from kubesim.containers.log import ContainerLog, Source, behaviour_output, no_output, program_output
 from kubesim.containers.nginx import FOLDER, LOGS, MAIN, TEMPLATES, ConfigurationError, Nginx
-from kubesim.containers.program import ENDS, ERR, OUT, SERVES, Effect, Program, ServeBytes, ServeHttp, at_once
+from kubesim.containers.prediction import TOKEN_FOLDER
+from kubesim.containers.program import ENDS, ERR, OUT, SERVES, Effect, Program, ServeBytes, ServeHttp, run_immediately
 from kubesim.containers.unknown_program import UNKNOWN, not_simulated
 from kubesim.containers.web_servers import (
     Answerer,
@@ -37,7 +37,7 @@ from kubesim.containers.web_servers import (
     Tls,
     answer_of,
     combined,
-    folder_pages,
+    file_server,
     options_of,
     page_in_arguments,
     page_of_image,
@@ -46,19 +46,19 @@ from kubesim.containers.web_servers import (
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock
 from kubesim.sim.clock import date_of
 
-# The shell and its tools are loaded when a container is first looked into: most runs never do that.
+# The shell and its tools are imported on first use, because most runs never need them.
 if TYPE_CHECKING:
     from kubesim.containers.profile import Profile
     from kubesim.containers.shell import Interpreter
 
 HTDOCS = "/usr/local/apache2/htdocs"
-PAUSE = Running(1, "65535", "/pause")
+PAUSE = ProcessInfo(1, "65535", "/pause")
 # How many nginx has, and how far their numbers are from that of their master.
 WORKERS = 2
 WORKER_PIDS = 28
 TLS_PORT = 443  # Known servers speak TLS there, and at 8443 and the like.
 KUBELET_PORT = 10250
-ANY = (80, 8080)  # Where a program of which nothing is known but its answers listens.
+ANY = (80, 8080)  # The default ports of a program for which only responses are configured.
 PLAIN = {"Content-Type": "text/plain; charset=utf-8"}
 GO_WANTS_TLS = HttpAnswer(400, PLAIN, b"Client sent an HTTP request to an HTTPS server.\n")
 MESSAGE_BYTES = 4096
@@ -67,7 +67,7 @@ LOG_LINES = 80
 
 
 class ExecError(Exception):
-    """A program cannot be started; the text is the runtime's. `output` and `code`: how it shows, if not as an error."""
+    """The runtime's error for a program that cannot start. Some runtimes report `output` and `code` instead."""
 
     def __init__(self, words: str, *, output: str = "", code: int = 0) -> None:
         super().__init__(words)
@@ -75,15 +75,15 @@ class ExecError(Exception):
         self.code = code
 
 
-class Outside(Protocol):
-    """The runtime, as far as what is inside of its containers needs it."""
+class RuntimeCallbacks(Protocol):
+    """The operations of the container runtime that a running container needs."""
 
     def count_request(self, container: Container) -> None:
-        """It has answered a request: that costs, and may have been its last."""
+        """Accounts for a served request, after which the container may exit."""
         ...
 
     def volume(self, container: Container, name: str, sub_path: str = "") -> tuple[Folder, str]:
-        """What containers have written to a volume, and the path there that a container mounts."""
+        """The files written to a volume, and the subpath that the container mounts."""
         ...
 
     def sizes_changed(self, container: Container) -> None:
@@ -91,19 +91,19 @@ class Outside(Protocol):
         ...
 
     def first_processes(self, container: Container) -> dict[int, RunningContainer]:
-        """The containers whose processes it sees, by the number of their first one."""
+        """The containers whose processes are visible, by the PID of their main process."""
         ...
 
     def exec_error(self, word: str, why: str, number: str) -> ExecError:
-        """A program that cannot be run in a container, in the runtime's words."""
+        """The runtime's error for a program that cannot be run in a container."""
         ...
 
 
 class RunningContainer:
-    """What is inside of `container`, which runs since `started_unix_ns`."""
+    """The state inside `container`, which started at `started_unix_ns`."""
 
     def __init__(
-        self, runtime: Outside, clock: Clock, container: Container, profile: Profile, started_unix_ns: int
+        self, runtime: RuntimeCallbacks, clock: Clock, container: Container, profile: Profile, started_unix_ns: int
     ) -> None:
         self._runtime = runtime
         self._clock = clock
@@ -150,15 +150,15 @@ class RunningContainer:
         """Its log, if an earlier read has left process 1 behind."""
         return self._log if self._log is not None and self._log.is_behind else None
 
-    def plays_entrypoint(self) -> bool:
-        """Whether process 1 is a script that we play, so that its files are what they would be."""
-        from kubesim.containers.shell.programs import is_played
+    def simulates_entrypoint(self) -> bool:
+        """Whether process 1 is a simulated script, so that the files it writes are known."""
+        from kubesim.containers.shell.programs import is_simulated
 
         main = self.container.main
         behaviour = self.container.behaviour
         if main.is_own or behaviour.log or behaviour.start_error or not self._profile.interprets_commands:
             return False
-        return is_played(main.known, main.words) or bool(missing(main.known, main.words[0]))
+        return is_simulated(main.known, main.words) or bool(missing_program_error(main.known, main.words[0]))
 
     def termination_message(self, environment: ContainerEnvironment, code: int) -> str:
         """Its termination message: a file, or for a failure the end of its log."""
@@ -173,8 +173,8 @@ class RunningContainer:
     def program(
         self, words: Sequence[str], environment: ContainerEnvironment, *, tty: bool, unknown: str = ""
     ) -> Program:
-        """A program to be run in it; ExecError if there is none of that name. `unknown`: see `unknown_program`."""
-        self.log(environment)  # What process 1 has done to files by now is done.
+        """Starts a command, or raises ExecError if it does not exist. For `unknown`, see `unknown_program`."""
+        self.log(environment)  # Apply the file changes that process 1 has made so far.
         shell = self._interpreter(environment, self._clock.unix_ns, tty=tty, unknown=unknown)
         self.files.show(environment)
         if shell.programs.find(shell, words[0]) is None:
@@ -196,7 +196,7 @@ class RunningContainer:
         return self._main_shell.trapped("TERM", 15)
 
     def operator(self, environment: ContainerEnvironment) -> Program:
-        """What a program that is not played is believed to do with the rights of its ServiceAccount."""
+        """What an unknown operator is assumed to do with the permissions of its ServiceAccount."""
         from kubesim.containers.shell.installers import operator
 
         self.files.show(environment)
@@ -224,18 +224,18 @@ class RunningContainer:
         now_ns = self._clock.unix_ns()
         self.log(self.bare).append(now_ns, ERR, f"{date_of(now_ns):%Y/%m/%d %H:%M:%S} {said}\n".encode())
 
-    def _running(self) -> list[Running]:
+    def _running(self) -> list[ProcessInfo]:
         """The processes that it sees beside those of a session."""
         first = self._runtime.first_processes(self.container)
         found = [] if 1 in first else [PAUSE]
         for pid, inside in first.items():
             text = main_command(inside.container.main, inside.container.image)
             user = inside.bare.user_id
-            found.append(Running(pid, str(user or "root"), text))
+            found.append(ProcessInfo(pid, str(user or "root"), text))
             for number in range(WORKERS * text.startswith("nginx: master")):
                 worker = pid + WORKER_PIDS + WORKERS * inside._reloads + number
                 found.append(
-                    Running(worker, str(user or ("nginx" if inside is self else 101)), "nginx: worker process")
+                    ProcessInfo(worker, str(user or ("nginx" if inside is self else 101)), "nginx: worker process")
                 )
         return found
 
@@ -255,14 +255,14 @@ class RunningContainer:
         """The shell that is process 1 and reads what is typed."""
         assert self.container.spec is not None, "a started container has a specification"
         shell = self._interpreter(environment, self._clock.unix_ns, tty=self.container.spec.tty)
-        return shell.command(prompt_of(self.container.main))
+        return shell.command(interactive_command(self.container.main))
 
     def serve(self, server: ServeHttp | ServeBytes) -> None:
-        """A program in it has begun to listen."""
+        """Registers a port that a program has opened."""
         self._servers[TCP if isinstance(server, ServeHttp) else server.protocol, server.port] = server
 
     def bytes_server(self, port: int, protocol: str) -> ServeBytes | None:
-        """What answers at a port that is not asked in HTTP."""
+        """The handler for non-HTTP traffic on a port."""
         server = self._servers.get((protocol, port))
         if server is not None:
             return server if isinstance(server, ServeBytes) else None
@@ -290,7 +290,7 @@ class RunningContainer:
         return self._database
 
     def page(self, port: int) -> Page | None:
-        """What answers HTTP at a port; None if nothing does, or not yet."""
+        """The HTTP handler of a port; None if nothing listens yet."""
         container = self.container
         spec = self.container.spec
         if not self._is_up() or spec is None:
@@ -309,13 +309,13 @@ class RunningContainer:
         return Page(self._answering(page, port), page.log_line, count, tls=page.tls)
 
     def show(self, environment: ContainerEnvironment) -> str:
-        """What volumes have now; returns why its server cannot start with that, or ""."""
+        """Updates the content of volumes; returns the error that keeps the server from starting, or ""."""
         self.environment = environment
         self._nginx = None
         self.files.show(environment)
         for name in self.files.entries(TEMPLATES):
             if name.endswith(".template") and (text := self.files.read(f"{TEMPLATES}/{name}")):
-                filled = substituted(text.decode(errors="replace"), environment.variables)
+                filled = expand_variables(text.decode(errors="replace"), environment.variables)
                 self.files.write(f"{FOLDER}/{name.removesuffix('.template')}", filled.encode())
         self._start_database()
         try:
@@ -342,7 +342,7 @@ class RunningContainer:
 
     def _asked_page(self, listener: Listener) -> tuple[Page, int] | None:
         environment = self.environment or self.bare
-        words = [substituted(word.strip("\"'"), environment.variables) for word in listener.words]
+        words = [expand_variables(word.strip("\"'"), environment.variables) for word in listener.words]
         return page_in_arguments(
             listener.known.name if listener.known else "", words, self.files, environment.working_dir
         )
@@ -369,7 +369,7 @@ class RunningContainer:
         if known is None or known.is_base or not (known.ports or known.http):
             return self._unknown_page()
         if known.serves == "httpd":
-            return Page(folder_pages(self.files, HTDOCS, f"Apache/{known.version} (Unix)"), combined)
+            return Page(file_server(self.files, HTDOCS, f"Apache/{known.version} (Unix)"), combined)
         found = page_of_image(known, self.container.environment or {}, port, self._age_seconds())
         if found is not None and port % 1000 == TLS_PORT:
             return found._replace(tls=Tls(lambda _: "", GO_WANTS_TLS))
@@ -387,13 +387,13 @@ class RunningContainer:
         return UNKNOWN._replace(tls=Tls(certificates))
 
     def listens(self, port: int, protocol: str = "TCP") -> bool:
-        """Whether a connection to a port is taken."""
+        """Whether a port accepts connections."""
         spec = self.container.spec
         if not self._is_up() or spec is None:
             return False
         if (protocol, port) in self._servers:
             return True
-        if self.container.behaviour.http and (port, protocol) in wanted_ports(spec):
+        if self.container.behaviour.http and (port, protocol) in declared_ports(spec):
             return True
         if serves_files(self.container) and self.environment is None:
             return True  # What it was told is read in this very moment.
@@ -408,7 +408,7 @@ class RunningContainer:
         return port in self.target_ports or port in self.forwarded_ports
 
     def _is_up(self) -> bool:
-        """Whether the program has come so far that it listens."""
+        """Whether the program has finished starting and listens."""
         container = self.container
         return self._age_seconds() >= container.behaviour.ready_after_seconds
 
@@ -416,7 +416,7 @@ class RunningContainer:
         return (self._clock.now_ns() - self.container.started_ns) / NANOSECONDS_PER_SECOND
 
     def _answering(self, page: Page, port: int) -> Answerer:
-        """How the container answers: its class, its behaviour, and then its image."""
+        """The HTTP handler: that of the Workload class, the behaviour or the image, in this order."""
         container = self.container
 
         def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
@@ -458,30 +458,34 @@ class RunningContainer:
         container = self.container
         spec = self.container.spec
         if container.behaviour.log:
-            return printed_lines(container.behaviour.log, self._started_unix_ns)
-        if spec is None or not self._profile.interprets_commands or (spec.stdin and prompt_of(container.main)):
-            return silent()
+            return behaviour_output(container.behaviour.log, self._started_unix_ns)
+        if (
+            spec is None
+            or not self._profile.interprets_commands
+            or (spec.stdin and interactive_command(container.main))
+        ):
+            return no_output()
         if container.is_live or container.behaviour.start_error:
-            return silent()
-        if self.plays_entrypoint():
-            elapsed = _Elapsed(self._started_unix_ns)
+            return no_output()
+        if self.simulates_entrypoint():
+            elapsed = _ReplayClock(self._started_unix_ns)
             self._main_shell = self._interpreter(environment, elapsed.unix_ns, unknown=self._as_main())
-            return elapsed.follow(printed_by(self._main_shell.command(container.main.words)))
+            return elapsed.follow(program_output(self._main_shell.command(container.main.words)))
         known = container.main.known if container.main.is_own or listener_of(container.main) else None
         lines = known.lines(self.bare.variables.get("HOSTNAME", "")) if known is not None else ()
-        return printed_lines(lines or empty_log_notice(container), self._started_unix_ns)
+        return behaviour_output(lines or empty_log_notice(container), self._started_unix_ns)
 
     def _not_found(self, word: str) -> ExecError:
         self._programs += 1
         number = sha256(f"{self.container.id}/{self._programs}".encode()).hexdigest()
-        why = missing(self.container.main.known, word) or f"stat {word}: no such file or directory"
+        why = missing_program_error(self.container.main.known, word) or f"stat {word}: no such file or directory"
         if "/" in word and self.files.exists(word):
             why = "is a directory" if self.files.is_directory(word) else "permission denied"
         return self._runtime.exec_error(word, why, number)
 
 
 def bare_environment(container: Container) -> ContainerEnvironment:
-    """What process 1 finds, without its Pod and the content of volumes."""
+    """The environment of process 1 without the Pod's details and the content of volumes."""
     spec = container.spec or ContainerSpec(image=container.image)
     known = container.main.known
     context = spec.security_context or {}
@@ -521,13 +525,13 @@ def _reply(known: KnownImage, data: bytes, _client: str) -> Generator[Effect, by
 
 
 def page_of(server: ServeHttp, answered: Callable[[], None]) -> Page:
-    """The page of a program that listens. Who cannot wait is answered as if no time passed and it was alone."""
+    """The HTTP handler of a listening program. For a caller that cannot wait, it runs without effects."""
     tls = Tls(lambda _: server.certificates, GO_WANTS_TLS) if server.tls else None
-    return Page(lambda request, _: at_once(server.answer(request)), quiet, answered, server.answer, tls)
+    return Page(lambda request, _: run_immediately(server.answer(request)), quiet, answered, server.answer, tls)
 
 
-class _Elapsed:
-    """The clock of a program whose past is told: it shows when each thing happened."""
+class _ReplayClock:
+    """The clock of a lazily computed program, which shows the time at which each effect happened."""
 
     def __init__(self, started_unix_ns: int) -> None:
         self._now_ns = self._started_ns = started_unix_ns

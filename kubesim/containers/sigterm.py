@@ -1,10 +1,10 @@
-"""What SIGTERM does to process 1 of a container: as data, from the words that start it.
+"""Derives from a container's command how process 1 handles SIGTERM.
 
-The kernel gives process 1 no default action: a signal without a handler is ignored, and the container ends with
-SIGKILL and exit code 137 when its grace period is over. Servers and the JVM have a handler; `sleep`, Python, Node.js
-and a shell without a trap have none. A shell hands its last command process 1 (as `exec` does) unless it has a trap,
-and a trap runs only when the command before it has ended. A program that is run in an image without one of its own
-(busybox, python) is taken to have no handler, the program of an unknown image to have one.
+The kernel applies no default action to process 1: it ignores a signal without a handler, and is killed with SIGKILL
+(exit code 137) after the grace period. Servers and the JVM have a handler; `sleep`, Python, Node.js and a shell
+without a trap do not. A shell without a trap execs its last command, and a trap runs only after the current command
+has exited. A program in a base image (busybox, python) is assumed to have no handler, and the program of an unknown
+image to have one.
 Upstream: pid_namespaces(7), `trap` in POSIX.
 """
 
@@ -33,8 +33,8 @@ TERM = ("TERM", "SIGTERM", "15")
 STOP_SECONDS = 0.1
 
 
-def answering_sigterm(words: Words, behaviour: Behaviour, *, is_base: bool) -> Behaviour:
-    """A behaviour that takes SIGTERM as `words` do. `is_base`: the image has no program of its own."""
+def with_sigterm_handling(words: Words, behaviour: Behaviour, *, is_base: bool) -> Behaviour:
+    """Adds the SIGTERM handling of the command `words` to a behaviour. `is_base`: it runs in a base image."""
     if not words or words[0].startswith("-"):  # Options of the image's own program.
         return behaviour
     name = words[0].rsplit("/", 1)[-1]
@@ -59,7 +59,7 @@ def _of_script(script: str, behaviour: Behaviour, *, is_base: bool) -> Behaviour
     if traps or not texts or LOOP.search(script):
         return _ignoring(behaviour)
     last = simple_words(texts[-1])
-    return _ignoring(behaviour) if last[0] in SHELLS else answering_sigterm(last, behaviour, is_base=is_base)
+    return _ignoring(behaviour) if last[0] in SHELLS else with_sigterm_handling(last, behaviour, is_base=is_base)
 
 
 def _quoted_words(text: str) -> list[str]:

@@ -1,7 +1,7 @@
-"""The network as programs in containers use it: names are looked up and connections opened at the machine's kernel.
+"""DNS lookups and connections of programs in containers.
 
-A program says what it wants (`Lookup`, `Dial` of `program.py`); its runner hands that on to the endpoint
-`net/NODE`, and fills in what came back. Upstream: the system calls behind getaddrinfo and connect.
+A program yields `Lookup` or `Dial` (`program.py`). Its runner sends the request to the node's simulated kernel, the
+endpoint `net/NODE`, and stores the result. Upstream: getaddrinfo(3) and connect(2).
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ RESOLVER_SECONDS = 10.0
 CONNECT_SECONDS = 127.0
 
 
-class Reach(Protocol):
-    """Any network that a runner of programs may have."""
+class ProgramNetwork(Protocol):
+    """The network interface that a program runner uses."""
 
     async def perform(self, wanted: Dial | Lookup) -> None:
-        """Fills in the answer."""
+        """Performs a lookup or a connection, and stores the result in the effect."""
         ...
 
 
@@ -34,14 +34,14 @@ class Sockets:
         self._node = node
 
     async def perform(self, wanted: Dial | Lookup) -> None:
-        """Does what the program wants, in at most the time that it gives."""
+        """Performs a lookup or a connection within the effect's timeout."""
         if isinstance(wanted, Lookup):
             wanted.found = await self._look_up(wanted)
         else:
             wanted.reply = await self._dial(wanted)
 
     async def connect_here(self, connection: Connection) -> Reply:
-        """Brings a connection straight to the containers of this machine, as their runtime can."""
+        """Delivers a connection directly to the containers of this node, as the runtime can."""
         reply: Reply = await self._network.request(self._node, containers_on(self._node), connection)
         return reply
 

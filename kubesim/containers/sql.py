@@ -1,9 +1,9 @@
-"""MySQL, MariaDB and PostgreSQL, as far as lessons need them: a password, databases, tables that outlive their Pod.
+"""Simulated MySQL, MariaDB and PostgreSQL servers: authentication, databases and persistent tables.
 
-SQLite runs the statements, in memory, without access to files, chance or the real clock. Each database is a file of
-statements in the server's folder, so it lasts exactly if a volume is mounted there. A statement of a dialect that
-SQLite cannot read succeeds with a notice. Client and server exchange JSON, not the real protocols.
-Left out: privileges, transactions over several statements, replication.
+An in-memory SQLite runs the statements, without access to files, randomness or the real clock. Each database is
+stored as a file of statements in the data directory, so it persists only if a volume is mounted there. A statement
+that SQLite cannot parse succeeds with a notice. Client and server exchange JSON instead of the real protocols.
+Not supported: privileges, multi-statement transactions, replication.
 """
 
 from __future__ import annotations
@@ -76,7 +76,7 @@ class Query(msgspec.Struct, frozen=True):
 
 
 class Table(msgspec.Struct, frozen=True):
-    """What a server answers."""
+    """The result of a query."""
 
     columns: tuple[str, ...] = ()
     rows: tuple[tuple[str | int | float | None, ...], ...] = ()
@@ -150,7 +150,7 @@ class SqlServer:
         return msgspec.json.encode(self._refusal(query, client) or self._run(query.database, query.statement))
 
     def _refusal(self, query: Query, client: str) -> Table | None:
-        """Why a client is not let in. Only the users that variables make have a known password."""
+        """The authentication error for a client. Only users from environment variables have a known password."""
         is_mysql = self._dialect == "mysql"
         wanted = self._settings.get({self._user: "_PASSWORD", "root": "_ROOT_PASSWORD"}.get(query.user, ""), "")
         is_trusted = not is_mysql and (query.is_local or self._settings.get("_HOST_AUTH_METHOD") == "trust")
@@ -208,7 +208,7 @@ class SqlServer:
             return Table(tuple(each[0] for each in cursor.description or ()), rows, max(cursor.rowcount, 0))
 
     def _confine(self, connection: sqlite3.Connection, database: str) -> None:
-        """Statements reach no file, no chance and only the cluster's clock, and they end."""
+        """Denies statements access to files, randomness and the real clock, and limits their work."""
         import sqlite3
 
         now = f"{date_of(self._unix_ns()):%Y-%m-%d %H:%M:%S}"

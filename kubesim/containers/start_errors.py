@@ -1,7 +1,8 @@
-"""Why a container does not come up: runc cannot start its process, or its server lacks what it needs.
+"""Reasons why a container fails to start: runc cannot create its process, or its server lacks a requirement.
 
-A hardened Pod meets the second kind: a root that is read-only, another user, no capabilities. What each server needs is
-in its row (`demands`). Upstream: opencontainers/runc's libcontainer (rootfs_linux.go, init_linux.go).
+The second kind affects hardened Pods with a read-only root file system, a non-root user or dropped capabilities. The
+requirements of each server are in its row (`demands`).
+Upstream: opencontainers/runc's libcontainer (rootfs_linux.go, init_linux.go).
 """
 
 from __future__ import annotations
@@ -13,12 +14,12 @@ from itertools import accumulate
 from kubesim.api.quantity import value
 from kubesim.api.stored import Object
 from kubesim.api.views import Container as ContainerSpec
-from kubesim.containers.entrypoint import Main
+from kubesim.containers.entrypoint import MainProcess
 from kubesim.containers.environment import File, Folder
-from kubesim.containers.foresight import Around
 from kubesim.containers.image_files import files_of
-from kubesim.containers.image_programs import missing
-from kubesim.containers.known_images import Demand, KnownImage
+from kubesim.containers.image_programs import missing_program_error
+from kubesim.containers.known_images import KnownImage, Requirement
+from kubesim.containers.prediction import StartContext
 
 RUNC_BYTES = 3 << 20  # What runc itself needs in a container's cgroup.
 INIT_KILLED = "container init was OOM-killed (memory limit too low?)"
@@ -27,21 +28,21 @@ DENIED = (13, "Permission denied")
 NOT_PERMITTED = (1, "Operation not permitted")
 
 
-def runc_words(why: str) -> str:
-    """A reason of `start_error` as runc frames it."""
+def runc_message(why: str) -> str:
+    """Wraps a reason from `start_error` in runc's error message."""
     return f"unable to start container process: {'error during container init: ' * (why != INIT_KILLED)}{why}"
 
 
-def start_error(spec: ContainerSpec, main: Main, around: Around) -> str:
+def start_error(spec: ContainerSpec, main: MainProcess, context: StartContext) -> str:
     """runc's reason why process 1 cannot be started; "" if it can."""
     limit = spec.resources.limits.get("memory") if spec.resources is not None else None
-    mounted = around.mounted
+    mounted = context.mounted
     if limit is not None and 0 < value(limit) < RUNC_BYTES:
         return INIT_KILLED
-    if not (main.is_direct or around.plugins or spec.working_dir):
+    if not (main.is_direct or context.plugins or spec.working_dir):
         return ""
     files = files_of(main.known)
-    if why := _mount_error(spec, files, around):
+    if why := _mount_error(spec, files, context):
         return why
     for folder in _way_to(spec.working_dir):
         if folder in files or folder in mounted:
@@ -50,14 +51,14 @@ def start_error(spec: ContainerSpec, main: Main, around: Around) -> str:
     return f'exec: "{main.words[0]}": {why}' if why else ""
 
 
-def _mount_error(spec: ContainerSpec, files: Mapping[str, File], around: Around) -> str:
+def _mount_error(spec: ContainerSpec, files: Mapping[str, File], context: StartContext) -> str:
     """A file cannot cover a folder, and a folder can neither cover a file nor lie below one."""
     for number, mount in enumerate(spec.volume_mounts):
-        if mount.name not in around.plugins:
+        if mount.name not in context.plugins:
             continue
         path = mount.mount_path.rstrip("/")
-        is_file = path in around.mounted
-        is_folder = f"{path}/" in around.mounted or not mount.sub_path
+        is_file = path in context.mounted
+        is_folder = f"{path}/" in context.mounted or not mount.sub_path
         if any(above in files for above in _way_to(posixpath.dirname(path))):
             call = (
                 f"create mountpoint for {path} mount: lookup mountpoint target: securejoin.OpenInRoot {path}: "
@@ -68,8 +69,8 @@ def _mount_error(spec: ContainerSpec, files: Mapping[str, File], around: Around)
         else:
             continue
         inside = f"volume-subpaths/{mount.name}/{spec.name}/{number}"
-        inside = inside if mount.sub_path else f"volumes/kubernetes.io~{around.plugins[mount.name]}/{mount.name}"
-        source = f"/var/lib/kubelet/pods/{around.pod_uid}/{inside}"
+        inside = inside if mount.sub_path else f"volumes/kubernetes.io~{context.plugins[mount.name]}/{mount.name}"
+        source = f"/var/lib/kubelet/pods/{context.pod_uid}/{inside}"
         flags = "MS_RDONLY|" * bool(mount.read_only) + "MS_BIND|MS_REC"
         call = call or f"mount src={source}, dst={path}, dstFd=/proc/thread-self/fd/11, flags={flags}"
         return f'error mounting "{source}" to rootfs at "{path}": {call}: not a directory'
@@ -77,11 +78,11 @@ def _mount_error(spec: ContainerSpec, files: Mapping[str, File], around: Around)
 
 
 def _way_to(path: str) -> list[str]:
-    """`/a` and `/a/b` for `/a/b`."""
+    """The prefixes of a path: `/a` and `/a/b` for `/a/b`."""
     return list(accumulate(f"/{name}" for name in path.split("/") if name))
 
 
-def _not_executable(spec: ContainerSpec, main: Main, files: Mapping[str, File]) -> str:
+def _not_executable(spec: ContainerSpec, main: MainProcess, files: Mapping[str, File]) -> str:
     word = main.words[0]
     if "/" in word:
         folder = spec.working_dir or (main.known.working_dir if main.known is not None else "/")
@@ -93,8 +94,8 @@ def _not_executable(spec: ContainerSpec, main: Main, files: Mapping[str, File]) 
         for mount in (f"{each.mount_path.rstrip('/')}/" for each in spec.volume_mounts):
             if f"{path}/".startswith(mount):
                 return ""  # Another container may have put it there.
-        return missing(main.known, path).replace(path, word)
-    return missing(main.known, word)
+        return missing_program_error(main.known, path).replace(path, word)
+    return missing_program_error(main.known, word)
 
 
 def app_armor_profiles(machine: Folder) -> list[bytes]:
@@ -103,7 +104,7 @@ def app_armor_profiles(machine: Folder) -> list[bytes]:
 
 
 def missing_profile(context: Object, machine: Folder) -> str:
-    """containerd's words if a profile of seccomp or AppArmor is not among the files of the machine; "" if all are."""
+    """containerd's error if a seccomp or AppArmor profile is missing on the node; "" otherwise."""
     if name := (context.get("appArmorProfile") or {}).get("localhostProfile"):
         why = f"apparmor profile not found {name}"
         if not any(name.encode() in text for text in app_armor_profiles(machine)):
@@ -115,15 +116,15 @@ def missing_profile(context: Object, machine: Folder) -> str:
     return ""
 
 
-def unmet_demand(spec: ContainerSpec, known: KnownImage) -> str:
-    """The last words of a server that its security context keeps from starting; "" if it starts."""
+def unmet_requirement(spec: ContainerSpec, known: KnownImage) -> str:
+    """The error that a server logs if its security context keeps it from starting; "" if it starts."""
     for demand in known.demands if spec.security_context else ():
         if not _is_mounted(spec, demand.unless) and (error := _error(spec, known, demand)) is not None:
             return demand.says.format(number=error[0], error=error[1])
     return ""
 
 
-def _error(spec: ContainerSpec, known: KnownImage, demand: Demand) -> tuple[int, str] | None:
+def _error(spec: ContainerSpec, known: KnownImage, demand: Requirement) -> tuple[int, str] | None:
     context = spec.security_context or {}
     user = context.get("runAsUser", known.user_id)
     if demand.capability:

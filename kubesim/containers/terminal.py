@@ -1,9 +1,9 @@
-"""Runs programs as time passes: does what they want, and gives those that are run from outside a pipe or a terminal.
+"""Runs programs as virtual time passes, and connects them to the pipe or terminal of an exec or attach session.
 
-A terminal echoes what is typed, edits the line, turns ^C into an interrupt and ^D into the end of input, as the
-kernel's line discipline does; at a shell's prompt it has cursor keys, a history and Tab, as readline does. Who hangs up
-after writing to a pipe has ended the input: the program still gets to read it, and to do its work with it, as `tar`
-does for `kubectl cp`. Left out: sizes, raw mode, ^Z.
+Like the kernel's line discipline, a terminal echoes input, edits the line, and turns Ctrl-C into an interrupt and
+Ctrl-D into end of input. At a shell prompt it adds cursor keys, history and completion, like readline. If a client
+disconnects after writing to a pipe, the program still processes that input, as `tar` must for `kubectl cp`.
+Not supported: window sizes, raw mode, Ctrl-Z.
 """
 
 from __future__ import annotations
@@ -22,17 +22,17 @@ from kubesim.containers.program import (
     Await,
     Control,
     Dial,
-    Editing,
     Effect,
-    Either,
     Interrupted,
+    LineEditing,
     Lookup,
     Read,
     Sleep,
     Until,
+    WaitAny,
     Write,
 )
-from kubesim.containers.sockets import Reach
+from kubesim.containers.sockets import ProgramNetwork
 from kubesim.sim import next_turn
 
 HUNG_UP = 129
@@ -43,13 +43,10 @@ Result = TypeVar("Result")
 
 
 class Runner:
-    """Does what programs want: waits, asks the network, hands on what concerns their container.
-
-    By itself it has no input and forgets what is written.
-    """
+    """Performs the effects of programs. This base class has no input, and discards output by default."""
 
     def __init__(
-        self, sockets: Reach | None = None, control: Callable[[Control], None] = lambda _: None,
+        self, sockets: ProgramNetwork | None = None, control: Callable[[Control], None] = lambda _: None,
         write: Callable[[Write], None] = lambda _: None,
     ) -> None:  # fmt: skip
         self._sockets = sockets
@@ -59,7 +56,7 @@ class Runner:
         self._begun: dict[int, tuple[Effect, asyncio.Task[bytes | None]]] = {}  # What is waited for beside others.
 
     async def run(self, program: Generator[Effect, bytes | None, Result]) -> Result:
-        """Runs a program to its end; what it returns."""
+        """Runs a program to completion and returns its result."""
         answer: bytes | None = None
         steps = 0
         try:
@@ -77,28 +74,28 @@ class Runner:
             self.drop()
 
     def resume(self, program: Generator[Effect, bytes | None, Result], answer: bytes | None) -> Effect:
-        """What a program wants next; StopIteration if it has ended."""
+        """Returns the program's next effect; raises StopIteration if it has exited."""
         return program.send(answer)
 
     async def perform(self, effect: Effect) -> bytes | None:
-        """Does one thing; the answer to it."""
+        """Performs one effect and returns its result."""
         if isinstance(effect, Write):
             await self.write(effect)
         elif effect is PREEMPT:
             await self.woken(0.0)  # Unlike `next_turn`, a timer also ends the turn of a loop on virtual time.
-        elif isinstance(effect, Either):
+        elif isinstance(effect, WaitAny):
             await self._first_of(effect)
         elif isinstance(effect, Sleep | Read | Lookup | Dial | Await):
             _, task = self._begun.pop(id(effect), (None, None))
             self.drop()
             return await (self.wait(effect) if task is None else task)
         else:
-            assert not isinstance(effect, Until), "its session has answered that"
+            assert not isinstance(effect, Until), "the session handles Until"
             self._control(effect)
         return None
 
     async def write(self, effect: Write) -> None:
-        """Takes what is printed."""
+        """Handles output."""
         self._write(effect)
 
     async def read(self, _: Read) -> bytes:
@@ -106,7 +103,7 @@ class Runner:
         return b""
 
     async def wait(self, effect: Effect) -> bytes | None:
-        """Until something has come."""
+        """Waits for a blocking effect to complete."""
         if isinstance(effect, Read):
             return await self.read(effect)
         if isinstance(effect, Sleep):
@@ -115,12 +112,12 @@ class Runner:
             await self._sockets.perform(effect)
         elif isinstance(effect, Await):
             await effect.begin()
-        elif isinstance(effect, Either):
+        elif isinstance(effect, WaitAny):
             await self._first_of(effect)
         return None
 
     async def woken(self, seconds: float | None) -> bool:
-        """Waits so long, or until `wake`; True if the time is over."""
+        """Waits for the timeout or for `wake`; returns True on timeout."""
         loop = asyncio.get_running_loop()
         waiter: asyncio.Future[bool] = loop.create_future()
         timer = None if seconds is None else loop.call_later(seconds, _resolve, waiter, True)
@@ -133,51 +130,51 @@ class Runner:
                 timer.cancel()
 
     def wake(self) -> None:
-        """Something has come that somebody may wait for."""
+        """Wakes up all waiters."""
         for waiter in self._waiters:
             _resolve(waiter, False)
 
     def is_stopped(self) -> bool:
-        """Whether nothing is waited for any more."""
+        """Whether waiting should be aborted."""
         return False
 
-    async def _first_of(self, either: Either) -> None:
-        """Several things side by side; what has not come goes on, and may be asked for again."""
-        for wish in either.wishes:
-            if not isinstance(wish, Sleep) and id(wish) not in self._begun:
-                task = asyncio.get_running_loop().create_task(self.wait(wish))
+    async def _first_of(self, either: WaitAny) -> None:
+        """Waits for the first of several effects. The others stay pending and may be yielded again."""
+        for effect in either.effects:
+            if not isinstance(effect, Sleep) and id(effect) not in self._begun:
+                task = asyncio.get_running_loop().create_task(self.wait(effect))
                 task.add_done_callback(self._has_come)
-                self._begun[id(wish)] = (wish, task)
-        wanted = {id(wish): place for place, wish in enumerate(either.wishes)}
+                self._begun[id(effect)] = (effect, task)
+        wanted = {id(effect): place for place, effect in enumerate(either.effects)}
         for key in [key for key in self._begun if key not in wanted]:
             self._begun.pop(key)[1].cancel()
         now = asyncio.get_running_loop().time
-        seconds = next((wish.seconds for wish in either.wishes if isinstance(wish, Sleep)), None)
+        seconds = next((effect.seconds for effect in either.effects if isinstance(effect, Sleep)), None)
         due = None if seconds is None else now() + seconds
         while not either.answers and not self.is_stopped():
             for key, (_, task) in list(self._begun.items()):
                 if task.done():
                     either.answers[wanted[key]] = self._begun.pop(key)[1].result()
             if not either.answers and await self.woken(None if due is None else max(0.0, due - now())):
-                either.answers[len(either.wishes) - 1] = None
+                either.answers[len(either.effects) - 1] = None
 
     def _has_come(self, task: asyncio.Task[bytes | None]) -> None:
         if any(task is each for _, each in self._begun.values()):  # One that was dropped must not end a later sleep.
             self.wake()
 
     def drop(self) -> None:
-        """Nobody waits any more for what was begun."""
+        """Cancels all pending effects."""
         for _, task in self._begun.values():
             task.cancel()
         self._begun.clear()
 
 
 class Terminal(Runner):
-    """One program's ends of a session."""
+    """Connects one program to a streaming session."""
 
     def __init__(
         self, session: Session, *, stdin: bool, tty: bool, log: ContainerLog | None = None,
-        unix_ns: Callable[[], int] = lambda: 0, sockets: Reach | None = None,
+        unix_ns: Callable[[], int] = lambda: 0, sockets: ProgramNetwork | None = None,
         control: Callable[[Control], None] = lambda _: None,
     ) -> None:  # fmt: skip
         super().__init__(sockets, control)
@@ -195,7 +192,7 @@ class Terminal(Runner):
         session.incoming.listen(self._receive)
 
     def resume(self, program: Generator[Effect, bytes | None, Result], answer: bytes | None) -> Effect:
-        """Goes on unless the client is gone; ^C interrupts the program."""
+        """Resumes the program unless the client has disconnected; Ctrl-C interrupts it."""
         if self._steps_left is not None:
             self._steps_left -= 1
             self.is_hung_up = self.is_hung_up or self._steps_left < 0
@@ -220,7 +217,7 @@ class Terminal(Runner):
         await self._session.outgoing.drain()
 
     async def wait(self, effect: Effect) -> bytes | None:
-        """Until something has come, or ^C, or the client is gone."""
+        """Waits for an effect, Ctrl-C or a disconnect."""
         if isinstance(effect, Read):
             return await self.read(effect)
         if isinstance(effect, Sleep):
@@ -304,11 +301,11 @@ class LineEditor:
         self._key = ""  # The beginning of one that is not whole yet.
         self._text = ""
         self._place = 0  # Of the cursor.
-        self._editing: Editing | None = None
+        self._editing: LineEditing | None = None
         self._back = 0  # How far back in the history it is.
 
-    def begin(self, editing: Editing | None) -> None:
-        """A shell asks for a line, or with None another program: that has only the keys of the kernel."""
+    def begin(self, editing: LineEditing | None) -> None:
+        """Starts a new line. Without `editing`, only the kernel's editing keys work."""
         self._editing = editing
         self._back = 0
 
@@ -350,7 +347,7 @@ class LineEditor:
             self._edit(key, self._editing)
         return None
 
-    def _edit(self, key: str, editing: Editing) -> None:
+    def _edit(self, key: str, editing: LineEditing) -> None:
         """The keys that only a prompt has."""
         if key in "\x01\x02\x05\x06":  # ^A, ^B, ^E, ^F and the cursor keys.
             place = {"\x01": 0, "\x02": self._place - 1, "\x05": len(self._text)}.get(key, self._place + 1)
@@ -368,12 +365,12 @@ class LineEditor:
         elif key == "\t":
             self._complete(editing)
 
-    def _complete(self, editing: Editing) -> None:
+    def _complete(self, editing: LineEditing) -> None:
         """Adds what all possible words have in common, or shows them."""
         before = self._text[: self._place]
         word = before.rpartition(" ")[2]
         found = editing.complete(before)
-        more = common_beginning(found)[len(word) :] if found else ""
+        more = common_prefix(found)[len(word) :] if found else ""
         if len(found) == 1 and not found[0].endswith(("/", "=")):
             more += " "
         if more:
@@ -384,7 +381,7 @@ class LineEditor:
 
     def _change(self, text: str, place: int) -> None:
         """Shows a changed line: only what differs is written anew."""
-        same = len(common_beginning((text, self._text)))
+        same = len(common_prefix((text, self._text)))
         if text != self._text:
             end = " " * max(0, len(self._text) - len(text))
             self._move(self._place, same)
@@ -401,8 +398,8 @@ class LineEditor:
             self._show("\b" * (begin - end) if end < begin else (text or self._text)[begin:end])
 
 
-def common_beginning(texts: Sequence[str]) -> str:
-    """What texts have in common from their beginning."""
+def common_prefix(texts: Sequence[str]) -> str:
+    """The longest common prefix of the texts."""
     return posixpath.commonprefix(list(texts))
 
 

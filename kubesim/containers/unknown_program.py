@@ -1,8 +1,8 @@
-"""What a server answers of which nothing is known but that it listens: its Pod's name, so that one sees which answers.
+"""The default HTTP responses of a program that is not simulated.
 
-Asked for an admission decision it allows the request, as most webhooks do most of the time, and objects that it shall
-convert differ in their apiVersion only. So an operator's chart installs, webhooks and all, although its program is not
-known here.
+It responds with its Pod's name, which shows which replica served a request. As an admission webhook it allows every
+request, and as a conversion webhook it changes only the apiVersion. This lets an operator's Helm chart install with
+its webhooks.
 """
 
 from __future__ import annotations

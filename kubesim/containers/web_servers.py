@@ -1,7 +1,7 @@
-"""What simulated web servers answer: data for the images that lessons use.
+"""The responses of the simulated web servers that lessons use.
 
-A request is answered at once, and written to the log of the container as the real program does. Some servers have
-their page and port in their arguments: `http-echo -text=apple`, `python -m http.server 8000`.
+A request is served immediately and logged in the real program's format. Some servers take their response and port
+from their arguments: `http-echo -text=apple`, `python -m http.server 8000`.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from urllib.parse import unquote
 from kubesim.containers.behaviour import Answer
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.known_images import KnownImage
-from kubesim.containers.program import Answering
+from kubesim.containers.program import HttpHandling
 from kubesim.sim.clock import date_of
 
 TYPES = {
@@ -78,24 +78,24 @@ class Readable(Protocol):
 
 
 class Tls(NamedTuple):
-    """A port with TLS: the certificates (PEM) by the name that is asked for, and the answer to who speaks none."""
+    """The TLS settings of a port: certificates (PEM) by server name, and the response to plain HTTP."""
 
     certificates: Callable[[str], str]
     to_plain: HttpAnswer | None = None  # None: it answers both.
 
 
 class Page(NamedTuple):
-    """A web server: how it answers, given the request, the Pod's name and the port; and its line in the log."""
+    """A web server: its handler, which takes the request, the Pod's name and the port, and its access log format."""
 
     answer: Callable[[HttpRequest, str], HttpAnswer]
     log_line: Callable[[HttpRequest, HttpAnswer, int], str]
-    answered: Callable[[], None] = lambda: None  # To be called for every request that is not only a trial.
-    program: Callable[[HttpRequest], Answering] | None = None  # What works out the answer while time passes.
+    answered: Callable[[], None] = lambda: None  # Called for every request that is not a probe.
+    program: Callable[[HttpRequest], HttpHandling] | None = None  # A handler that may take virtual time.
     tls: Tls | None = None  # None: it speaks no TLS.
 
 
 def whoami(request: HttpRequest, hostname: str) -> HttpAnswer:
-    """The server that answers, and the request."""
+    """Responds with the server's identity and the request."""
     asked = "".join(f"{name.title()}: {value}\n" for name, value in request.headers.items())
     text = f"Hostname: {hostname}\nRemoteAddr: {request.client}\n{request.method} {request.path} HTTP/1.1\n{asked}\n"
     return HttpAnswer(200, {"Content-Type": "text/plain; charset=utf-8"}, text.encode())
@@ -112,7 +112,7 @@ def combined(request: HttpRequest, answer: HttpAnswer, unix_ns: int) -> str:
 
 
 def quiet(_request: HttpRequest, _answer: HttpAnswer, _unix_ns: int) -> str:
-    """Nothing is written."""
+    """The access log format of a server that logs nothing."""
     return ""
 
 
@@ -127,7 +127,7 @@ def text_page(text: str, content_type: str = "text/plain; charset=utf-8", code: 
 
 
 def echo(request: HttpRequest, hostname: str) -> HttpAnswer:
-    """echoserver: what was asked, and by whom it was answered."""
+    """echoserver: responds with the request and the Pod that served it."""
     headers = "".join(f"\t{name}={value}\n" for name, value in request.headers.items())
     text = (
         f"\n\nHostname: {hostname}\n\nRequest Information:\n\tclient_address={request.client}\n"
@@ -217,17 +217,17 @@ def page_in_arguments(name: str, words: Sequence[str], files: Readable, folder: 
         return Page(text_page(f"{text}\n"), combined), port_of(options.get("listen", ""), 5678)
     if "http.server" in words:
         root = posixpath.join(folder, options.get("directory", options.get("d", "")))
-        return Page(folder_pages(files, root, "SimpleHTTP/0.6", lists=True), combined), port_of(number, 8000)
+        return Page(file_server(files, root, "SimpleHTTP/0.6", lists=True), combined), port_of(number, 8000)
     if program == "nc":
         return Page(text_page(""), quiet), port_of(options.get("p", number), 31337)
     if program == "httpd" and not name:  # Of busybox.
         root = posixpath.join(folder, options.get("h", ""))
-        return Page(folder_pages(files, root, "busybox httpd"), quiet), port_of(options.get("p", number), 80)
+        return Page(file_server(files, root, "busybox httpd"), quiet), port_of(options.get("p", number), 80)
     return None
 
 
-def folder_pages(files: Readable, root: str, server: str, *, lists: bool = False) -> Answerer:
-    """A server of the files below `root`, as they are then: Apache's, busybox's, Python's."""
+def file_server(files: Readable, root: str, server: str, *, lists: bool = False) -> Answerer:
+    """Serves the current files below `root`, like Apache, busybox httpd or Python's http.server."""
 
     def said(code: int, body: bytes, content_type: str = "text/html") -> HttpAnswer:
         return HttpAnswer(code, {"Server": server, "Content-Type": content_type}, body)

@@ -1,4 +1,4 @@
-"""A container's program as a Python class, for what data cannot say.
+"""Defines a container's program as a Python class, for behaviour that data cannot express.
 
     import msgspec
     from kubesim.runtime import PLAUSIBLE, Behaviour, HttpAnswer, HttpRequest, Workload
@@ -14,8 +14,9 @@
 
     profile = msgspec.structs.replace(PLAUSIBLE, behaviours={"example.com/app": Warming})
 
-One object is made for each start of a container. What it does not override is as its `behaviour` says. It must not
-look at clocks or chance of its own: `seconds` count from the start, and `chance` is a seeded stream.
+One instance is created each time a container starts. Methods that are not overridden follow `behaviour`. Do not use
+real clocks or other sources of randomness: `seconds` is the time since the start, and `chance` is a seeded
+generator.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 
 
 class Workload:
-    """One start of one container; override what differs."""
+    """The program of one container instance. Override the methods that you need."""
 
     behaviour: ClassVar[Behaviour] = Behaviour()
 
@@ -46,7 +47,7 @@ class Workload:
 
     @property
     def requests(self) -> int:
-        """How many it has answered."""
+        """The number of requests served so far."""
         return self.container.requests
 
     def is_ready(self, seconds: float) -> bool:
@@ -59,9 +60,9 @@ class Workload:
         return ends is None or seconds < ends
 
     def usage(self, seconds: float) -> tuple[int, int]:
-        """Thousandths of a core and bytes of memory."""
+        """Millicores and bytes of memory."""
         return self.behaviour.usage_at(seconds)
 
     def answer(self, _request: HttpRequest, _seconds: float) -> HttpAnswer | None:
-        """What it answers to a request; None: what its behaviour or its image answers."""
+        """The response to a request; None uses the response of the behaviour or the image."""
         return None

@@ -22,7 +22,7 @@ from kubesim.api.stored import Object
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.pod_names import NODE_SERVERS
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cri import DIRECTORY, ContainerEnvironment, File, Resolver, made_file
+from kubesim.runtime.cri import DIRECTORY, ContainerEnvironment, File, Resolver, generated_file
 
 MANIFESTS = "/etc/kubernetes/manifests"
 PROGRAM = File(mode=0o755)
@@ -47,7 +47,7 @@ def node_files(node: NodeConfig, runtime: ContainerRuntime) -> dict[str, File]:
     return {
         **runtime.image_files(IMAGE),
         **{path: File(text.encode()) for path, text in texts.items()},
-        **{path: made_file(partial(_as_yaml, document)) for path, document in documents.items()},
+        **{path: generated_file(partial(_as_yaml, document)) for path, document in documents.items()},
         **dict.fromkeys(("/usr/bin/kubelet", *runtime.machine_programs()), PROGRAM),
         **dict.fromkeys((f"{MANIFESTS}/", "/var/log/pods/"), DIRECTORY),
         **runtime.log_files(),

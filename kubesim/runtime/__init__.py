@@ -1,4 +1,8 @@
-"""The container runtime of a node: the CRI, its three implementations, images and registries."""
+"""The container runtime of a node: the CRI, its three implementations, images and registries.
+
+Reading order: `cri.py` (the data types), `runtime_service.py` (sandboxes and containers), `processes.py` (exits and
+OOM kills) and `image_service.py`. What runs inside a container is in `kubesim.containers`.
+"""
 
 from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.http_message import HttpAnswer, HttpRequest

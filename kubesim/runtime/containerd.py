@@ -1,10 +1,12 @@
-"""containerd: what most clusters run. It speaks CRI itself.
+"""A simulated containerd, the runtime of most clusters.
 
-Shims hold the containers, so the daemon can die and come back without any of them noticing. Images are known by their
-full names, and their size is that of the compressed layers. A program that cannot be started is found out when the
-task starts: the container ends with exit code 128 and reason StartError. It is set up as minikube and kind do it: their
-`discard_unpacked_layers` has images pulled by the CRI plugin, and "failed to resolve reference" in its errors. With
-containerd's own defaults the transfer service pulls, and says "failed to resolve image".
+Shims own the containers, so they keep running while the daemon restarts. Images have fully qualified names, and
+their size is that of the compressed layers. A program that cannot start is detected when the task starts: the
+container terminates with exit code 128 and reason StartError.
+
+The configuration matches minikube and kind, where `discard_unpacked_layers` makes the CRI plugin pull images, with
+the error "failed to resolve reference". With containerd's defaults, the transfer service pulls and reports "failed
+to resolve image".
 Upstream: containerd's internal/cri/server, core/remotes/docker.
 """
 
@@ -12,7 +14,7 @@ from __future__ import annotations
 
 from kubesim.api.image_names import DEFAULT_REGISTRY, normalised, repository_of, split_image
 from kubesim.containers.running_container import ExecError
-from kubesim.containers.start_errors import INIT_KILLED, runc_words
+from kubesim.containers.start_errors import INIT_KILLED, runc_message
 from kubesim.runtime.cri import Container, ContainerState, CriError, Image
 from kubesim.runtime.layers import Manifest, library_manifest
 from kubesim.runtime.registry import Refusal, address_of, host_of
@@ -40,10 +42,10 @@ class Containerd(SimulatedRuntime):
         return Image(manifest.name, ref, manifest.size_bytes, names_of(ref, manifest.name))
 
     def pull_error(self, image: str, refusal: Refusal) -> CriError:
-        """A registry's refusal: every layer of the call adds its own words."""
+        """Wraps a registry error in the message of each layer of the call."""
         name = normalised(image)
         code = "NotFound" if refusal.kind in ("no-tag", "no-repository") else "Unknown"
-        words = why(image, refusal)
+        words = root_cause(image, refusal)
         if code == "NotFound" and split_image(image)[0] == DEFAULT_REGISTRY and refusal.kind == "no-repository":
             code = "Unknown"  # Docker Hub does not say whether a repository exists.
         step = words if refusal.kind == "limit" else f'failed to resolve reference "{name}": {words}'
@@ -52,11 +54,11 @@ class Containerd(SimulatedRuntime):
     def check_small_sandbox(self, sandbox_id: str) -> None:
         """`pause` is the first process in the Pod's cgroup, so the Pod stays ContainerCreating."""
         if not self.is_hollow:
-            raise CriError("Unknown", f'failed to start sandbox "{sandbox_id}": {task_words(INIT_KILLED)}')
+            raise CriError("Unknown", f'failed to start sandbox "{sandbox_id}": {task_error(INIT_KILLED)}')
 
     def not_started(self, container: Container, why: str) -> CriError:
-        """The task cannot be made; the container has ended before it began."""
-        words = task_words(why)
+        """Task creation fails, and the container terminates without running."""
+        words = task_error(why)
         clock = self._sim.clock
         container.state = ContainerState.EXITED
         container.exit_code = START_ERROR
@@ -76,11 +78,11 @@ class Containerd(SimulatedRuntime):
         )
 
 
-def task_words(why: str) -> str:
-    """A reason of runc as containerd frames it."""
+def task_error(why: str) -> str:
+    """Wraps an error of runc in containerd's message."""
     return (
         "failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create "
-        f"failed: {runc_words(why)}"
+        f"failed: {runc_message(why)}"
     )
 
 
@@ -89,8 +91,8 @@ def names_of(ref: str, name: str) -> tuple[str, ...]:
     return (ref,) if "@" in name else (ref, name)
 
 
-def why(image: str, refusal: Refusal) -> str:
-    """The innermost words."""
+def root_cause(image: str, refusal: Refusal) -> str:
+    """The innermost message of a pull error."""
     registry, repository, tag = split_image(image)
     reference = tag[1:]
     url = f"https://{host_of(registry)}/v2/{repository}/manifests/{reference}"
@@ -117,7 +119,7 @@ def why(image: str, refusal: Refusal) -> str:
 
 
 def dial_error(registry: str, kind: str) -> str:
-    """Go's words for a host that cannot be reached."""
+    """Go's error for an unreachable host."""
     if kind == "no-such-host":
         return f"dial tcp: lookup {host_of(registry).partition(':')[0]} on 192.168.49.1:53: no such host"
     problem = "i/o timeout" if kind == "timeout" else "connect: connection refused"

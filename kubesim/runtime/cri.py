@@ -1,9 +1,8 @@
-"""The records of the Container Runtime Interface: what containerd, CRI-O or docker tells a kubelet.
+"""The data types of the Container Runtime Interface (CRI), which a runtime reports to the kubelet.
 
-The verbs (RunPodSandbox, CreateContainer, …) are those of `SimulatedRuntime`. A runtime belongs to its machine, not to
-the kubelet: it is handed to every kubelet that is started there, so containers outlive a kubelet's crash. State changes
-are told to a listener at once, as with the "evented PLEG" of newer kubelets. Only the runtime changes what it hands
-out.
+`SimulatedRuntime` implements the calls (RunPodSandbox, CreateContainer, …). A runtime belongs to the node and not to
+the kubelet, so containers survive a kubelet crash. Listeners are notified of state changes immediately, as with the
+evented PLEG. Only the runtime modifies these objects.
 Upstream: k8s.io/cri-api/pkg/apis/runtime/v1/api.proto.
 """
 
@@ -25,7 +24,7 @@ from kubesim.containers.environment import (
     Folder,
     Programs,
     Resolver,
-    made_file,
+    generated_file,
 )
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.known_images import KnownImage
@@ -34,8 +33,8 @@ from kubesim.containers.running_container import ExecError
 __all__ = [
     "DIRECTORY", "LINK", "NOTHING", "NO_TLS_STATUS", "Container", "ContainerEnvironment", "ContainerState",
     "ContainerStats", "Credentials", "CriError", "ExecError", "ExecResult", "File", "HttpAnswer", "HttpRequest",
-    "Image", "KnownImage", "Listener", "Peak", "PlayedProbe", "ProbeAnswer", "Programs", "Resolver", "RuntimePod",
-    "Sandbox", "SandboxConfig", "made_file",
+    "Image", "KnownImage", "Listener", "Peak", "ExecProbeResult", "ProbeResponse", "Programs", "Resolver", "RuntimePod",
+    "Sandbox", "SandboxConfig", "generated_file",
 ]  # fmt: skip
 NO_TLS_STATUS = -1  # Of a port that speaks no TLS and was asked with it.
 REGISTRY_UNAVAILABLE = "RegistryUnavailable"  # How the error of a pull begins when the registry does not answer.
@@ -67,7 +66,7 @@ class Image(msgspec.Struct, frozen=True):
 
 
 class Credentials(NamedTuple):
-    """A user of a registry: AuthConfig."""
+    """Registry credentials (AuthConfig)."""
 
     username: str
     password: str
@@ -81,8 +80,8 @@ class ExecResult(NamedTuple):
     stderr: bytes
 
 
-class PlayedProbe(NamedTuple):
-    """How the program of a probe ended: its exit code, what it has printed, and how long it takes."""
+class ExecProbeResult(NamedTuple):
+    """The exit code, output and duration of an exec probe."""
 
     code: int
     output: str
@@ -91,8 +90,8 @@ class PlayedProbe(NamedTuple):
     is_waiting: bool = False  # For what the kubelet writes to the container's volumes.
 
 
-class ProbeAnswer(NamedTuple):
-    """What a container says to a probe, and after how long; `is_up`: whether it listens already."""
+class ProbeResponse(NamedTuple):
+    """A container's response to a probe and its latency; `is_up` is whether it listens yet."""
 
     failed: bool
     seconds: float
@@ -100,7 +99,7 @@ class ProbeAnswer(NamedTuple):
 
 
 class ContainerStats(NamedTuple):
-    """What a container uses now. `disk_volume`: where it writes; "" is its own layer."""
+    """A container's current resource usage. `disk_volume` is where it writes; "" is its writable layer."""
 
     cpu_milli: int
     memory_bytes: int
@@ -110,7 +109,7 @@ class ContainerStats(NamedTuple):
 
 
 class Peak(NamedTuple):
-    """The most that a container can ever use; None: there is no bound."""
+    """The upper bound of a container's resource usage; None means unbounded."""
 
     memory: int | None
     disk: int | None
@@ -118,7 +117,7 @@ class Peak(NamedTuple):
 
 
 class CriError(Exception):
-    """A verb failed; the text is gRPC's: `rpc error: code = NotFound desc = …`."""
+    """A failed CRI call, with gRPC's message: `rpc error: code = NotFound desc = …`."""
 
     def __init__(self, code: str, description: str) -> None:
         super().__init__(f"rpc error: code = {code} desc = {description}")
@@ -145,7 +144,7 @@ class Sandbox:
 
 @dataclass(slots=True)
 class RuntimePod:
-    """All that the runtime has of one Pod, oldest first."""
+    """The sandboxes and containers of one Pod, oldest first."""
 
     sandboxes: list[Sandbox] = field(default_factory=list)
     containers: list[Container] = field(default_factory=list)

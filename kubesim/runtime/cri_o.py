@@ -1,7 +1,7 @@
-"""CRI-O, which is made for Kubernetes alone: it has the version of the cluster that it serves.
+"""A simulated CRI-O, whose version follows the Kubernetes version.
 
-Each container has a monitor (conmon) that outlives the daemon. Its runtime is crun, which finds out while a container
-is being created that its program is missing: such a container is never made, and does not crash in a loop.
+Each container has a monitor (conmon) that outlives the daemon. CRI-O uses crun, which detects a missing program
+during creation, so such a container is never created and does not enter CrashLoopBackOff.
 Upstream: github.com/cri-o/cri-o, github.com/containers/image, github.com/containers/crun.
 """
 
@@ -36,7 +36,7 @@ class CriO(SimulatedRuntime):
 
     def pull_error(self, image: str, refusal: Refusal) -> CriError:
         """It tries the name as image and as artifact and reports both errors; only one for an unreachable registry."""
-        words = why(image, refusal)
+        words = root_cause(image, refusal)
         as_image = f"initializing source docker://{familiar(image)}: {words}"
         if refusal.kind in UNREACHED:
             unavailable = f"{REGISTRY_UNAVAILABLE}: " if refusal.kind == "refused" else ""
@@ -50,20 +50,20 @@ class CriO(SimulatedRuntime):
     def check_created(self, start_error: str) -> None:
         """crun looks for the program before the container exists."""
         if start_error:
-            raise CriError("Unknown", f"container create failed: {crun_words(start_error)}")
+            raise CriError("Unknown", f"container create failed: {crun_message(start_error)}")
 
     def not_started(self, container: Container, why: str) -> CriError:
-        """Cannot be: it was not created."""
+        """Never called, because such a container is not created."""
         return CriError("Unknown", f"container {container.id} was not created: {why}")
 
     def exec_error(self, word: str, why: str, _number: str) -> ExecError:
-        """crun's own words, and the exit code of crun."""
-        words = crun_words(f'exec: "{word}": {why}')
+        """crun's error message and exit code."""
+        words = crun_message(f'exec: "{word}": {why}')
         return ExecError(words, output=f"{words}\n", code=EXEC_FAILED)
 
 
-def crun_words(error: str) -> str:
-    """What crun says where runc says `exec: "x": executable file not found in $PATH`."""
+def crun_message(error: str) -> str:
+    """Translates runc's `exec: "x": executable file not found in $PATH` into crun's message."""
     if error.startswith('exec: "') and "not found in $PATH" in error:
         word = error.split('"')[1]
         return f"executable file `{word}` not found in $PATH: No such file or directory"
@@ -73,8 +73,8 @@ def crun_words(error: str) -> str:
     return error
 
 
-def why(image: str, refusal: Refusal) -> str:
-    """The words of the image library."""
+def root_cause(image: str, refusal: Refusal) -> str:
+    """The error message of the containers/image library."""
     registry, _, tag = split_image(image)
     reading = f"reading manifest {tag[1:]} in {repository_of(image)}"
     host = host_of(registry)

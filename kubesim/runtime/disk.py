@@ -1,7 +1,7 @@
-"""The disk of one machine: images, what containers have written, and the system itself share it.
+"""The disk of a node, shared by images, the files that containers write, and the operating system.
 
-A real node may have two file systems (nodefs, imagefs); ours has one. `other_bytes` is what fills it besides images:
-faults and containers' files are added there by the components that know of them.
+A real node may have two file systems (nodefs and imagefs); a simulated node has one. Other components add usage such
+as injected faults to `other_bytes`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ UNPACKED = 2.7  # How much bigger an image is on the disk than on the wire.
 
 
 class Disk:
-    """How much there is and how much is used; `images` tells the compressed size of all layers."""
+    """Capacity and usage; `images` returns the compressed size of all layers."""
 
     def __init__(self, capacity_bytes: int, images: Callable[[], int]) -> None:
         self.capacity_bytes = capacity_bytes
@@ -23,15 +23,15 @@ class Disk:
         self._images = images
 
     def image_bytes(self) -> int:
-        """What the images take."""
+        """The disk space used by images."""
         return self.unpacked(self._images())
 
     def unpacked(self, image_bytes: int) -> int:
-        """What so much of images takes here."""
+        """Converts a compressed size to the size on disk."""
         return round(image_bytes * UNPACKED)
 
     def used_bytes(self) -> int:
-        """Everything; never more than there is."""
+        """The total usage, at most the capacity."""
         return min(self.capacity_bytes, self.other_bytes + self.container_bytes + self.image_bytes())
 
     def available_bytes(self) -> int:

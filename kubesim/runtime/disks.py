@@ -1,4 +1,4 @@
-"""Where it is kept what containers write to volumes: with their Pod, on its machine, or on a disk in the network."""
+"""Stores what containers write to volumes: with the Pod, on the node, or on a network disk."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from kubesim.containers.container import Container
 from kubesim.containers.environment import DIRECTORY, File, Folder
 from kubesim.runtime.cri import RuntimePod
 
-Disks = dict[str, Folder]  # Those in the network, which all machines see, by name.
+Disks = dict[str, Folder]  # Network disks by name, visible to all nodes.
 
 
 class WrittenVolumes:
@@ -29,7 +29,7 @@ class WrittenVolumes:
 
     def make_sub_paths(self, pod: RuntimePod, container: Container) -> None:
         """What is mounted with `subPath` is a directory unless there is a file of that name."""
-        assert container.spec is not None, "it was made of one"
+        assert container.spec is not None, "a created container has a spec"
         for mount in container.spec.volume_mounts:
             folder, root = self.find(pod, mount.name)
             path = self.find(pod, mount.name, mount.sub_path)[1]
@@ -40,6 +40,6 @@ class WrittenVolumes:
 
 
 def _like_volume(context: Object) -> File:
-    """A directory that is as open as the volume in which it is."""
+    """A directory with the same permissions as its volume."""
     group = context.get("fsGroup")
     return File(mode=0o777) if group is None else File(mode=0o2777, group=group)

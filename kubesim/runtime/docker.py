@@ -1,7 +1,7 @@
-"""Docker, which speaks CRI through cri-dockerd.
+"""A simulated Docker, which implements the CRI through cri-dockerd.
 
-Images have docker's familiar names (`nginx:1.27`) and their size is that of the unpacked file system. Docker's errors
-are those of its daemon, passed on. Without `live-restore`, its default, all containers end with the daemon.
+Images have Docker's familiar names (`nginx:1.27`), and their size is that of the unpacked file system. Errors come
+from the Docker daemon. `live-restore` is off by default, so all containers terminate with the daemon.
 Upstream: github.com/Mirantis/cri-dockerd, github.com/moby/moby/daemon.
 """
 
@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from kubesim.api.image_names import familiar, split_image
 from kubesim.containers.running_container import ExecError
-from kubesim.containers.start_errors import runc_words
+from kubesim.containers.start_errors import runc_message
 from kubesim.runtime.containerd import LIMIT_WORDS, dial_error, names_of
 from kubesim.runtime.cri import Container, ContainerState, CriError, Image
 from kubesim.runtime.disk import UNPACKED
@@ -39,7 +39,7 @@ class CriDockerd(SimulatedRuntime):
 
     def pull_error(self, image: str, refusal: Refusal) -> CriError:
         """What `docker pull` would print."""
-        return CriError("Unknown", f"Error response from daemon: {why(image, refusal)}")
+        return CriError("Unknown", f"Error response from daemon: {root_cause(image, refusal)}")
 
     def no_image(self, image: str) -> CriError:
         """Docker asks for a pull."""
@@ -49,7 +49,7 @@ class CriDockerd(SimulatedRuntime):
         """The container stays as "created", which cri-dockerd shows as ContainerCannotRun."""
         words = (
             "failed to create task for container: failed to create shim task: OCI runtime create failed: runc create "
-            f"failed: {runc_words(why)}: unknown"
+            f"failed: {runc_message(why)}: unknown"
         )
         clock = self._sim.clock
         missing = "not found" in why or "no such file" in why
@@ -62,7 +62,7 @@ class CriDockerd(SimulatedRuntime):
         return CriError("Unknown", f'failed to start container "{container.id}": Error response from daemon: {words}')
 
     def exec_error(self, word: str, why: str, _number: str) -> ExecError:
-        """Docker says it where the program's output would be."""
+        """Docker reports the error as the program's output."""
         words = (
             f'OCI runtime exec failed: exec failed: unable to start container process: exec: "{word}": {why}: unknown'
         )
@@ -75,8 +75,8 @@ def repository(image: str) -> str:
     return name.removesuffix(split_image(image)[2])
 
 
-def why(image: str, refusal: Refusal) -> str:
-    """The daemon's words."""
+def root_cause(image: str, refusal: Refusal) -> str:
+    """The daemon's error message."""
     registry, path, tag = split_image(image)
     base = f"https://{host_of(registry)}/v2/"
     url = f"{base}{path}/manifests/{tag[1:]}"

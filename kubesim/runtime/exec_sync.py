@@ -1,9 +1,9 @@
-"""ExecSync: a program that is run in a container for its exit code, by exec probes and lifecycle hooks.
+"""ExecSync: runs a command in a container for its exit code, for exec probes and lifecycle hooks.
 
-It is played as far as the shell of a simulated container knows the program, on the files that process 1 has made by
-now: `touch /tmp/healthy; sleep 30; rm /tmp/healthy` and `cat /tmp/healthy` work as in the documentation. An image's own
-program succeeds. A probe's program is played at once. If it looks for a file that an unknown program may have written,
-or has to wait for another Pod, the container's behaviour decides alone.
+The command runs in the simulated shell and sees the files that process 1 has written so far, so `cat /tmp/healthy`
+works as in the Kubernetes documentation. An image's own program succeeds. A probe's command takes no virtual time to
+compute. If it checks a file that an unknown program may have written, or has to wait for another Pod, the
+container's behaviour decides the result.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from kubesim.api.traffic import ANSWERED, CONNECTED, REFUSED, Addresses, HttpCal
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.containers.container import Container
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.foresight import TOKEN_FOLDER
 from kubesim.containers.http_message import HttpRequest
+from kubesim.containers.prediction import TOKEN_FOLDER
 from kubesim.containers.program import (
     ERR,
     KEPT_BYTES,
@@ -31,12 +31,12 @@ from kubesim.containers.program import (
     Read,
     Sleep,
     Write,
-    at_once,
+    run_immediately,
 )
 from kubesim.containers.running_container import ExecError, RunningContainer, bare_environment
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.terminal import Runner
-from kubesim.runtime.cri import ExecResult, PlayedProbe, Sandbox
+from kubesim.runtime.cri import ExecProbeResult, ExecResult, Sandbox
 
 STEPS_MAX = 10_000
 OUTPUT_MAX = 10 << 10
@@ -60,9 +60,9 @@ async def exec_sync(
     return ExecResult(code, bytes(printed[OUT]), bytes(printed[ERR]))
 
 
-def play_probe(
+def run_exec_probe(
     inside: RunningContainer, container: Container, sandbox: Sandbox, words: Sequence[str]
-) -> PlayedProbe | None:
+) -> ExecProbeResult | None:
     """Runs a probe's program to its end at once; None if its end cannot be computed now."""
     spec = container.spec
     if spec is None or not words:
@@ -70,18 +70,18 @@ def play_probe(
     environment = inside.environment
     if environment is None:
         if is_probed_with_volumes(spec):
-            return PlayedProbe(1, "", 0.0, is_waiting=True)
+            return ExecProbeResult(1, "", 0.0, is_waiting=True)
         environment = environment_in(container, sandbox)
     if inside.log(environment).is_behind:
-        return PlayedProbe(1, "", 0.0, is_waiting=True)
+        return ExecProbeResult(1, "", 0.0, is_waiting=True)
     try:
         program = inside.program(words, environment, tty=False, unknown=SUCCEEDS)
     except ExecError as error:
-        return PlayedProbe(0, "", 0.0, str(error))
+        return ExecProbeResult(0, "", 0.0, str(error))
     misses = inside.files.misses
     known = container.main.known
     played = _played(inside, program, environment.pod_ip)
-    if played is not None and played.code and inside.files.misses > misses and not inside.plays_entrypoint():
+    if played is not None and played.code and inside.files.misses > misses and not inside.simulates_entrypoint():
         return None if known is None or not known.is_complete else played  # Its own program may have written that file.
     return played
 
@@ -95,11 +95,11 @@ def is_probed_with_volumes(spec: ContainerSpec) -> bool:
 
 
 def environment_in(container: Container, sandbox: Sandbox) -> ContainerEnvironment:
-    """What a process in a container finds, without volumes and the variables that name Services."""
+    """The environment of a process in a container, without volumes and Service variables."""
     return replace(bare_environment(container), hostname=sandbox.name, pod_ip=sandbox.ip, namespace=sandbox.namespace)
 
 
-def _played(inside: RunningContainer, program: Program, address: str) -> PlayedProbe | None:
+def _played(inside: RunningContainer, program: Program, address: str) -> ExecProbeResult | None:
     printed = ""
     seconds = 0.0
     slices = 0
@@ -108,7 +108,7 @@ def _played(inside: RunningContainer, program: Program, address: str) -> PlayedP
             effect = program.send(None)
             slices += effect is PREEMPT
             if slices > SLICES_AT_ONCE_MAX:
-                return PlayedProbe(1, printed, NEVER_SECONDS)  # It computes for too long, so it times out.
+                return ExecProbeResult(1, printed, NEVER_SECONDS)  # It computes for too long, so it times out.
             if isinstance(effect, Write):
                 printed = (printed + effect.data.decode(errors="replace"))[:OUTPUT_MAX]
             elif isinstance(effect, Sleep):
@@ -120,7 +120,7 @@ def _played(inside: RunningContainer, program: Program, address: str) -> PlayedP
             elif isinstance(effect, Lookup | Dial | Read):
                 return None  # It would have to wait for another program.
     except StopIteration as end:
-        return PlayedProbe(int(end.value), printed, seconds)
+        return ExecProbeResult(int(end.value), printed, seconds)
     finally:
         program.close()  # Its processes count towards the limit of the container.
     return None
@@ -129,7 +129,7 @@ def _played(inside: RunningContainer, program: Program, address: str) -> PlayedP
 def _own_reply(inside: RunningContainer, dial: Dial) -> Reply:
     """What the container itself says to a program in it."""
     if isinstance(dial.data, bytes) and (server := inside.bytes_server(dial.port, dial.protocol)) is not None:
-        return Reply(ANSWERED, body=at_once(server.answer(dial.data, dial.source)))
+        return Reply(ANSWERED, body=run_immediately(server.answer(dial.data, dial.source)))
     page = inside.page(dial.port)
     if page is not None and isinstance(dial.data, HttpCall):
         call = dial.data

@@ -1,6 +1,6 @@
-"""The image verbs of CRI: what a runtime has on its disk, and how it gets more.
+"""The CRI's ImageService: lists, pulls and removes the images of a node.
 
-A runtime derives from this and says what it calls images and how it words a registry's refusal.
+Each runtime subclasses it to define its image names and its pull errors.
 Upstream: ImageService in k8s.io/cri-api/pkg/apis/runtime/v1/api.proto.
 """
 
@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.environment import File
 from kubesim.containers.image_files import files_of
-from kubesim.containers.known_images import KnownImage, known_image, own_image
+from kubesim.containers.known_images import KnownImage, custom_image, known_image
 from kubesim.containers.profile import Profile
 from kubesim.runtime.cri import Credentials, CriError, Image
 from kubesim.runtime.disk import Disk
@@ -51,7 +51,7 @@ class ImageService:
         """The row of an image: the one that was published with it, that of the scenario, or that of the table."""
         manifest = self.images.manifest(image)
         told = (manifest.behaviour if manifest is not None else None) or self._profile.told(image)
-        return (own_image(told) if isinstance(told, Behaviour) else None) or known_image(image)
+        return (custom_image(told) if isinstance(told, Behaviour) else None) or known_image(image)
 
     def image_user(self, image: str) -> str:
         """The user that an image names; "0" is root, "" is not known."""
@@ -69,7 +69,7 @@ class ImageService:
         return self.images.all()
 
     async def pull_image(self, image: str, credentials: Sequence[Credentials] = ()) -> Image:
-        """Fetches an image; CriError in the runtime's own words if no registry gives it."""
+        """Pulls an image; raises CriError with the runtime's message if the pull fails."""
         self._check()
         if not self._profile.pulls_images:
             return self.images.add_unseen(image)
@@ -81,7 +81,7 @@ class ImageService:
         return pulled
 
     def images_changed(self) -> int:
-        """A number that is another one whenever the node's images are."""
+        """A counter that changes whenever the node's images change."""
         return self.images.changes
 
     def image_fs_info(self) -> int:
@@ -89,11 +89,11 @@ class ImageService:
         return self.images.used_bytes()
 
     def image_arrivals(self) -> Mapping[str, int]:
-        """When each image came, by its full name."""
+        """When each image was added, by its full name."""
         return self.images.arrivals
 
     def image_uses(self) -> Mapping[str, int]:
-        """When a container was last made of an image, by its full name."""
+        """When each image was last used to create a container, by its full name."""
         return self.images.uses
 
     def full_name(self, image: str) -> str:
@@ -102,18 +102,18 @@ class ImageService:
         return manifest.name if manifest is not None else image
 
     def remove_image(self, image: str) -> None:
-        """Frees what only this image takes."""
+        """Removes an image and the layers that no other image uses."""
         self._check()
         self.images.remove(image)
 
     # -- how this runtime puts it ---------------------------------------------------------------------------
 
     def describe(self, manifest: Manifest) -> Image:
-        """What it calls an image."""
+        """The image as this runtime reports it."""
         raise NotImplementedError
 
     def pull_error(self, image: str, refusal: Refusal) -> CriError:
-        """A registry's refusal in its words."""
+        """This runtime's message for a registry error."""
         raise NotImplementedError
 
     def unavailable(self) -> CriError:

@@ -1,8 +1,8 @@
-"""The images of one node: what it has, how it gets more, and what they take of its disk.
+"""The images and layers stored on one node.
 
-A pull costs a moment for the manifest and then the size of the layers that are missing over the registry's speed.
-The same image can be wanted by name, by tag or by digest. Images that nothing runs from can be removed, which the
-kubelet does when the disk is full (`kubesim.kubelet.images`). Left out: image volumes, signatures, mirrors.
+A pull takes a short time for the manifest, plus the size of the missing layers divided by the registry's bandwidth.
+An image can be referenced by name, tag or digest. The kubelet removes unused images when the disk is full
+(`kubesim.kubelet.images`). Not supported: signatures and mirrors.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ Describe = Callable[[Manifest], Image]
 
 
 class ImageStore:
-    """The images of one node. `describe` says what its runtime calls an image."""
+    """The images of one node. `describe` returns an image as the runtime reports it."""
 
     def __init__(self, clock: Clock, registries: Registries, describe: Describe, present: Iterable[str] = ()) -> None:
         self.changes = 0  # Counts additions and removals, so that a changed list is noticed.
@@ -48,7 +48,7 @@ class ImageStore:
         return image
 
     def add_unseen(self, image: str) -> Image:
-        """Puts an image on the node without a pull: its tag, as the library knows it."""
+        """Preloads an image from the table of well-known images, without a pull."""
         return self.add(library_manifest(image))
 
     def get(self, image: str) -> Image | None:
@@ -57,7 +57,7 @@ class ImageStore:
         return self._images[manifest.name] if manifest is not None else None
 
     def manifest(self, image: str) -> Manifest | None:
-        """What it is made of."""
+        """The manifest of a stored image."""
         found = self._manifests.get(normalised(image))
         if found is None and (digest := split_image(image)[2]).startswith("@"):
             for each in self._manifests.values():
@@ -66,13 +66,13 @@ class ImageStore:
         return found
 
     def use(self, image: str) -> None:
-        """A container is made of it."""
+        """Records that a container was created from the image."""
         manifest = self.manifest(image)
         if manifest is not None:
             self.uses[manifest.name] = self._clock.now_ns()
 
     def remove(self, image: str) -> None:
-        """It is gone, and its layers unless another image needs them."""
+        """Removes the image and the layers that no other image uses."""
         manifest = self.manifest(image)
         if manifest is not None:
             del self._manifests[manifest.name], self._images[manifest.name], self.arrivals[manifest.name]
@@ -92,7 +92,7 @@ class ImageStore:
         return sum(self._layers.values())
 
     async def pull(self, image: str, credentials: Sequence[Credentials] = ()) -> Image:
-        """Fetches what is missing of `image`; a `Refusal` if its registry does not give it."""
+        """Downloads the missing layers of `image`; raises `Refusal` if the registry rejects the pull."""
         registries = self._registries
         if registries.trouble(image) == "timeout":
             await asyncio.sleep(TIMEOUT_SECONDS)

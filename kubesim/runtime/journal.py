@@ -1,6 +1,7 @@
-"""The journal of a machine: what its kubelet has logged, and when systemd started and stopped it.
+"""The systemd journal of a node: the kubelet's log, and when it was started and stopped.
 
-A kubelet logs the events that it reports, whether the apiserver is reached or not. Left out: its other lines.
+The kubelet logs the events that it reports, even if the API server is unreachable. Its other log lines are not
+simulated.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ KUBELET_PID = 702
 
 
 class Journal:
-    """The last entries of the machine `host`, and since when its kubelet runs, or does not."""
+    """The latest entries of the node `host`, and when its kubelet last started or stopped."""
 
     def __init__(self, clock: Clock, host: str) -> None:
         self._clock = clock
@@ -33,7 +34,7 @@ class Journal:
         self._add(self._clock.unix_ns(), event)
 
     def complain(self, text: str) -> None:
-        """The kubelet logs an error that is no event."""
+        """Logs a kubelet error that is not an event."""
         self._add(self._clock.unix_ns(), f"kubelet[{KUBELET_PID}]: {text}")
 
     def switch(self, *, is_active: bool) -> None:

@@ -1,9 +1,9 @@
-"""Layers: what an image is made of, and what images share.
+"""Image layers and manifests.
 
-A real image is a list of compressed tar files, each named by its digest; a node fetches only those that it lacks.
-Here an image has its base (Debian's or Alpine's, shared by all that are built on it) and a layer of its own.
-Digests are made up from names, so that every node and every run agrees on them.
-Upstream: the OCI image specification. Left out: what is in a layer.
+A real image is a list of compressed tar files identified by digest, and a node pulls only those that it lacks. A
+simulated image has a shared base layer (Debian or Alpine) and one layer of its own, both without content. Digests
+are derived from names, so they are the same on every node and in every run.
+Upstream: the OCI image specification.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class Layer(msgspec.Struct, frozen=True):
 
 
 class Manifest(msgspec.Struct, frozen=True):
-    """What a registry says of one image. `behaviour`: what was built into it; None: as the library says."""
+    """An image manifest. `behaviour` was published with the image; None uses the table of well-known images."""
 
     name: str
     digest: str

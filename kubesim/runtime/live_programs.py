@@ -1,8 +1,7 @@
-"""Process 1 of containers that meet others: `until nslookup db; do sleep 2; done`, `cat /config/x || exit 1`.
+"""Runs process 1 step by step if its exit cannot be predicted: `until nslookup db; do sleep 2; done`.
 
-What other programs print is found when their log is read (ADR 6). These ask the network or look at volumes, or
-go on for long, so they really run, one effect after the other, and their end is the end of their container. They
-belong to the machine: a kubelet that dies takes none of them along.
+Other programs run lazily when their log is read (ADR 6). Live programs use the network, read volumes or run for
+long, and their container terminates when they exit. They belong to the node and survive a kubelet crash.
 """
 
 from __future__ import annotations
@@ -25,9 +24,9 @@ from kubesim.sim.clock import date_of
 
 
 class LivePrograms:
-    """Starts them for the containers of `runtime`.
+    """Starts the live programs of `runtime`.
 
-    `environment_of` says what a process in one finds, `refresh` lets those of a Pod see what has changed in volumes.
+    `environment_of` returns a container's environment, and `refresh` updates the content of a Pod's volumes.
     """
 
     def __init__(
@@ -55,14 +54,14 @@ class LivePrograms:
             task.add_done_callback(partial(self._tell_bug, container))
 
     def _tell_bug(self, container: Container, task: asyncio.Task[None]) -> None:
-        """An error of ours in playing a user's program does not end the cluster, but it is not kept secret."""
+        """Reports an internal error in the container's log instead of stopping the cluster."""
         if not task.cancelled() and (error := task.exception()) is not None:
-            line = f"kubesim: this is a bug in kubesim, and the program is played no further: {error!r}\n"
+            line = f"kubesim: internal error in kubesim; the program is no longer simulated: {error!r}\n"
             log = self._runtime.running_container(container).log(ContainerEnvironment())
             log.append(self._sim.clock.unix_ns(), ERR, line.encode())
 
     def trap(self, container: Container) -> None:
-        """Its script has got SIGTERM. When that ends it is known (`sigterm.py`); what its trap does is played."""
+        """Runs the SIGTERM trap of a script. `sigterm.py` has already decided when the container exits."""
 
         async def run() -> None:
             environment = await self._environment_of(container.pod_uid, container)
@@ -112,6 +111,6 @@ class LivePrograms:
 
 
 def reads_volumes(container: Container) -> bool:
-    """Whether what it answers to others depends on what is mounted: a server's pages, or a probe's program."""
+    """Whether a container's responses depend on mounted files: a server's pages or an exec probe."""
     spec = container.spec
     return spec is not None and (serves_files(container) or is_probed_with_volumes(spec))

@@ -1,4 +1,4 @@
-"""Reads the log of a container: the part that is asked for, and with `follow` whatever comes to it.
+"""Streams the requested part of a container's log, and with `follow` also new output.
 
 Upstream: k8s.io/cri-client/pkg/logs.
 """
@@ -24,7 +24,7 @@ Options = dict[str, Any]
 
 
 class LogReader:
-    """Sends one log, and what comes to it."""
+    """Streams one log to one client."""
 
     def __init__(
         self, clock: Clock, runtime: RuntimeService, container: Container, read: Callable[[], ContainerLog],
@@ -126,7 +126,7 @@ class LogReader:
 
 
 def since_ns(options: Options, now_ns: int) -> int:
-    """From when on lines are wanted."""
+    """The time of the earliest requested line."""
     if (seconds := options.get("sinceSeconds")) is not None:
         return now_ns - int(seconds) * NANOSECONDS_PER_SECOND
     if moment := options.get("sinceTime"):

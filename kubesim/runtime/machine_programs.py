@@ -1,12 +1,11 @@
-"""What a machine has and its containers do not: `crictl`, `systemctl`, `journalctl`, and the logs of its containers.
+"""Programs and files that exist only on a node: `crictl`, `systemctl`, `journalctl` and /var/log/pods.
 
-`crictl ps`, `pods`, `images` and `logs` have the columns of the real one, `systemctl` and `journalctl` the words of
-systemd for the kubelet. /var/log/pods has a file for each start of a container, with lines as CRI runtimes write them.
-Each file is made when it is read. If that is the first look at a log, its program is played without the variables that
-name Services. Reading a file cannot wait, so the file of a container with a long backlog ends with a notice until the
-backlog is computed; `crictl logs` waits for it.
-Upstream: cmd/crictl in kubernetes-sigs/cri-tools, BuildContainerLogsDirectory in pkg/kubelet/kuberuntime. Left out:
-crictl's commands that change something, and its formats other than tables.
+`crictl ps`, `pods`, `images` and `logs` print the real columns, and `systemctl` and `journalctl` print systemd's
+output for the kubelet. /var/log/pods has a file in CRI log format for each container instance, generated when it is
+read. If that is the first read of the log, the program runs without Service variables. Reading a file cannot wait,
+so a log with a long backlog ends with a notice until the backlog is computed; `crictl logs` waits for it.
+Upstream: cmd/crictl in kubernetes-sigs/cri-tools, BuildContainerLogsDirectory in pkg/kubelet/kuberuntime.
+Not supported: crictl's mutating commands, and output formats other than tables.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ from kubesim.api.regexp.limited import LimitedMatcher
 from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.api.session import STDERR, STDOUT
 from kubesim.containers.container import Container, ContainerState
-from kubesim.containers.environment import File, Programs, made_file
+from kubesim.containers.environment import File, Programs, generated_file
 from kubesim.containers.log import STEPS_PER_TURN, ContainerLog, Entry
 from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
 from kubesim.containers.shell.shell import Shell
@@ -40,7 +39,7 @@ ID = re.compile("[0-9a-f]{64}")
 ID_LENGTH = 13
 CELL_MIN = 20
 PADDING = 3
-CRICTL_ONLY = "crictl: kubesim plays `crictl ps`, `pods`, `images` and `logs`\n"
+CRICTL_ONLY = "crictl: kubesim supports only `crictl ps`, `pods`, `images` and `logs`\n"
 Row = tuple[str, ...]
 HEADS: dict[str, Row] = {
     "ps": ("CONTAINER", "IMAGE", "CREATED", "STATE", "NAME", "ATTEMPT", "POD ID", "POD", "NAMESPACE"),
@@ -53,15 +52,15 @@ NO_UNIT = 4
 STATUS_LINES = 10
 COMMAND = "/usr/bin/kubelet --kubeconfig=/etc/kubernetes/kubelet.conf --config=/var/lib/kubelet/config.yaml"
 SYSTEMCTL_ONLY = (
-    "systemctl: kubesim plays `systemctl status kubelet` and `systemctl is-active kubelet`; "
-    "in `kubesim ssh` also start, stop and restart\n"
+    "systemctl: kubesim supports only `systemctl status kubelet` and `systemctl is-active kubelet`; "
+    "start, stop and restart also work in `kubesim ssh`\n"
 )
 FOLDER = "/var/log/pods"
 INCOMPLETE = b"kubesim: the rest of this log is still being computed; read the file again, or use `crictl logs`\n"
 
 
 def machine_programs(runtime: RuntimeService, clock: Clock, journal: Journal) -> Programs:
-    """Those of the machine of `runtime`."""
+    """The programs of the node that `runtime` runs on."""
     return {
         "/usr/bin/crictl": crictl_of(runtime, clock),
         "/usr/bin/journalctl": journalctl_of(journal),
@@ -71,7 +70,7 @@ def machine_programs(runtime: RuntimeService, clock: Clock, journal: Journal) ->
 
 
 def sudo(shell: Shell, words: Sequence[str]) -> Program:
-    """Runs a command: who is on the machine is root already."""
+    """Runs a command; the user on a node is already root."""
     words = [word for place, word in enumerate(words) if not all(each.startswith("-") for each in words[: place + 1])]
     return (yield from shell.run_words(words or ["sh"]))
 
@@ -202,7 +201,7 @@ def _ago(age_ns: int) -> str:
 
 
 def human_duration(seconds: int) -> str:
-    """Docker's words for a time span."""
+    """Formats a duration as Docker does."""
     minutes = seconds // 60
     hours = round(seconds / 3600)
     if seconds < 2:
@@ -315,7 +314,7 @@ def log_files(runtime: RuntimeService) -> dict[str, File]:
             continue
         for container in pod.containers:
             path = f"{FOLDER}/{sandbox.namespace}_{sandbox.name}_{uid}/{container.name}/{container.attempt}.log"
-            found[path] = made_file(partial(_file, runtime, pod, container))
+            found[path] = generated_file(partial(_file, runtime, pod, container))
     return found
 
 

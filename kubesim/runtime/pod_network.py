@@ -1,4 +1,4 @@
-"""Addresses for the Pods of one node, as the CNI plugin `host-local` gives them: one after another."""
+"""Allocates the Pod IPs of one node sequentially, like the CNI plugin `host-local`."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ RESERVED = 2  # The network itself and the bridge.
 
 
 class PodNetwork:
-    """The address pool of a node's Pod CIDR; it goes round before it gives an address again."""
+    """The address pool of a node's Pod CIDR. An address is reused only after the pool wraps around."""
 
     def __init__(self, cidr: str) -> None:
         network = IPv4Network(cidr)
@@ -35,7 +35,7 @@ class PodNetwork:
         self._taken.pop(address, None)
 
     def release_all(self) -> None:
-        """The machine lost its power."""
+        """Releases all addresses when the node is powered off."""
         self._taken.clear()
 
     def _address(self, number: int) -> str:

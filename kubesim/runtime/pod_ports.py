@@ -1,8 +1,8 @@
-"""The containers of one machine as others on the network find them: who listens at an address and a port.
+"""Delivers incoming connections to the container that listens on an address and port.
 
-It belongs to the machine and asks the runtime, so containers answer while their kubelet is dead. At `podnet/NODE` it
-takes connections that the kernel hands it (`kubesim.api.traffic`). An address without a Pod swallows packets, as behind
-a CNI plugin with one route per Pod (ptp, kindnet); a Pod in which nothing listens at the port refuses.
+It serves the endpoint `podnet/NODE` (`kubesim.api.traffic`) and queries the runtime directly, so containers respond
+while the kubelet is down. Packets to an address without a Pod are dropped, as with a CNI plugin that has one route
+per Pod (ptp, kindnet). A Pod refuses connections to a closed port.
 """
 
 from __future__ import annotations
@@ -31,8 +31,8 @@ from kubesim.api.traffic import (
 from kubesim.containers.http_message import HttpRequest
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.web_servers import Page
-from kubesim.runtime.answering import answer_http
 from kubesim.runtime.cri import Container, ContainerState
+from kubesim.runtime.http_handler import answer_http
 from kubesim.runtime.program_runner import run_program
 from kubesim.runtime.simulated_runtime import SimulatedRuntime
 from kubesim.sim import Simulation
@@ -60,7 +60,7 @@ class PodPorts:
         sim.network.attach(containers_on(node), node, self.handle)
 
     async def handle(self, connection: Connection) -> Reply:
-        """What becomes of a connection that has arrived here."""
+        """Delivers a connection that has reached this node, and returns its outcome."""
         if connection.destination in (self._address, LOOPBACK):
             connection = self._by_host_port(connection)
         uids = self._pods_at(connection.destination)
@@ -89,7 +89,7 @@ class PodPorts:
         await asyncio.sleep(seconds)
         if container.state is ContainerState.RUNNING:
             return reply
-        return self._without(connection, RESET, "the program ended before it had answered")
+        return self._without(connection, RESET, "the program exited before it responded")
 
     def _by_host_port(self, connection: Connection) -> Connection:
         """A port of the machine that a Pod has taken (`hostPort`) leads to that Pod, as the CNI plugin portmap does."""
@@ -167,7 +167,7 @@ class PodPorts:
         if answer is None and container.state is ContainerState.RUNNING:
             return self._without(connection, LOST, "the program has taken the request and never answers")
         if answer is None:
-            return self._without(connection, RESET, "the program ended before it had answered")
+            return self._without(connection, RESET, "the program exited before it responded")
         return self._reply(
             connection, uid, container, ANSWERED, code=answer.code, headers=answer.headers, body=answer.body,
             certificates=certificates,

@@ -1,7 +1,7 @@
-"""Ports of simulated Pods: bytes come in, and where a web server listens HTTP answers go out.
+"""Port forwarding: parses a real client's bytes as HTTP and sends the requests to a simulated Pod.
 
-Requests go to the containers of the machine as those of other Pods do, so an ingress controller answers here, too. A
-browser or curl that speaks TLS is real, and gets a copy of the server's certificate that has signed itself.
+Requests take the same path as those from other Pods, so an ingress controller responds too. A real TLS client gets a
+self-signed copy of the server's certificate.
 Upstream: the port forwarding of containerd (internal/cri/server/sandbox_portforward.go).
 """
 
@@ -38,8 +38,8 @@ def page_at(runtime: RuntimeService, pod_uid: str, port: int) -> tuple[Container
     return None
 
 
-class TlsEnd:
-    """The server's end of a real TLS connection; `hello` is how the client begins."""
+class TlsServer:
+    """The server side of a real TLS connection; `hello` is the client's first message."""
 
     def __init__(self, hello: bytes) -> None:
         self.server_name = ""
@@ -54,7 +54,7 @@ class TlsEnd:
         self.received(hello)
 
     def show(self, certificates: str, now: datetime) -> None:
-        """Begins anew, with a copy of these certificates."""
+        """Restarts the handshake with a copy of these certificates."""
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         with tempfile.NamedTemporaryFile("w", suffix=".pem") as file:
             file.write(copy_of(certificates, self.server_name, now))
@@ -63,7 +63,7 @@ class TlsEnd:
         self._wrap(context)
 
     def received(self, data: bytes) -> tuple[bytes, bytes]:
-        """What the client has said, and what it is to be sent at once."""
+        """Returns the decrypted data, and the bytes to send to the client immediately."""
         self._incoming.write(data)
         said = b""
         try:
@@ -74,7 +74,7 @@ class TlsEnd:
         return said, self._outgoing.read()
 
     def sent(self, data: bytes) -> bytes:
-        """What goes over the wire for an answer."""
+        """Encrypts a response."""
         self._object.write(data)
         return self._outgoing.read()
 
@@ -91,7 +91,9 @@ async def forward(clock: Clock, runtime: RuntimeService, pod_uid: str, port: int
     """Serves one connection to a port of a Pod."""
     sandbox = runtime.pod_status(pod_uid).sandbox()
     if page_at(runtime, pod_uid, port) is None or sandbox is None:
-        session.send(ERROR, refused(port, pod_uid, sandbox.id if sandbox is not None else "").encode())
+        session.send(
+            ERROR, connection_refused_message(port, pod_uid, sandbox.id if sandbox is not None else "").encode()
+        )
         return
     await serve_http(clock, Connection(LOCAL, sandbox.ip, port), session, ask, keep_alive=True)
 
@@ -105,16 +107,16 @@ async def serve_http(clock: Clock, to_port: Connection, session: Session, ask: A
             continue
         data = frame.data
         if tls is None and not buffer and data.startswith(HANDSHAKE):
-            tls = await accepted(clock, data, to_port, ask)
+            tls = await accept_tls(clock, data, to_port, ask)
             if tls is None:
-                session.send(STDOUT, as_bytes(HttpAnswer(400, {}, b""), "GET", clock, keeps=False))
+                session.send(STDOUT, serialize_response(HttpAnswer(400, {}, b""), "GET", clock, keeps=False))
                 return
         if tls is not None:
             data, handshake = tls.received(data)
             if handshake:
                 session.send(STDOUT, handshake)
         buffer += data
-        while (parsed := request_in(buffer)) is not None:
+        while (parsed := parse_request(buffer)) is not None:
             request, buffer, asks_to_keep = parsed
             keeps = keep_alive and asks_to_keep
             name = tls.server_name if tls is not None else ""
@@ -122,7 +124,9 @@ async def serve_http(clock: Clock, to_port: Connection, session: Session, ask: A
             reply = await ask(msgspec.structs.replace(to_port, data=call))
             if reply.outcome != ANSWERED:
                 return
-            answer = as_bytes(HttpAnswer(reply.code, reply.headers, reply.body), request.method, clock, keeps=keeps)
+            answer = serialize_response(
+                HttpAnswer(reply.code, reply.headers, reply.body), request.method, clock, keeps=keeps
+            )
             session.send(STDOUT, answer if tls is None else tls.sent(answer))
             if not keeps:
                 return
@@ -130,9 +134,9 @@ async def serve_http(clock: Clock, to_port: Connection, session: Session, ask: A
             return
 
 
-async def accepted(clock: Clock, hello: bytes, to_port: Connection, ask: Ask) -> TlsEnd | None:
-    """The server's end for a client that begins with `hello`; None if the port speaks no TLS."""
-    tls = TlsEnd(hello)
+async def accept_tls(clock: Clock, hello: bytes, to_port: Connection, ask: Ask) -> TlsServer | None:
+    """Accepts a TLS client that sent `hello`; None if the port does not serve TLS."""
+    tls = TlsServer(hello)
     call = HttpCall(tls=True, server_name=tls.server_name, check=lambda _: "it only looks at the certificate")
     shown = await ask(msgspec.structs.replace(to_port, data=call, probing=True))
     if shown.outcome != UNTRUSTED:
@@ -141,8 +145,8 @@ async def accepted(clock: Clock, hello: bytes, to_port: Connection, ask: Ask) ->
     return tls
 
 
-def request_in(buffer: bytes) -> tuple[HttpRequest, bytes, bool] | None:
-    """The first whole request in some bytes, the rest, and whether the connection is kept; None if there is none."""
+def parse_request(buffer: bytes) -> tuple[HttpRequest, bytes, bool] | None:
+    """Parses the first complete request; also returns the rest and the keep-alive flag. None if incomplete."""
     head, found, rest = buffer.partition(b"\r\n\r\n")
     if not found:
         return None
@@ -157,8 +161,8 @@ def request_in(buffer: bytes) -> tuple[HttpRequest, bytes, bool] | None:
     return HttpRequest(method, path, headers, body=rest[:length]), rest[length:], keeps
 
 
-def as_bytes(answer: HttpAnswer, method: str, clock: Clock, *, keeps: bool) -> bytes:
-    """An answer on the wire."""
+def serialize_response(answer: HttpAnswer, method: str, clock: Clock, *, keeps: bool) -> bytes:
+    """Encodes an HTTP response."""
     date = f"{date_of(clock.unix_ns()):%a, %d %b %Y %H:%M:%S GMT}"
     headers = {**answer.headers, "Date": date, "Content-Length": str(len(answer.body)),
                "Connection": "keep-alive" if keeps else "close"}  # fmt: skip
@@ -167,8 +171,8 @@ def as_bytes(answer: HttpAnswer, method: str, clock: Clock, *, keeps: bool) -> b
     return head if method == "HEAD" else head + answer.body
 
 
-def refused(port: int, uid: str, sandbox_id: str) -> str:
-    """containerd's words for a port without a listener."""
+def connection_refused_message(port: int, uid: str, sandbox_id: str) -> str:
+    """containerd's error for a closed port."""
     space = f"/var/run/netns/cni-{uid}"
     return (
         f"error forwarding port {port} to pod {sandbox_id}, uid : failed to execute portforward in network namespace "

@@ -1,16 +1,15 @@
-"""Process 1 of each container: when it ends, with which code, and what it uses meanwhile.
+"""Process 1 of each container: its exit, its signals and its resource usage.
 
-A running container is at most two timers: its own exit, and the moment at which its memory passes its limit, when the
-kernel kills it (exit code 137, reason OOMKilled). Both are known when it starts, since behaviours are data; what
-requests add is looked at when one is answered.
+A running container needs at most two timers: one for its exit, and one for the time at which it exceeds its memory
+limit and is OOMKilled (exit code 137). Both are known at the start, because behaviours are data. Memory added by
+requests is checked after each request.
 
-A Pod with a memory limit of its own has a cgroup (`PodMemory`): when its containers use more together, the kernel kills
-the process that uses most. That is one more timer.
+A Pod-level memory limit adds one timer (`PodMemory`): when the containers exceed it together, the kernel kills the
+largest process.
 
-A program with `dependsOn` (`Dependencies`) tries every two seconds to connect to the Services that it needs, through
-its node's kernel and the rules there as any client does. Until that answers, it is not ready and says 503, or it gives
-up and exits. The name may have a port: `db:5432`, `db.shop:5432`. Where no network is simulated everything is
-reachable.
+A program with `dependsOn` (`Dependencies`) tries to connect to its Services every two seconds, through the node's
+network like any client. Until it succeeds, it is unready and returns 503, or it exits. A name may include a port:
+`db:5432`, `db.shop:5432`. Without a simulated network, every Service is reachable.
 
 Upstream: containerd's shims, the kernel's memory cgroups, pkg/kubelet/cm/pod_container_manager_linux.go.
 """
@@ -43,7 +42,7 @@ DEFAULT_PORT = 80
 
 @dataclass(slots=True)
 class Process:
-    """A running container's future: the timers of its ends, and who waits for its end."""
+    """The timers of a running container, and the future that completes when it exits."""
 
     exit_timer: asyncio.TimerHandle | None = None
     oom_timer: asyncio.TimerHandle | None = None
@@ -51,7 +50,7 @@ class Process:
 
 
 class Processes:
-    """The processes of one machine. `tell` hears of each that starts or ends; `jitter` is for what takes a while.
+    """The processes of one node. `tell` is called when one starts or exits; `jitter` randomizes delays.
 
     `postpone_exit` returns True if a container's termination message is not computed yet, and calls back when it is.
     """
@@ -69,7 +68,7 @@ class Processes:
         self._ending: dict[str, asyncio.TimerHandle] = {}  # Those that were told to end from inside.
 
     def start(self, container: Container) -> None:
-        """It runs from now on."""
+        """Starts the container's process and schedules its exit."""
         behaviour = container.behaviour
         clock = self._sim.clock
         loop = self._sim.loop
@@ -91,7 +90,7 @@ class Processes:
         self._tell(container)
 
     def limits_changed(self, container: Container) -> None:
-        """Its limit of memory is another one: the kernel kills at another moment, or never."""
+        """Reschedules the OOM kill after the memory limit has changed."""
         process = self._processes.setdefault(container.id, Process())
         if process.oom_timer is not None:
             process.oom_timer.cancel()
@@ -128,7 +127,7 @@ class Processes:
         try:
             await asyncio.shield(process.ended)
         except CriError:
-            told = not killed  # The daemon died, but the process heard of SIGTERM and will end.
+            told = not killed  # The daemon crashed, but the process received SIGTERM and will exit.
             raise
         finally:
             if not told:
@@ -177,7 +176,7 @@ class Processes:
             process.ended.set_result(None)
 
     def drop_all(self) -> None:
-        """The machine has no power any more."""
+        """Cancels all timers when the node is powered off."""
         for ending in self._ending.values():
             ending.cancel()
         self._ending.clear()
@@ -198,7 +197,7 @@ class Processes:
     # -- what it uses ---------------------------------------------------------------------------------
 
     def stats(self, container: Container) -> ContainerStats:
-        """What it uses now; never more than its limits."""
+        """The current resource usage, capped at the limits."""
         behaviour = container.behaviour
         now_ns = self._sim.clock.now_ns()
         workload = container.workload
@@ -230,7 +229,7 @@ class Processes:
             self.check_memory(container)
 
     def count_cpu(self, container: Container, milliseconds: float) -> None:
-        """It has computed for so long."""
+        """Accounts for CPU time."""
         second = self._sim.clock.now_ns() // NANOSECONDS_PER_SECOND
         spent = container.cpu_milliseconds
         spent[second] = spent.get(second, 0.0) + milliseconds
@@ -238,13 +237,13 @@ class Processes:
             del spent[next(iter(spent))]
 
     def check_memory(self, container: Container) -> None:
-        """It has taken more: above its limit the kernel kills all of its processes."""
+        """OOM-kills the container if it exceeds its memory limit."""
         limit = container.limit("memory")
-        if limit is not None and wanted_memory(container, self._sim.clock.now_ns()) > limit:
+        if limit is not None and memory_demand(container, self._sim.clock.now_ns()) > limit:
             self._sim.loop.call_soon(self._out_of_memory, container)
 
     def _rate(self, container: Container, now_ns: int) -> float:
-        """Thousandths of a core that requests and programs have taken lately."""
+        """The recent CPU usage of requests and programs, in millicores."""
         since = now_ns // NANOSECONDS_PER_SECOND - RATE_SECONDS
         for second in [second for second in container.cpu_milliseconds if second < since]:
             del container.cpu_milliseconds[second]
@@ -264,7 +263,7 @@ class Processes:
 
 
 def end(container: Container, clock: Clock, code: int, reason: str, message: str) -> None:
-    """Writes down how it ended."""
+    """Records the termination state of a container."""
     container.state = ContainerState.EXITED
     container.finished_at = clock.timestamp()
     container.finished_ns = clock.now_ns()
@@ -273,22 +272,22 @@ def end(container: Container, clock: Clock, code: int, reason: str, message: str
     container.message = message
 
 
-def wanted_memory(container: Container, when_ns: int) -> int:
-    """What its program would use then if nothing stopped it."""
+def memory_demand(container: Container, when_ns: int) -> int:
+    """The memory that the program would use at a time if it had no limit."""
     behaviour = container.behaviour
     age_seconds = max(0.0, (when_ns - container.started_ns) / NANOSECONDS_PER_SECOND)
     return behaviour.usage_at(age_seconds)[1] + added_memory(container)
 
 
 def added_memory(container: Container) -> int:
-    """What requests and played programs have taken."""
+    """The memory allocated by requests and simulated programs."""
     return container.requests * container.behaviour.request_leak_bytes + container.held_bytes + container.cached_bytes
 
 
 def memory_at(container: Container, when_ns: int) -> int:
-    """Its memory at a moment to come, as far as its behaviour says."""
+    """The predicted memory usage at a future time."""
     limit = container.limit("memory")
-    wanted = wanted_memory(container, when_ns)
+    wanted = memory_demand(container, when_ns)
     return wanted if limit is None else min(wanted, limit)
 
 
@@ -309,7 +308,7 @@ def peak_of(container: Container) -> Peak:
 
 
 def stop_signal(container: Container) -> str:
-    """The signal that asks it to end, if its Pod says another one than its image."""
+    """The stop signal, if the Pod overrides that of the image."""
     spec = container.spec
     return "" if spec is None or spec.lifecycle is None else spec.lifecycle.stop_signal
 
@@ -324,11 +323,11 @@ class PodMemory:
         self._timers: dict[str, asyncio.TimerHandle] = {}
 
     def changed(self, pod_uid: str) -> None:
-        """A container of the Pod has started or ended, or a limit is another one."""
+        """Reschedules the OOM kill after a container has started or exited, or a limit has changed."""
         self.forget(pod_uid)
         running = self._pods[pod_uid].running() if pod_uid in self._pods else []
         limit = next((each.pod_limits["memory"] for each in running if "memory" in each.pod_limits), None)
-        if limit is None or len(running) < 2:  # One alone is held to the Pod's limit as to its own.
+        if limit is None or len(running) < 2:  # A single container is already checked against the Pod's limit.
             return
         seconds = seconds_until_over(running, value(limit), self._sim.clock.now_ns())
         if seconds is not None:
@@ -342,14 +341,14 @@ class PodMemory:
             timer.cancel()
 
     def drop_all(self) -> None:
-        """The machine has no power any more."""
+        """Cancels all timers when the node is powered off."""
         for pod_uid in list(self._timers):
             self.forget(pod_uid)
 
     def _out_of_memory(self, pod_uid: str) -> None:
         del self._timers[pod_uid]
         now_ns = self._sim.clock.now_ns()
-        self._kill(max(self._pods[pod_uid].running(), key=lambda each: wanted_memory(each, now_ns)))
+        self._kill(max(self._pods[pod_uid].running(), key=lambda each: memory_demand(each, now_ns)))
 
 
 def seconds_until_over(containers: Sequence[Container], limit: int, now_ns: int) -> float | None:
@@ -380,7 +379,7 @@ def seconds_until_over(containers: Sequence[Container], limit: int, now_ns: int)
 
 
 class Dependencies:
-    """The containers of one machine that need others. `exit` ends one that gives up."""
+    """The containers of one node that depend on Services. `exit` terminates one whose retries have run out."""
 
     def __init__(self, sim: Simulation, node: str, exit_: Callable[[Container, int], None]) -> None:
         self._sim = sim
@@ -398,7 +397,7 @@ class Dependencies:
             self._forget(container.id)
 
     def drop_all(self) -> None:
-        """The machine has no power any more."""
+        """Stops all connection attempts when the node is powered off."""
         for name in list(self._tasks):
             self._forget(name)
 

@@ -1,7 +1,7 @@
-"""Runs a program of a container step by step, as time passes: process 1, or what a server does for one request.
+"""Runs a container's program step by step as virtual time passes: process 1, or a server's request handler.
 
-What it prints is in the container's log. Programs that are started from outside are run by `exec_sync.py` and
-`containers/terminal.py`, since their output goes elsewhere.
+Its output goes to the container's log. Commands started from outside are run by `exec_sync.py` and
+`containers/terminal.py`.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Generator
 from typing import TypeVar
 
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.program import PREEMPT, Effect, Either, Sleep
+from kubesim.containers.program import PREEMPT, Effect, Sleep, WaitAny
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.terminal import Runner
 from kubesim.runtime.cri import Container, ContainerState
@@ -29,11 +29,11 @@ async def run_program(
     clock: Clock, runtime: RuntimeService, container: Container, program: Generator[Effect, bytes | None, Result],
     sockets: Sockets, *, after_pause: Callable[[], Awaitable[None]] = _nothing,
 ) -> Result | None:  # fmt: skip
-    """What a program returns; None if its container ends before it does, or it only serves from now on."""
+    """Returns the program's result; None if the container terminates first or the program only keeps serving."""
     log = runtime.running_container(container).log(ContainerEnvironment())
     runner = Runner(
         sockets,
-        lambda wish: runtime.control(container, wish),
+        lambda effect: runtime.control(container, effect),
         lambda written: log.append(clock.unix_ns(), written.stream, written.data),
     )
     answer: bytes | None = None
@@ -48,7 +48,7 @@ async def run_program(
             if isinstance(effect, Sleep) and effect.seconds is None:
                 return None
             answer = await runner.perform(effect)
-            if isinstance(effect, Sleep | Either) and effect is not PREEMPT:
+            if isinstance(effect, Sleep | WaitAny) and effect is not PREEMPT:
                 await after_pause()
             steps += 1
             if not steps % STEPS_PER_TURN:

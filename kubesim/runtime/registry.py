@@ -1,12 +1,11 @@
-"""Image registries: what they have, whom they let in, and what is wrong with them today.
+"""Simulated image registries: their images, credentials, outages and rate limits.
 
-Everything exists unless it was deleted, or where a rule of `well_known_tags.py` says that it cannot; a tag can be
-published (with what its container will do) and deleted. A registry can be private, down, slow, or count pulls and
-refuse more than so many in a window. Docker Hub counts by client address, and all nodes of a cluster stand behind one,
-so the count is the cluster's. Looking a tag up (HEAD) is never counted; fetching a manifest is, and only a node that
-lacks the image fetches it.
+Every image exists unless it was deleted or `well_known_tags.py` rules it out. A tag can be published with a
+behaviour, and deleted. A registry can be private, down, slow or rate-limited. Docker Hub limits pulls by client
+address, which all nodes share, so the count is per cluster. Resolving a tag (HEAD) is not counted. Fetching a
+manifest is, and only a node that lacks the image fetches it.
 
-A refusal is a `Refusal` of some kind; each runtime words it in its own way.
+A failed pull raises `Refusal`, which each runtime turns into its own error message.
 Upstream: the OCI distribution specification; hub.docker.com's pull rate limit.
 """
 
@@ -20,7 +19,7 @@ from kubesim.api.image_names import DEFAULT_REGISTRY, covers, normalised, reposi
 from kubesim.containers.behaviour import Behaviour
 from kubesim.runtime.cri import Credentials
 from kubesim.runtime.layers import Layer, Manifest, library_manifest, published_layers
-from kubesim.runtime.well_known_tags import absence_in_life, absence_of, is_own
+from kubesim.runtime.well_known_tags import absence_of, is_local_image, realistic_absence
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
 BYTES_PER_SECOND = 80_000_000
@@ -30,11 +29,11 @@ LIMIT_WINDOW_SECONDS = 6 * 3600.0  # Docker Hub's.
 DOWN_KINDS = ("refused", "timeout", "no-such-host", "unavailable")
 
 
-class Refusal(Exception):  # noqa: N818 - a registry says no; the runtime makes an error of it
-    """Why a registry does not give an image: `kind` is one of the words below.
+class Refusal(Exception):  # noqa: N818 - the runtime turns it into an error
+    """A registry's rejection of a pull.
 
-    no-tag, no-repository, denied (needs credentials), unauthorized (wrong ones), limit, refused, timeout,
-    no-such-host, unavailable.
+    `kind` is no-tag, no-repository, denied (credentials required), unauthorized (wrong credentials), limit, refused,
+    timeout, no-such-host or unavailable.
     """
 
     def __init__(self, kind: str, username: str = "") -> None:
@@ -44,7 +43,7 @@ class Refusal(Exception):  # noqa: N818 - a registry says no; the runtime makes 
 
 
 class Limit(NamedTuple):
-    """At most so many pulls in so long."""
+    """A rate limit: the number of pulls allowed per window."""
 
     pulls: int
     window_seconds: float
@@ -59,7 +58,7 @@ class Registries:
     def __init__(self, missing: Sequence[str] = ()) -> None:
         self._listeners: list[OnChange] = []
         self.is_strict = False  # Whether well-known repositories have only the tags that they could have.
-        self.is_lifelike = False  # Whether other names are judged, too, and nodes have the images of one's own.
+        self.is_lifelike = False  # Whether other names are checked too, and nodes have local images preloaded.
         self.refused: dict[str, None] = {}  # What was asked for and not given for that reason.
         self._missing: dict[str, None] = dict.fromkeys(missing)
         self._published: dict[str, Manifest] = {}  # By full name with its tag.
@@ -87,7 +86,7 @@ class Registries:
         self._listeners.append(listener)
 
     def announce(self, change: dict[str, Any]) -> None:
-        """Tells the listeners of a change: its fields in a scenario."""
+        """Notifies the listeners of a change, described by its scenario fields."""
         for listener in self._listeners:
             listener(change)
 
@@ -117,7 +116,7 @@ class Registries:
         return manifest
 
     def delete(self, image: str) -> None:
-        """A tag, a repository or a whole registry's content is gone; nodes that have the image keep it."""
+        """Deletes a tag, a repository or all images of a registry. Nodes keep their copies."""
         self._published.pop(normalised(image), None)
         self._missing[image] = None
 
@@ -127,16 +126,16 @@ class Registries:
         self._down[registry] = how
 
     def up(self, registry: str) -> None:
-        """It works again, at full speed and without a limit."""
+        """Restores a registry to full speed without a rate limit."""
         for facts in (self._down, self._speed, self._limits):
             facts.pop(registry, None)
 
     def slow(self, registry: str, bytes_per_second: float) -> None:
-        """It sends no faster than this."""
+        """Limits a registry's bandwidth."""
         self._speed[registry] = bytes_per_second
 
     def limit(self, registry: str, pulls: int, window_seconds: float = LIMIT_WINDOW_SECONDS) -> None:
-        """It gives only so many images in a window to those who are not logged in; what was pulled before counts."""
+        """Limits anonymous pulls per window, including earlier pulls."""
         self._limits[registry] = Limit(pulls, window_seconds)
 
     def private(self, name: str, username: str, password: str) -> None:
@@ -166,12 +165,12 @@ class Registries:
         return library_manifest(image)
 
     def was_loaded(self, image: str) -> bool:
-        """Whether an image of one's own was put on every node instead of being published."""
+        """Whether a local image was loaded onto every node instead of being published."""
         is_kept = normalised(image) not in self._published and self._deleted(image) is None
-        return self.is_lifelike and is_own(image) and is_kept
+        return self.is_lifelike and is_local_image(image) and is_kept
 
     def count(self, image: str, credentials: Sequence[Credentials], now_ns: int) -> None:
-        """One image is fetched; or a `Refusal` because that were too many."""
+        """Counts one pull; raises `Refusal` if it exceeds the rate limit."""
         registry = split_image(image)[0]
         limit = self._limits.get(registry)
         user = credentials[0].username if credentials else ""
@@ -198,7 +197,7 @@ class Registries:
         """Why there is no such image; None if there is."""
         if (deleted := self._deleted(image)) is not None:
             return deleted
-        absence = absence_in_life(image) if self.is_lifelike else absence_of(image) if self.is_strict else None
+        absence = realistic_absence(image) if self.is_lifelike else absence_of(image) if self.is_strict else None
         if absence is not None:
             self.refused[image] = None
         return absence
@@ -222,7 +221,7 @@ def host_of(registry: str) -> str:
 
 
 def address_of(registry: str) -> str:
-    """Where it is: an address of a network that is for documentation."""
+    """The registry's IP address, from a range reserved for documentation."""
     number = sha256(registry.encode()).digest()[0] % 250 + 2
     host, _, port = host_of(registry).partition(":")
     return f"{'127.0.0.1' if host == 'localhost' else f'203.0.113.{number}'}:{port or 443}"

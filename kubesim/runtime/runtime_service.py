@@ -1,10 +1,12 @@
-"""The sandboxes and containers of one machine: CRI's RuntimeService over records and timers.
+"""The CRI's RuntimeService: the sandboxes and containers of one node.
 
-A runtime keeps its records on disk, so after a power cut it still knows the dead containers (exit code 255, reason
-Unknown); a hollow node's fake runtime forgets everything. A process is a timer (`processes.py`): one that runs until
-it is stopped costs nothing. When the daemon dies alone (`crash` its process `runtime/NODE`), every verb fails with
-Unavailable until it is back, while containers go on under their shims; docker without live-restore takes them with
-it. What ended meanwhile is told when it is back. Left out: checkpointing, more than one runtime class.
+A runtime stores its records on disk, so after a power failure it still reports the terminated containers (exit code
+255, reason Unknown); the fake runtime of a hollow node loses them. A process is only a timer (`processes.py`), so a
+long-running one costs nothing.
+
+If only the daemon crashes (the process `runtime/NODE`), every call fails with Unavailable until it restarts.
+Containers keep running under their shims, except with Docker. Exits during that time are reported after the restart.
+Not supported: checkpointing, multiple runtime classes.
 """
 
 from __future__ import annotations
@@ -19,20 +21,20 @@ from kubesim.api.traffic import program_of
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views.core_container import EphemeralContainer
 from kubesim.containers.behaviour import Behaviour
-from kubesim.containers.entrypoint import TERMINATION_LOG, Main, leaves_message, main_of
+from kubesim.containers.entrypoint import TERMINATION_LOG, MainProcess, has_termination_message, main_process
 from kubesim.containers.environment import File, Folder, size_of
-from kubesim.containers.foresight import Around
-from kubesim.containers.known_images import known_image, own_image
+from kubesim.containers.known_images import custom_image, known_image
 from kubesim.containers.listening import listener_of
+from kubesim.containers.prediction import StartContext
 from kubesim.containers.profile import (
     BEHAVIOUR_ANNOTATION,
     BehaviourError,
     Profile,
     behaviour_of,
+    configured_behaviour,
     is_live,
-    told_behaviour,
 )
-from kubesim.containers.program import ENDS, SERVES, Control, Exit, Signal, Use
+from kubesim.containers.program import ENDS, SERVES, Control, Exit, ResourceUse, Signal
 from kubesim.containers.running_container import ExecError, RunningContainer
 from kubesim.containers.start_errors import RUNC_BYTES, app_armor_profiles, missing_profile
 from kubesim.runtime.catch_up import CatchUp
@@ -79,7 +81,7 @@ SHARED_PIDS = 40
 
 
 class RuntimeService(ImageService):
-    """The Pods of the machine `node`: makes, ends and forgets them, and outlives daemon and power."""
+    """Creates, stops and removes the Pods of `node`. Its records survive daemon crashes and power failures."""
 
     name: str = ""  # The scheme of container ids.
     version: str = ""
@@ -99,12 +101,12 @@ class RuntimeService(ImageService):
         registries = registries if registries is not None else Registries(profile.missing_images)
         super().__init__(sim.clock, profile, registries, present_images, disk_bytes)
         self.pull_records: dict[str, list[Credentials]] = {}  # Of the kubelet: with what images were pulled.
-        self.boot_id = ""  # Another one after every power cut.
+        self.boot_id = ""  # Changes after every power failure.
         self._sim = sim
         self._random = sim.chance.stream(f"runtime/{node}")
         self._jitter = sim.chance.stream(f"runtime/{node}/jitter")
         self._pod_cidr = pod_cidr
-        self.on_pod_cidr: Callable[[str], object] = lambda _: None  # Hears when that changes.
+        self.on_pod_cidr: Callable[[str], object] = lambda _: None  # Called when the Pod CIDR changes.
         self._network = PodNetwork(pod_cidr)
         self._pods: dict[str, RuntimePod] = {}
         self._processes = Processes(sim, self._tell, self._jitter, self._postpone_exit)
@@ -112,14 +114,14 @@ class RuntimeService(ImageService):
         self._message_sources: dict[str, RunningContainer] = {}  # Of the containers that are about to exit.
         self._dependencies = Dependencies(sim, node, self.exit)
         self._pod_memory = PodMemory(sim, self._pods, lambda each: self.kill(each, EXIT_CODE_KILLED, OOM_KILLED))
-        self._running_containers: dict[str, RunningContainer] = {}  # Of the containers that were looked into.
+        self._running_containers: dict[str, RunningContainer] = {}  # Created on first use.
         self._volumes = WrittenVolumes(disks)
         self._powered = True
         self._boot()
         self._listeners: list[Listener] = []
         self._health: list[HealthListener] = []
-        self.on_growth: Callable[[Container], None] = lambda _: None  # Hears that a program takes memory or disk.
-        self.on_trap: Callable[[Container], None] = lambda _: None  # Plays what a script does at SIGTERM.
+        self.on_growth: Callable[[Container], None] = lambda _: None  # Called when a program allocates memory or disk.
+        self.on_trap: Callable[[Container], None] = lambda _: None  # Runs a script's SIGTERM trap.
         self._untold: dict[str, Container] = {}  # What changed while the daemon was down.
 
     @property
@@ -128,7 +130,7 @@ class RuntimeService(ImageService):
         return bool(app_armor_profiles(self._volumes.machine))
 
     def update_pod_cidr(self, pod_cidr: str) -> None:
-        """Where the addresses of new sandboxes come from."""
+        """Sets the CIDR from which new sandboxes get their IPs."""
         if pod_cidr != self._pod_cidr:
             self._pod_cidr = pod_cidr
             self._network = PodNetwork(pod_cidr)
@@ -137,7 +139,7 @@ class RuntimeService(ImageService):
     # -- sandboxes ------------------------------------------------------------------------------------
 
     async def run_pod_sandbox(self, config: SandboxConfig) -> Sandbox:
-        """Makes and starts the sandbox of a Pod."""
+        """Creates and starts the sandbox of a Pod."""
         self._check()
         sandbox_id = self._new_id()
         await asyncio.sleep(self._random.uniform(*self._profile.sandbox_seconds))
@@ -165,7 +167,7 @@ class RuntimeService(ImageService):
             self._network.release(sandbox.ip)
 
     def remove_pod(self, pod_uid: str) -> None:
-        """Removes the sandboxes and containers of a Pod that is no more."""
+        """Removes the sandboxes and containers of a deleted Pod."""
         pod = self._pods.pop(pod_uid, NOTHING)
         self._pod_memory.forget(pod_uid)
         for sandbox in pod.sandboxes:
@@ -182,15 +184,15 @@ class RuntimeService(ImageService):
         environment: Mapping[str, str] | None = None, *, ends: bool = False, places: Mapping[str, str] = NONE,
         mounted: Mapping[str, File] = NO_FILES, plugins: Mapping[str, str] = NONE,
     ) -> Container:  # fmt: skip
-        """Makes a container; CriError if its image is not there. `ends`: it is meant to end by itself."""
+        """Creates a container; raises CriError if its image is missing. `ends`: it is expected to exit."""
         self._check()
         image = self.image_status(spec.image)
         if image is None:
             raise self.no_image(spec.image)
         self.images.use(spec.image)
         how = ENDS if ends else SERVES
-        around = Around(environment or NONE, how=how, mounted=mounted, pod_uid=sandbox.pod_uid, plugins=plugins)
-        main, behaviour, runs = self._plan(sandbox, spec, annotations.get(BEHAVIOUR_ANNOTATION, ""), around)
+        context = StartContext(environment or NONE, how=how, mounted=mounted, pod_uid=sandbox.pod_uid, plugins=plugins)
+        main, behaviour, runs = self._plan(sandbox, spec, annotations.get(BEHAVIOUR_ANNOTATION, ""), context)
         if self._profile.create_seconds:
             await asyncio.sleep(self._profile.create_seconds)
             self._check()
@@ -214,37 +216,43 @@ class RuntimeService(ImageService):
         return container
 
     def _plan(
-        self, sandbox: Sandbox, spec: ContainerSpec, annotation: str, around: Around
-    ) -> tuple[Main, Behaviour, bool]:
+        self, sandbox: Sandbox, spec: ContainerSpec, annotation: str, context: StartContext
+    ) -> tuple[MainProcess, Behaviour, bool]:
         """Process 1 of a new container, what it will do, and whether it is run step by step."""
         manifest = self.images.manifest(spec.image)
         profile = self._profile
         try:
-            told = told_behaviour(spec, annotation, profile, manifest.behaviour if manifest is not None else None)
+            configured = configured_behaviour(
+                spec, annotation, profile, manifest.behaviour if manifest is not None else None
+            )
         except BehaviourError as error:
             raise CriError("InvalidArgument", str(error)) from None
-        known = own_image(told) if told is not None and told.image is not None else known_image(spec.image)
-        main = main_of(known, spec.command, spec.args)
-        context = spec.security_context or {}
-        if told is not None and not profile.interprets_commands:
-            return main, told, False
+        known = (
+            custom_image(configured)
+            if configured is not None and configured.image is not None
+            else known_image(spec.image)
+        )
+        main = main_process(known, spec.command, spec.args)
+        security = spec.security_context or {}
+        if configured is not None and not profile.interprets_commands:
+            return main, configured, False
         if not main.is_own:
             message = [path] if (path := spec.termination_message_path) not in ("", TERMINATION_LOG) else []
-            around = around._replace(
+            context = context._replace(
                 mounts=(*message, *(mount.mount_path for mount in spec.volume_mounts)),
-                is_read_only=bool(context.get("readOnlyRootFilesystem")),
-                user=context.get("runAsUser", known.user_id if known is not None else 0),
+                is_read_only=bool(security.get("readOnlyRootFilesystem")),
+                user=security.get("runAsUser", known.user_id if known is not None else 0),
                 working_dir=spec.working_dir or (known.working_dir if known is not None else "/"),
             )
-        if told is not None and told.image is None:
-            return main, told, not told.log and is_live(spec, main, around, is_told=True)
-        if context and (words := missing_profile(context, self._volumes.machine)):
+        if configured is not None and configured.image is None:
+            return main, configured, not configured.log and is_live(spec, main, context, is_configured=True)
+        if security and (words := missing_profile(security, self._volumes.machine)):
             raise CriError("Unknown", words)
-        behaviour = behaviour_of(spec, main, profile, around)
+        behaviour = behaviour_of(spec, main, profile, context)
         if sandbox.shares_processes and behaviour.stop_seconds is None and not (behaviour.has_trap or spec.stdin):
             # Only process 1 ignores signals without a handler, and that is `pause` here.
             behaviour = structs.replace(behaviour, stop_seconds=0.1, stop_exit_code=ENDED_BY_SIGTERM)
-        return main, behaviour, not behaviour.log and is_live(spec, main, around, is_told=False)
+        return main, behaviour, not behaviour.log and is_live(spec, main, context, is_configured=False)
 
     def _is_undescribed(self, sandbox: Sandbox, spec: ContainerSpec, annotation: str) -> bool:
         """Whether no behaviour is set for a container, and it is not a component or an addon of the cluster."""
@@ -254,11 +262,11 @@ class RuntimeService(ImageService):
             return False
         manifest = self.images.manifest(spec.image)
         built_in = manifest.behaviour if manifest is not None else None
-        return told_behaviour(spec, annotation, self._profile, built_in) is None
+        return configured_behaviour(spec, annotation, self._profile, built_in) is None
 
     def _give_workload(self, container: Container) -> None:
         """Its program, if the user has written one in Python; an annotation or a published image has precedence."""
-        assert container.spec is not None, "it was made of one"
+        assert container.spec is not None, "a created container has a spec"
         told = self._profile.told(container.spec.image)
         if isinstance(told, type) and container.behaviour is told.behaviour:
             container.workload = told(container, self._jitter)
@@ -286,7 +294,7 @@ class RuntimeService(ImageService):
             await self._processes.stop(container, timeout_seconds, self.on_trap)
 
     def remove_container(self, container: Container) -> None:
-        """Forgets a container that has ended."""
+        """Removes a terminated container."""
         self._check()
         self._pods[container.pod_uid].containers.remove(container)
         self._running_containers.pop(container.id, None)
@@ -294,8 +302,8 @@ class RuntimeService(ImageService):
     def update_container_resources(
         self, container: Container, spec: ContainerSpec, pod_limits: Mapping[str, str | float]
     ) -> None:
-        """It has the resources of `spec` from now on, and its Pod as a whole these limits."""
-        assert container.spec is not None, "it was made of one"
+        """Applies the resources of `spec` to a container, and the given limits to its Pod."""
+        assert container.spec is not None, "a created container has a spec"
         container.pod_limits = pod_limits
         if (sandbox := self.pod_status(container.pod_uid).sandbox()) is not None:
             sandbox.limits = pod_limits
@@ -304,36 +312,36 @@ class RuntimeService(ImageService):
         self._pod_memory.changed(container.pod_uid)
 
     def kill(self, container: Container, code: int, reason: str) -> None:
-        """The kernel ends it: SIGKILL from outside, or for lack of memory (137, OOMKilled)."""
+        """Kills a container with SIGKILL, sent from outside or by the OOM killer."""
         self._processes.exit(container, code, reason, "")
 
-    def control(self, container: Container, wish: Control) -> None:
-        """Does what a program in the container wants of it."""
-        if isinstance(wish, Signal):
-            self._signal(container, wish)
-        elif isinstance(wish, Use):
-            self._processes.count_cpu(container, 1000 * wish.cpu_seconds)
-            if wish.memory_bytes not in (None, container.held_bytes):
-                container.held_bytes = wish.memory_bytes or 0
+    def control(self, container: Container, effect: Control) -> None:
+        """Performs an effect of a program on its container."""
+        if isinstance(effect, Signal):
+            self._signal(container, effect)
+        elif isinstance(effect, ResourceUse):
+            self._processes.count_cpu(container, 1000 * effect.cpu_seconds)
+            if effect.memory_bytes not in (None, container.held_bytes):
+                container.held_bytes = effect.memory_bytes or 0
                 self._grown(container)
-        elif isinstance(wish, Exit):
-            self.kill(container, wish.code, wish.reason)
+        elif isinstance(effect, Exit):
+            self.kill(container, effect.code, effect.reason)
         else:
-            self.running_container(container).serve(wish)
+            self.running_container(container).serve(effect)
 
-    def _signal(self, sender: Container, wish: Signal) -> None:
-        inside = self.first_processes(sender).get(wish.pid) if wish.pid else self.running_container(sender)
+    def _signal(self, sender: Container, effect: Signal) -> None:
+        inside = self.first_processes(sender).get(effect.pid) if effect.pid else self.running_container(sender)
         if inside is None:
             return  # `pause`, or a worker, which its master replaces.
-        if wish.number == HANG_UP:
+        if effect.number == HANG_UP:
             inside.reload()
-        elif wish.number == KILL and wish.pid > 1:
+        elif effect.number == KILL and effect.pid > 1:
             self.kill(inside.container, EXIT_CODE_KILLED, "")
         else:
-            self._processes.signal(inside.container, wish.number)
+            self._processes.signal(inside.container, effect.number)
 
     def first_processes(self, container: Container) -> dict[int, RunningContainer]:
-        """The containers whose processes one sees, by the number of their first."""
+        """The containers whose processes are visible, by the PID of their main process."""
         pod = self.pod_status(container.pod_uid)
         sandbox = pod.sandbox()
         spec = container.spec
@@ -366,7 +374,7 @@ class RuntimeService(ImageService):
         self._processes.exit(container, code, "", "")
 
     def pod_status(self, pod_uid: str) -> RuntimePod:
-        """What there is of a Pod; `NOTHING` if it is unknown."""
+        """The sandboxes and containers of a Pod; `NOTHING` if it is unknown."""
         return self._pods.get(pod_uid, NOTHING)
 
     def pods(self) -> Sequence[str]:
@@ -394,39 +402,39 @@ class RuntimeService(ImageService):
         return self._volumes.find(self._pods.get(container.pod_uid) or RuntimePod(), name, sub_path)
 
     def container_stats(self, container: Container) -> ContainerStats:
-        """What it uses now."""
+        """The current resource usage of a container."""
         stats = self._processes.stats(container)
         if not container.is_growing or stats.disk_volume:
             return stats
         return stats._replace(disk_bytes=stats.disk_bytes + self.running_container(container).files.layer_bytes())
 
     def container_peak(self, container: Container) -> Peak:
-        """The most that it can use."""
+        """The upper bound of a container's resource usage."""
         inherits = any(each.is_growing for each in self.pod_status(container.pod_uid).containers)  # Full volumes.
         return peak_of(container)._replace(disk=None) if inherits else peak_of(container)
 
     def memory_at(self, container: Container, when_ns: int) -> int:
-        """Its memory at a moment to come, as far as its behaviour says."""
+        """The predicted memory usage of a container at a future time."""
         return memory_at(container, when_ns)
 
     def count_request(self, container: Container) -> None:
-        """It has answered a request: that costs, and may have been its last."""
+        """Accounts for a served request, after which the container may exit."""
         self._processes.count_request(container)
 
     # -- how this runtime puts it: each has its own ---------------------------------------------------------
 
     def no_image(self, image: str) -> CriError:
-        """A container is to be made of an image that is not there."""
+        """The error for creating a container from a missing image."""
         return CriError("NotFound", f'failed to get image "{image}": not found')
 
     def check_small_sandbox(self, sandbox_id: str) -> None:
-        """Some cannot start `pause` with less memory than runc needs."""
+        """A hook for runtimes that cannot start `pause` with less memory than runc needs."""
 
     def check_created(self, start_error: str) -> None:
-        """Some find out already while creating that a program cannot be started."""
+        """A hook for runtimes that detect during creation that a program cannot start."""
 
     def not_started(self, container: Container, why: str) -> CriError:
-        """Marks a container whose program cannot be started as ended, and says so in its words."""
+        """Marks a container whose program cannot start as terminated, with the runtime's message."""
         raise NotImplementedError
 
     def exec_error(self, word: str, why: str, number: str) -> ExecError:
@@ -436,7 +444,7 @@ class RuntimeService(ImageService):
     # -- the daemon and the machine -----------------------------------------------------------------------
 
     async def run(self) -> None:
-        """The daemon: as long as this runs, verbs work."""
+        """Runs the daemon. CRI calls succeed only while it runs."""
         self._powered = True
         if not self.is_up:
             self._come_up()
@@ -452,7 +460,7 @@ class RuntimeService(ImageService):
         return lambda: self._health.remove(listener)
 
     def power_off(self) -> None:
-        """The machine dies: every process ends at once, without an event."""
+        """Powers the node off: all processes terminate immediately, without events."""
         self._powered = False
         self.is_up = True  # It starts with the machine.
         self._untold.clear()
@@ -518,7 +526,12 @@ class RuntimeService(ImageService):
     def _message_source(self, container: Container) -> RunningContainer | None:
         """Where its termination message is read; None if it has none, or has one already."""
         spec = container.spec
-        if container.message or spec is None or not self._profile.interprets_commands or not leaves_message(spec):
+        if (
+            container.message
+            or spec is None
+            or not self._profile.interprets_commands
+            or not has_termination_message(spec)
+        ):
             return None
         if container.is_live or (container.behaviour.has_trap and container.id in self._running_containers):
             return self.running_container(container)

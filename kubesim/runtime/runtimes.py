@@ -1,4 +1,4 @@
-"""The container runtimes there are, and how the one of a machine is made."""
+"""The available container runtimes, and the factory that creates one for a node."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class Machine(Protocol):
 
     @property
     def name(self) -> str:
-        """Of the node."""
+        """The node's name."""
         ...
 
     @property
@@ -34,7 +34,7 @@ class Machine(Protocol):
 
     @property
     def images(self) -> Sequence[str]:
-        """Those that it has from the beginning."""
+        """The preloaded images."""
         ...
 
     @property
@@ -51,7 +51,7 @@ def make_runtime(
     sim: Simulation, node: Machine, behavior: str | Profile, registries: Registries | None = None,
     disks: Disks | None = None,
 ) -> SimulatedRuntime:  # fmt: skip
-    """The runtime of a machine; it must be kept over restarts of its kubelet. `disks`: those in the network."""
+    """Creates a node's runtime, which must be kept across kubelet restarts. `disks` are the network disks."""
     profile = PROFILES[behavior] if isinstance(behavior, str) else behavior
     kind = RUNTIMES[node.runtime]
     images = node.images if not profile.pulls_images else (kind.pause_image, *node.images)
@@ -65,6 +65,6 @@ def make_runtime(
 
 
 def make_registries(behavior: str | Profile) -> Registries:
-    """The registries of a cluster whose containers behave so."""
+    """Creates the registries of a cluster with this profile."""
     profile = PROFILES[behavior] if isinstance(behavior, str) else behavior
     return Registries(profile.missing_images)

@@ -1,8 +1,8 @@
-"""A simulated container runtime: all verbs of CRI. containerd, Docker and CRI-O derive from it.
+"""The base class of containerd, Docker and CRI-O, which implements all CRI calls.
 
-`ImageService` has the images and `RuntimeService` the Pods; here is what reaches into running containers: probes,
-programs, terminals, logs and ports. Probes find what all others find: who listens at which port is in
-`containers/listening.py`. Left out: the lines that probes leave in a server's log.
+`ImageService` manages images and `RuntimeService` manages Pods. This module adds access to running containers:
+probes, exec, attach, logs and ports. Probes see the same open ports as other clients (`containers/listening.py`),
+but do not appear in a server's access log.
 """
 
 from __future__ import annotations
@@ -17,20 +17,20 @@ from kubesim.containers.listening import follows_services, is_unknown_without_po
 from kubesim.containers.profile import Profile
 from kubesim.containers.running_container import RunningContainer
 from kubesim.containers.sockets import Sockets
-from kubesim.runtime.answering import answer_http
 from kubesim.runtime.cri import (
     NO_TLS_STATUS,
     Container,
     ContainerState,
     Credentials,
     EnvironmentOf,
+    ExecProbeResult,
     ExecResult,
-    PlayedProbe,
-    ProbeAnswer,
+    ProbeResponse,
     RuntimePod,
 )
 from kubesim.runtime.disks import Disks
-from kubesim.runtime.exec_sync import exec_sync, play_probe
+from kubesim.runtime.exec_sync import exec_sync, run_exec_probe
+from kubesim.runtime.http_handler import answer_http
 from kubesim.runtime.journal import Journal
 from kubesim.runtime.layers import Manifest
 from kubesim.runtime.live_programs import LivePrograms, reads_volumes
@@ -72,18 +72,18 @@ class SimulatedRuntime(RuntimeService):
 
     # -- probes ---------------------------------------------------------------------------------------
 
-    def probe(self, container: Container, kind: str) -> ProbeAnswer:
-        """What the process of `container` says to a probe of `kind` (startup, readiness, liveness) now."""
+    def probe(self, container: Container, kind: str) -> ProbeResponse:
+        """The current response of `container` to a probe of `kind` (startup, readiness, liveness)."""
         return probe_answer(container, kind, self._sim.clock.now_ns())
 
-    def probe_exec(self, container: Container, words: Sequence[str]) -> PlayedProbe | None:
-        """How a probe's program ends; None if it cannot be played."""
+    def probe_exec(self, container: Container, words: Sequence[str]) -> ExecProbeResult | None:
+        """The result of an exec probe; None if its command cannot be simulated."""
         sandbox = self.pod_status(container.pod_uid).sandbox()
         if sandbox is None:
             return None
         inside = self.running_container(container)
         inside.files.saw_volume = False
-        played = play_probe(inside, container, sandbox, words)
+        played = run_exec_probe(inside, container, sandbox, words)
         if inside.files.saw_volume:  # The next probe finds what has changed there.
             self._sim.loop.create_task(self.refresh(container.pod_uid), name=f"volumes/{container.name}")
         return played
@@ -107,7 +107,7 @@ class SimulatedRuntime(RuntimeService):
         return next(found, container)
 
     def probe_http(self, container: Container, port: int, path: str, *, tls: bool = False) -> int | None:
-        """The status with which it answers a GET; 0: nothing listens at the port; None: it speaks no HTTP."""
+        """The status code of a GET; 0 if the port is closed, None if it does not serve HTTP."""
         return http_status(self, self._listening(container, port), port, path, tls=tls)
 
     # -- programs and terminals -----------------------------------------------------------------------
@@ -118,7 +118,9 @@ class SimulatedRuntime(RuntimeService):
         """Runs a program to its end; ExecError if there is none of that name."""
         inside = self.running_container(container)
         await self.catch_up.wait(inside.log(environment))
-        return await exec_sync(inside, words, environment, self._sockets, lambda wish: self.control(container, wish))
+        return await exec_sync(
+            inside, words, environment, self._sockets, lambda effect: self.control(container, effect)
+        )
 
     async def exec(
         self, container: Container, words: Sequence[str], environment: ContainerEnvironment, session: Session, *,
@@ -220,11 +222,11 @@ class SimulatedRuntime(RuntimeService):
         """A script that starts a server may also write the server's pages and configuration."""
         if not container.main.is_own and listener_of(container.main) is not None:
             inside = self.running_container(container)
-            if not container.is_live and inside.plays_entrypoint():
+            if not container.is_live and inside.simulates_entrypoint():
                 await self.catch_up.wait(inside.log(inside.bare))
 
     async def _follow_services(self, pod_uid: str, port: int) -> None:
-        """If nothing of a Pod listens at a port, a program of which nothing is known does where its Services say."""
+        """If no container listens on a port, lets an unknown program listen on its Services' target ports."""
         running = self.pod_status(pod_uid).running()
         unknown = next(filter(follows_services, running), None)
         if unknown is None or self._environment_of is None or self.listens(unknown, port):
@@ -233,7 +235,7 @@ class SimulatedRuntime(RuntimeService):
             self.running_container(unknown).target_ports = environment.target_ports
 
     async def refresh(self, pod_uid: str, *, everything: bool = False) -> None:
-        """Programs of a Pod that read what is mounted find what their volumes have now; with `everything` all do."""
+        """Updates the volume content of a Pod's containers that read it, or with `everything` of all containers."""
         now_ns = self._sim.clock.now_ns()
         for container in self.pod_status(pod_uid).running():
             if self._environment_of is None or not (everything or container.is_live or reads_volumes(container)):
@@ -248,12 +250,12 @@ class SimulatedRuntime(RuntimeService):
                 inside.files.show(environment)
 
 
-def probe_answer(container: Container, kind: str, now_ns: int) -> ProbeAnswer:
-    """What it says to a probe of `kind` (startup, readiness, liveness) now."""
+def probe_answer(container: Container, kind: str, now_ns: int) -> ProbeResponse:
+    """The current response to a probe of `kind` (startup, readiness, liveness)."""
     behaviour = container.behaviour
     age_seconds = (now_ns - container.started_ns) / NANOSECONDS_PER_SECOND
     is_up = age_seconds >= behaviour.ready_after_seconds
-    return ProbeAnswer(_fails(container, kind, age_seconds), behaviour.answer_seconds, is_up)
+    return ProbeResponse(_fails(container, kind, age_seconds), behaviour.answer_seconds, is_up)
 
 
 def _fails(container: Container, kind: str, age_seconds: float) -> bool:

@@ -1,7 +1,7 @@
-"""Exec and Attach: programs that are run in a container from outside, and its own one with a client at its terminal.
+"""Exec and Attach: runs a command in a container, or connects a client to process 1.
 
-What is typed and printed travels on a `Session`; how it ended is said on its error channel.
-Upstream: k8s.io/kubelet/pkg/cri/streaming, which containerd and CRI-O build upon.
+Input and output travel over a `Session`, and the exit status is sent on its error channel.
+Upstream: k8s.io/kubelet/pkg/cri/streaming, which containerd and CRI-O use.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Any
 import orjson
 
 from kubesim.api.session import ERROR, STDOUT, SUCCESS, Session
-from kubesim.containers.entrypoint import prompt_of
+from kubesim.containers.entrypoint import interactive_command
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.running_container import ExecError
 from kubesim.containers.sockets import Sockets
@@ -55,7 +55,7 @@ class StreamingServer:
             return
         terminal = Terminal(
             session, stdin=stdin, tty=tty, sockets=self._sockets,
-            control=lambda wish: self._runtime.control(container, wish),
+            control=lambda effect: self._runtime.control(container, effect),
         )  # fmt: skip
         unsubscribe = self._on_end(container, terminal.hang_up)
         held_bytes = container.held_bytes
@@ -74,7 +74,7 @@ class StreamingServer:
         """Shows what process 1 prints from now on; if it is a shell that waits for input, it is typed into."""
         spec = container.spec
         assert spec is not None, "a started container has a specification"
-        if spec.stdin and prompt_of(container.main):
+        if spec.stdin and interactive_command(container.main):
             await self._type_into(container, environment, session, stdin=stdin)
             return
         inside = self._runtime.running_container(container)
@@ -91,7 +91,7 @@ class StreamingServer:
         assert spec is not None, "a started container has a specification"
         terminal = Terminal(
             session, stdin=stdin, tty=spec.tty, log=inside.log(environment), unix_ns=self._clock.unix_ns,
-            sockets=self._sockets, control=lambda wish: self._runtime.control(container, wish),
+            sockets=self._sockets, control=lambda effect: self._runtime.control(container, effect),
         )  # fmt: skip
         unsubscribe = self._on_end(container, terminal.hang_up)
         try:
@@ -111,13 +111,13 @@ class StreamingServer:
 
 
 def end(session: Session, status: dict[str, Any]) -> None:
-    """Says how it ended, and hangs up."""
+    """Sends the exit status and closes the session."""
     session.send(ERROR, orjson.dumps(status))
     session.finish()
 
 
 def exit_status(code: int) -> dict[str, Any]:
-    """What the error channel says of an exit code."""
+    """The Status that the error channel carries for an exit code."""
     if not code:
         return SUCCESS
     return {

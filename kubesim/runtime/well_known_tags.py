@@ -1,13 +1,12 @@
-"""Which images exist, by rules: tags that could be there, and names that nobody has published.
+"""Rules that decide which image names and tags exist.
 
-`nginx:1.27-alpine` exists, `nginx:1.161` and `nginx:invalid-tag` do not; nor does `ngnix`, whose name is that of a
-well-known image with a slip of the pen. The newest versions have room above them, so that next year's release is no
-mistake.
+`nginx:1.27-alpine` exists. `nginx:1.161` and `nginx:invalid-tag` do not, nor does `ngnix`, a typo of a well-known
+image. Versions slightly above the latest known one are accepted, so that future releases work.
 
-In new clusters (`absence_in_life`) a name that says so does not exist either: `non-existent-image`, `nginx-wrong`,
-`fake/app`. docker.io/library has its own repositories only. So a short name of one's own (`my-app:1.0`) is an image
-that was built and loaded onto the nodes, as with `minikube image load`, and cannot be pulled. `my-app` and
-`my-app:latest` can: they are always pulled unless a Pod says otherwise, and most manifests do not.
+In new clusters (`realistic_absence`), names such as `non-existent-image`, `nginx-wrong` and `fake/app` do not exist
+either, and docker.io/library has only its real repositories. A short custom name (`my-app:1.0`) is treated as loaded
+onto the nodes, as with `minikube image load`, and cannot be pulled. `my-app` and `my-app:latest` can, because their
+default pull policy is Always.
 """
 
 from __future__ import annotations
@@ -95,17 +94,17 @@ def absence_of(image: str) -> str | None:
         return None
     if name in NAMES:
         return None if has_tag(name, tag[1:]) else "no-tag"
-    return "no-repository" if name not in OFFICIAL and meant(name) else None
+    return "no-repository" if name not in OFFICIAL and intended_image(name) else None
 
 
 @lru_cache(maxsize=4096)
-def absence_in_life(image: str) -> str | None:
-    """The same for all repositories, with the rules of new clusters; also "no-such-host"."""
+def realistic_absence(image: str) -> str | None:
+    """Like `absence_of`, but for all repositories, with the rules of new clusters; also "no-such-host"."""
     registry, repository, tag = split_image(image)
     *folders, name = repository.split("/")
-    if registry.endswith(".invalid") or any(map(says_absent, registry.split("."))):
+    if registry.endswith(".invalid") or any(map(name_implies_absence, registry.split("."))):
         return "no-such-host"
-    if any(map(says_absent, (*folders, name))):
+    if any(map(name_implies_absence, (*folders, name))):
         return "no-repository"
     if tag.startswith("@"):
         return None
@@ -113,26 +112,26 @@ def absence_in_life(image: str) -> str | None:
         if name in NAMES:
             return None if has_tag(name, tag[1:]) else "no-tag"
         if name in OFFICIAL:
-            return None if could_be(name, tag[1:]) and not says_absent(tag[1:]) else "no-tag"
-        return None if is_own(image) and tag[1:] == DEFAULT_TAG else "no-repository"
-    is_there = not any(each in PUBLISHERS for each in (registry, *folders)) or could_be(repository, tag[1:])
-    return None if is_there and tag[1:] != NO_TAG and not says_absent(tag[1:]) else "no-tag"
+            return None if is_plausible_tag(name, tag[1:]) and not name_implies_absence(tag[1:]) else "no-tag"
+        return None if is_local_image(image) and tag[1:] == DEFAULT_TAG else "no-repository"
+    is_there = not any(each in PUBLISHERS for each in (registry, *folders)) or is_plausible_tag(repository, tag[1:])
+    return None if is_there and tag[1:] != NO_TAG and not name_implies_absence(tag[1:]) else "no-tag"
 
 
 @lru_cache(maxsize=4096)
-def is_own(image: str) -> bool:
-    """Whether an image can only be one's own: a short name that Docker Hub does not have."""
+def is_local_image(image: str) -> bool:
+    """Whether an image must have been built locally: a short name that Docker Hub does not have."""
     name, _, tag = image.partition("@")[0].partition(":")
     if "/" in image or name in NAMES or name in OFFICIAL or name in ELSEWHERE:
         return False
     if tag in ("", DEFAULT_TAG) and NUMBERED.fullmatch(name):
         return False
-    is_slip = name not in NO_SLIPS and (meant(name) or squeezed(name) in SQUEEZED)
-    return not (is_slip or tag == NO_TAG or says_absent(name) or says_absent(tag))
+    is_slip = name not in NO_SLIPS and (intended_image(name) or collapse_repeats(name) in SQUEEZED)
+    return not (is_slip or tag == NO_TAG or name_implies_absence(name) or name_implies_absence(tag))
 
 
-def says_absent(name: str) -> bool:
-    """Whether a part of an image's name says that there is no such image."""
+def name_implies_absence(name: str) -> bool:
+    """Whether a part of the name suggests that the image does not exist."""
     name = re.sub(r"[._-]+", "-", name.lower())
     if DENIAL.search(name):
         return True
@@ -146,16 +145,16 @@ def says_absent(name: str) -> bool:
     return "sure" in found or {"maybe", "thing"} <= found
 
 
-def squeezed(name: str) -> str:
-    """Without repeated letters: `nginxxx` is `nginx`."""
+def collapse_repeats(name: str) -> str:
+    """Removes repeated letters: `nginxxx` becomes `nginx`."""
     return re.sub(r"(.)\1+", r"\1", name)
 
 
-SQUEEZED = frozenset(squeezed(name) for name in NAMES if len(name) >= SLIP_LENGTH_MIN)
+SQUEEZED = frozenset(collapse_repeats(name) for name in NAMES if len(name) >= SLIP_LENGTH_MIN)
 
 
-def could_be(repository: str, tag: str) -> bool:
-    """Whether a tag begins with no version, or with one that could be there."""
+def is_plausible_tag(repository: str, tag: str) -> bool:
+    """Whether a tag starts with a plausible version, or with no version."""
     known = known_image(repository)
     version = re.match(r"v?(\d+(?:\.\d+)?)", tag)
     return known is None or not known.versions or version is None or is_version(version[1], versions_of(known.versions))
@@ -175,7 +174,7 @@ def has_tag(name: str, tag: str) -> bool:
 
 
 def is_variant(word: str) -> bool:
-    """Whether it stands behind versions: `alpine3.22`, `bookworm`, `jdk21`, `rc1`, a day."""
+    """Whether a word is a typical tag suffix: `alpine3.22`, `bookworm`, `jdk21`, `rc1`, a date."""
     match = re.fullmatch(r"([a-z]*)([\d.]*)", word)
     return match is not None and (match[1] in VARIANTS or (not match[1] and bool(match[2])))
 
@@ -204,13 +203,13 @@ def versions_of(text: str) -> Versions:
     return found
 
 
-def meant(name: str) -> str:
-    """The well-known image whose name this is with one letter wrong, missing or swapped, or ""."""
-    return next((known for known in NAMES if len(known) >= SLIP_LENGTH_MIN and is_slip(name, known)), "")
+def intended_image(name: str) -> str:
+    """The well-known image of which this name is a typo, or ""."""
+    return next((known for known in NAMES if len(known) >= SLIP_LENGTH_MIN and is_typo(name, known)), "")
 
 
-def is_slip(word: str, known: str) -> bool:
-    """Whether one change makes the other of a word."""
+def is_typo(word: str, known: str) -> bool:
+    """Whether two words differ by a single edit."""
     if word == known or abs(len(word) - len(known)) > 1:
         return False
     start = next((at for at, pair in enumerate(zip(word, known, strict=False)) if pair[0] != pair[1]), len(known))

@@ -21,7 +21,7 @@ from kubesim.api.selectors import parse_label_selector
 from kubesim.api.stored import Object
 from kubesim.api.wire import MERGE_PATCH
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
-from kubesim.containers.program import ERR, Answering, Program, ServeHttp, Sleep, Write
+from kubesim.containers.program import ERR, HttpHandling, Program, ServeHttp, Sleep, Write
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import now
 
@@ -141,7 +141,7 @@ def sample_apiserver(shell: Shell, words: Sequence[str]) -> Program:
     port = options.get("secure-port", "")
     api = SampleApi(shell)
 
-    def answer(request: HttpRequest) -> Answering:
+    def answer(request: HttpRequest) -> HttpHandling:
         yield from ()
         return api.answer(request)
 

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.program import at_once
-from kubesim.containers.redis import Redis, decoded
+from kubesim.containers.program import run_immediately
+from kubesim.containers.redis import Redis, decode_resp
 from kubesim.containers.shell.files import Files
 from tests.containers.conftest import Pods
 from tests.containers.test_first_lessons import mounted
@@ -42,9 +42,9 @@ def test_redis_answers_every_line_once(commands: list[tuple[str, list[str]]]) ->
     """Teaches: a wrong command is an error of Redis, not of the simulator."""
     server = Redis(Files(), ContainerEnvironment(), (), lambda: 0)
     for verb, words in commands:
-        said = at_once(server.answer(" ".join((verb, *words)).encode(), ""))
+        said = run_immediately(server.answer(" ".join((verb, *words)).encode(), ""))
         assert said
-        assert decoded(said)[1] == b""
+        assert decode_resp(said)[1] == b""
 
 
 async def test_tables_outlive_their_pod_in_a_volume(pods: Pods) -> None:
@@ -77,4 +77,4 @@ async def test_psql_asks_a_server_that_stays_in_its_container(pods: Pods, tmp_pa
     assert await pods.sh("pg", "psql -U app -tAc 'select * from t'") == 'ERROR:  relation "t" does not exist\n'
     endless = "with recursive n(a) as (select 1 union all select a from n) select count(*) from n"
     said = await pods.sh("pg", f"""psql -U app -c "attach '{tmp_path}/x' as x; select random(); {endless}" """)
-    assert (said.count("is not run here"), os.listdir(tmp_path)) == (2, [])
+    assert (said.count("cannot be simulated"), os.listdir(tmp_path)) == (2, [])

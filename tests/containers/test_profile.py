@@ -8,9 +8,9 @@ import pytest
 from kubesim.api.quantity import value
 from kubesim.api.views import Container
 from kubesim.containers.behaviour import Behaviour
-from kubesim.containers.entrypoint import Main
-from kubesim.containers.foresight import Around
+from kubesim.containers.entrypoint import MainProcess
 from kubesim.containers.known_images import known_image
+from kubesim.containers.prediction import StartContext
 from kubesim.containers.profile import HOLLOW, PLAUSIBLE, BehaviourError, annotated_behaviours, behaviour_of
 
 
@@ -59,11 +59,11 @@ def test_a_container_may_fail_only_at_first() -> None:
 
 def test_a_misspelt_field_is_named_with_what_was_meant() -> None:
     """Teaches: one clear sentence, in the Pod's events."""
-    with pytest.raises(BehaviourError, match=r'there is no field "runSecond"; did you mean "runSeconds"\?'):
+    with pytest.raises(BehaviourError, match=r'unknown field "runSecond"; did you mean "runSeconds"\?'):
         annotated_behaviours('{"runSecond": 5}')
-    with pytest.raises(BehaviourError, match="an exit code is a number from 0 to 255"):
+    with pytest.raises(BehaviourError, match="an exit code must be between 0 and 255"):
         annotated_behaviours('{"exitCode": 300}')
-    with pytest.raises(BehaviourError, match="runSeconds is negative"):
+    with pytest.raises(BehaviourError, match="runSeconds must not be negative"):
         annotated_behaviours('{"runSeconds": -1}')
 
 
@@ -82,5 +82,5 @@ def test_a_java_heap_is_as_large_as_it_is_told(image: str, variables: dict[str, 
     """Teaches: without a word of it the heap follows the container's limit."""
     resources = {"limits": {"memory": limit}}
     spec = msgspec.convert({"name": "c", "image": image, "resources": resources}, Container)
-    behaviour = behaviour_of(spec, Main(known_image(image)), PLAUSIBLE, Around(variables))
+    behaviour = behaviour_of(spec, MainProcess(known_image(image)), PLAUSIBLE, StartContext(variables))
     assert (behaviour.memory_bytes <= value(limit)) is fits

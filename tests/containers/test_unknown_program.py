@@ -10,7 +10,7 @@ from kubesim.addons.catalogue import Addons
 from kubesim.api.resources import JOBS, PODS
 from kubesim.api.session import STDIN
 from kubesim.api.stored import Object, Stored
-from kubesim.runtime.well_known_tags import absence_in_life
+from kubesim.runtime.well_known_tags import realistic_absence
 from tests.containers.conftest import Pods
 
 PAUSE = "registry.k8s.io/pause:3.10.1"
@@ -153,5 +153,5 @@ async def test_an_unknown_program_answers_at_a_forwarded_port(pods: Pods) -> Non
 
 def test_a_well_known_name_with_a_number_appended_does_not_exist() -> None:
     """Teaches: labs plan an ErrImagePull this way."""
-    assert absence_in_life("redis123") == absence_in_life("busybox888") == "no-repository"
-    assert absence_in_life("redis-cache") is None
+    assert realistic_absence("redis123") == realistic_absence("busybox888") == "no-repository"
+    assert realistic_absence("redis-cache") is None

@@ -14,9 +14,9 @@ from kubesim.addons.dns.corefile import rewritten, rule_of
 from kubesim.addons.ingress import Route, choose
 from kubesim.api.regexp.limited import LimitedMatcher
 from kubesim.containers.environment import ContainerEnvironment, File
-from kubesim.containers.program import PREEMPT, at_once
-from kubesim.containers.python.source import fitted
-from kubesim.containers.redis import Redis, decoded
+from kubesim.containers.program import PREEMPT, run_immediately
+from kubesim.containers.python.source import instrument
+from kubesim.containers.redis import Redis, decode_resp
 from kubesim.containers.shell import Interpreter
 from kubesim.containers.shell.files import Files
 from kubesim.containers.sql import TOO_EXPENSIVE, Query, SqlServer, Table
@@ -62,7 +62,7 @@ def test_redis_yields_between_commands_and_limits_its_memory(monkeypatch: pytest
     redis = Redis(Files(), ContainerEnvironment(), (), lambda: 0)
 
     def ask(line: str) -> object:
-        return decoded(at_once(redis.answer(line.encode(), "")))[0]
+        return decode_resp(run_immediately(redis.answer(line.encode(), "")))[0]
 
     assert list(redis.answer(b"ping\n" * 10, "")) == [PREEMPT] * 9
     ask(f"set {NEAR_MISS} {'x' * 10_000}")
@@ -77,7 +77,7 @@ def test_redis_yields_between_commands_and_limits_its_memory(monkeypatch: pytest
 
 def query(server: SqlServer, statement: str) -> Table:
     data = msgspec.json.encode(Query(database="postgres", statement=statement))
-    return msgspec.json.decode(at_once(server.answer(data, "")), type=Table)
+    return msgspec.json.decode(run_immediately(server.answer(data, "")), type=Table)
 
 
 @pytest.mark.parametrize(
@@ -149,6 +149,6 @@ def test_counting_steps_does_not_change_a_python_program() -> None:
     plain: dict[str, object] = {}
     counted: dict[str, object] = {"_kubesim_step": lambda: True, "_turn": lambda: True}
     exec(code, plain)
-    exec(fitted(code), counted)
+    exec(instrument(code), counted)
     assert counted["result"] == plain["result"]
-    assert ast.parse(fitted(code)).body[-1].lineno == ast.parse(code).body[-1].lineno
+    assert ast.parse(instrument(code)).body[-1].lineno == ast.parse(code).body[-1].lineno

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubesim.runtime.registry import Refusal, Registries
-from kubesim.runtime.well_known_tags import NAMES, OFFICIAL, absence_in_life, absence_of, is_own
+from kubesim.runtime.well_known_tags import NAMES, OFFICIAL, absence_of, is_local_image, realistic_absence
 
 THERE = """nginx nginx:latest nginx:1.14.2 nginx:1.7.9 nginx:1.27-alpine nginx:1.29.3-alpine3.22-slim nginx:stable
 nginx:alpine nginx:mainline-alpine-perl nginx:1 httpd:2.4 httpd:2.4.41-alpine busybox:1.28 busybox:1.36.1-musl
@@ -36,13 +36,13 @@ def test_what_manifests_use_exists() -> None:
     """Teaches: a version that could be there is there, in all its variants."""
     assert [image for image in THERE.split() if absence_of(image)] == []
     assert [name for name in (*NAMES, *OFFICIAL) if absence_of(f"{name}:latest")] == []
-    assert [image for image in THERE.split() if absence_in_life(image)] == []
+    assert [image for image in THERE.split() if realistic_absence(image)] == []
 
 
 def test_a_name_that_says_so_does_not_exist() -> None:
     """Teaches: what teachers write for a missing image is missing, but no word alone makes a name suspicious."""
-    assert [image for image in INVENTED.split() if absence_in_life(image) is None or is_own(image)] == []
-    assert [image for image in ONES_OWN.split() if not is_own(image)] == []
+    assert [image for image in INVENTED.split() if realistic_absence(image) is None or is_local_image(image)] == []
+    assert [image for image in ONES_OWN.split() if not is_local_image(image)] == []
     others = (
         "amazonlinux:2023.3.20240304.0",
         "maven:3.9-eclipse-temurin-21",
@@ -56,7 +56,7 @@ def test_a_name_that_says_so_does_not_exist() -> None:
         "team/invalid-orders-worker:2",
         "gcr.io/google-samples/kubernetes-bootcamp:v2",
     )
-    assert [image for image in others if absence_in_life(image)] == []
+    assert [image for image in others if realistic_absence(image)] == []
 
 
 @pytest.mark.parametrize(

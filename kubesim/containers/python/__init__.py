@@ -1,1 +1,1 @@
-"""Python in containers: programs of images that have it, run by Monty, a sandboxed interpreter (ADR 16)."""
+"""Runs Python programs in containers with Monty, a sandboxed interpreter (ADR 16)."""

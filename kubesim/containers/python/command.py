@@ -1,7 +1,7 @@
-"""`python`: `-c`, a file, `-m http.server`, `--version`.
+"""The `python` command: `-c`, a script file, `-m http.server` and `--version`.
 
-What the interpreter cannot run is not run: the container then only keeps running, or ends where an end is expected,
-and its log says why. Left out: a prompt, other modules with `-m`.
+If the interpreter does not support a program, the log gives the reason, and the container keeps running or, where an
+exit is expected, completes. Not supported: the interactive prompt, other modules with `-m`.
 """
 
 from __future__ import annotations
@@ -34,8 +34,8 @@ def code_in(words: Sequence[str]) -> str | None:
     return None
 
 
-def is_run(known: KnownImage | None, words: Sequence[str]) -> bool:
-    """Whether a program can be run here, as far as its words say: what is in a file shows when it is read."""
+def is_runnable(known: KnownImage | None, words: Sequence[str]) -> bool:
+    """Whether the command line alone suggests that the program can be run. A script file is checked later."""
     if "-m" in words:
         return False
     code = code_in(words)
@@ -63,7 +63,7 @@ def _is_known(known: KnownImage | None) -> bool:
 
 
 def pip(shell: Shell, words: Sequence[str]) -> Program:
-    """`pip install NAME…`, `pip install -r FILE`: they are there from then on."""
+    """`pip install NAME…`, `pip install -r FILE`: marks the packages as installed."""
     if words[:1] != ["install"]:
         yield Write(OUT, f"pip 25.3 from {PACKAGES}/pip (python 3.14)\n".encode())
         return 0
@@ -90,7 +90,7 @@ def python(shell: Shell, words: Sequence[str]) -> Program:
         yield Write(OUT, f"Python {known.version if known and known.name == 'python' else VERSION}\n".encode())
         return 0
     if "-m" in words:
-        return (yield from _without(shell, "-m is not known"))
+        return (yield from _without(shell, "this use of -m is not supported"))
     code = code_in(words)
     name = "<string>"
     if code is None:
@@ -104,29 +104,29 @@ def python(shell: Shell, words: Sequence[str]) -> Program:
             yield Write(ERR, f"python: can't open file '{where}': [Errno 2] {problem}\n".encode())
             return 2
         if problem:
-            return (yield from _without(shell, f"{name} is not known"))
+            return (yield from _without(shell, f"the content of {name} is unknown"))
         code = data.decode(errors="replace")
     return (yield from _run(shell, code, name))
 
 
 def _run(shell: Shell, code: str, name: str) -> Program:
     if IS_IN_BROWSER:
-        return (yield from _without(shell, "a browser tab has no interpreter for it"))
+        return (yield from _without(shell, "the browser version has no interpreter for it"))
     module = _lacks(shell.environment.known, code, shell.files)
     why = f"it needs the module {module}" if module else ""
     if not why:
-        from kubesim.containers.python.process import HinderedError, PythonProcess
+        from kubesim.containers.python.process import PythonProcess, UnsupportedProgramError
 
         try:
             return (yield from PythonProcess(shell, code, name).main())
-        except HinderedError as error:
+        except UnsupportedProgramError as error:
             why = str(error)
     return (yield from _without(shell, why))
 
 
 def _without(shell: Shell, why: str) -> Program:
-    """What becomes of a container whose program is not run."""
-    yield Write(ERR, f"kubesim: this Python program is not run here: {why}\n".encode())
+    """Logs why a program is not run, and behaves like an unknown program."""
+    yield Write(ERR, f"kubesim: this Python program cannot be simulated: {why}\n".encode())
     if shell.unknown == SERVES:
         yield Sleep(None)
     yield Sleep(MOMENT_SECONDS if shell.unknown == ENDS else 0.0)

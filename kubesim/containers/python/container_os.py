@@ -1,4 +1,4 @@
-"""What a Python program finds around it: the files, the variables and the clock of its container."""
+"""The operating system interface of a Python program: the files, variables and clock of its container."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ NUMBERS = {FileNotFoundError: 2, IsADirectoryError: 21, PermissionError: 13}
 
 
 class ContainerOS(AbstractOS):
-    """Answers for one shell."""
+    """Implements Monty's OS calls on top of one shell."""
 
     def __init__(self, shell: Shell) -> None:
         self._shell = shell
@@ -72,7 +72,7 @@ class ContainerOS(AbstractOS):
         return False
 
     def path_open(self, path: PurePosixPath, mode: str) -> MontyFileHandle:
-        """Looks for a file, empties it or makes it, as the mode says."""
+        """Checks, truncates or creates a file, depending on the mode."""
         if mode.startswith("r"):
             self._read(path)
         else:
@@ -106,7 +106,7 @@ class ContainerOS(AbstractOS):
         return self._write(path, data, append=True)
 
     def path_mkdir(self, path: PurePosixPath, parents: bool, exist_ok: bool) -> None:
-        """Makes a directory."""
+        """Creates a directory."""
         if self.path_exists(path) and not exist_ok:
             raise FileExistsError(17, "File exists", str(path))
         if not parents and not self._shell.files.is_directory(posixpath.dirname(self._path(path))):
@@ -149,11 +149,11 @@ class ContainerOS(AbstractOS):
         self.path_unlink(path)
 
     def path_resolve(self, path: PurePosixPath) -> str:
-        """The path from the root."""
+        """The absolute path."""
         return self._path(path)
 
     def path_absolute(self, path: PurePosixPath) -> str:
-        """The path from the root."""
+        """The absolute path."""
         return self._path(path)
 
     # -- the rest -------------------------------------------------------------------------------------
@@ -180,6 +180,6 @@ class ContainerOS(AbstractOS):
         return moment.astimezone(tz) if tz is not None else moment.replace(tzinfo=None)
 
     def urandom(self, size: int) -> bytes:
-        """Bytes that depend on the Pod and the moment alone."""
+        """Deterministic bytes, derived from the Pod and the virtual time."""
         seed = f"{self._shell.environment.hostname}/{self._shell.unix_ns()}"
         return b"".join(sha256(f"{seed}/{place}".encode()).digest() for place in range(size // 32 + 1))[:size]

@@ -1,7 +1,6 @@
-"""Modules that Monty lacks, written for it: as much of them as scripts in manifests use.
+"""Minimal versions of standard library modules that Monty lacks, sufficient for scripts in manifests.
 
-They run inside of the sandbox. What they want of the container is a call of the module `_container`, which
-`process.py` answers.
+They run inside the sandbox and reach the container through the module `_container`, which `process.py` implements.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""One run of a Python program: Monty computes it, and what it wants of the world is done here.
+"""Runs one Python program: Monty interprets it, and this module performs its I/O.
 
-A program is computed until it wants something that takes time or comes from outside: to sleep, a request, a page. Then
-its whole state is a few kilobytes, which are kept while nothing happens; the interpreter is free for others. Its random
-numbers come from its Pod's name and the time at which it began.
+The program runs until it needs to wait, for example to sleep or for a request. Its state is then saved as a snapshot
+of a few kilobytes, which frees the interpreter for other programs. Random numbers are seeded with the Pod's name and
+the start time.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kubesim.api.traffic import ANSWERED, CONNECTED, REFUSED, HttpCall
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
-from kubesim.containers.program import ERR, OUT, Answering, Effect, Exit, Program, ServeHttp, Sleep, Write
-from kubesim.containers.python.source import fitted
+from kubesim.containers.program import ERR, OUT, Effect, Exit, HttpHandling, Program, ServeHttp, Sleep, Write
+from kubesim.containers.python.source import instrument
 from kubesim.containers.shell.net_tools import dial, look_up, parse_url
 from kubesim.containers.shell.shell import Shell
-from kubesim.containers.shell.tools import spinning
+from kubesim.containers.shell.tools import use_cpu_forever
 from kubesim.containers.shell.work import SLICE_STEPS
 
 if TYPE_CHECKING:
@@ -66,29 +66,29 @@ NOTHING: Answer = {"return_value": None}
 STREAMS = {"stdout": OUT, "stderr": ERR}
 
 
-class HinderedError(Exception):
-    """The program does what the interpreter cannot; the text says what."""
+class UnsupportedProgramError(Exception):
+    """The program uses a feature that the interpreter does not support."""
 
 
-class Turn(NamedTuple):
-    """What a program has printed, and what it wants now; nothing: it has ended."""
+class StepResult(NamedTuple):
+    """A program's output and the call that it is waiting for; no call means that it has exited."""
 
     printed: tuple[tuple[int, bytes], ...]
-    wish: str = ""
+    effect: str = ""
     arguments: tuple[Any, ...] = ()
     error: MontyRuntimeError | MontySyntaxError | None = None
 
 
 @cache
 def interpreters() -> Monty:
-    """The processes in which programs are computed: two, which live as long as this one."""
+    """The pool of two interpreter processes, which live as long as the current process."""
     from pydantic_monty import Monty
 
     return Monty(max_processes=2).__enter__()
 
 
 class PythonProcess:
-    """A program, from its first line to its end; `name` stands in its tracebacks."""
+    """A running Python program; `name` appears in its tracebacks."""
 
     def __init__(self, shell: Shell, code: str, name: str) -> None:
         self._shell = shell
@@ -100,48 +100,48 @@ class PythonProcess:
         self._is_busy = False
 
     def main(self) -> Program:
-        """Runs it; a server goes on at each request."""
-        wish, arguments = yield from self._until("accept", NOTHING)
-        if wish != "accept":
+        """Runs the program. A server is resumed for each request."""
+        effect, arguments = yield from self._until("accept", NOTHING)
+        if effect != "accept":
             return int(arguments[0])
         yield ServeHttp(arguments[0], self._answer)
         yield Sleep(None)
         return 0
 
-    def _answer(self, request: HttpRequest) -> Answering:
+    def _answer(self, request: HttpRequest) -> HttpHandling:
         """Lets the program answer a request, one after another."""
         while self._is_busy:
             yield Sleep(BUSY_SECONDS)
         self._is_busy = True
         asked = (request.client, request.method, request.path, dict(request.headers), request.body)
-        wish, said = yield from self._until("reply", {"return_value": asked})
-        if wish == "reply":
-            wish, arguments = yield from self._until("accept", NOTHING)
+        effect, said = yield from self._until("reply", {"return_value": asked})
+        if effect == "reply":
+            effect, arguments = yield from self._until("accept", NOTHING)
             self._is_busy = False
-            if wish == "accept":
+            if effect == "accept":
                 return HttpAnswer(said[0], dict(said[1]), said[2])
             said = arguments
         yield Exit(int(said[0]))
         return HttpAnswer(500, {}, b"")
 
     def _until(self, wanted: str, answer: Answer) -> Generator[Effect, bytes | None, tuple[str, tuple[Any, ...]]]:
-        """Goes on until the program wants one thing; or "exit" and its code, if it ends before."""
+        """Runs until the program makes the given call; returns "exit" and the exit code if it exits first."""
         while True:
             turn = self._turn(answer)
             for stream, data in turn.printed:
                 yield Write(stream, data)
             if turn.error is not None:
                 return "exit", ((yield from self._failed(turn.error)),)
-            if turn.wish in ("", wanted):
-                return (turn.wish, turn.arguments) if turn.wish else ("exit", (0,))
-            if turn.wish == "exit":
+            if turn.effect in ("", wanted):
+                return (turn.effect, turn.arguments) if turn.effect else ("exit", (0,))
+            if turn.effect == "exit":
                 return "exit", ((yield from self._left(turn.arguments)),)
-            answer = yield from self._do(turn.wish, turn.arguments)
+            answer = yield from self._do(turn.effect, turn.arguments)
 
     # -- computing ------------------------------------------------------------------------------------
 
-    def _turn(self, answer: Answer) -> Turn:
-        """Computes until it wants something that cannot be had at once."""
+    def _turn(self, answer: Answer) -> StepResult:
+        """Runs until the program makes a call that has to wait."""
         from pydantic_monty import (
             CollectStreams,
             FunctionSnapshot,
@@ -164,20 +164,20 @@ class PythonProcess:
                 else:
                     session.feed_run(PRELUDE)
                     snapshot = session.feed_start(
-                        fitted(self._code), print_callback=output, os=around, cwd=self._shell.directory
+                        instrument(self._code), print_callback=output, os=around, cwd=self._shell.directory
                     )
                 while not isinstance(snapshot, MontyComplete):
                     if isinstance(snapshot, FunctionSnapshot):
                         name = snapshot.function_name
                         if name == "time.sleep" or name.startswith("_container."):
                             self._state = snapshot.dump()
-                            return Turn(_printed(output.output), name.rpartition(".")[2], snapshot.args)
+                            return StepResult(_printed(output.output), name.rpartition(".")[2], snapshot.args)
                     snapshot = snapshot.resume_auto()
             except (MontyRuntimeError, MontySyntaxError) as error:
-                return Turn(_printed(output.output), error=error)
+                return StepResult(_printed(output.output), error=error)
             except MontyError as error:  # The interpreter itself has failed.
-                raise HinderedError(str(error)) from None
-        return Turn(_printed(output.output))
+                raise UnsupportedProgramError(str(error)) from None
+        return StepResult(_printed(output.output))
 
     def _settings(self) -> dict[str, Any]:
         from pydantic_monty import ExternalModule
@@ -193,50 +193,50 @@ class PythonProcess:
         }
 
     def _memory(self) -> int:
-        """How much it may take: what the container's cgroup says, less what an interpreter takes itself."""
+        """The memory available to the program: the cgroup limit minus the interpreter's overhead."""
         limit = (self._shell.files.read(MEMORY_LIMIT) or b"").decode().strip()
         return min(max(int(limit) - OWN_BYTES, 1 << 20), MEMORY_BYTES_MAX) if limit.isdigit() else MEMORY_BYTES_MAX
 
     # -- what it wants --------------------------------------------------------------------------------
 
-    def _do(self, wish: str, arguments: tuple[Any, ...]) -> Generator[Effect, bytes | None, Answer]:
-        """Does something for the program; what it returns, or the exception that it raises there."""
-        if wish != "sleep" or float(arguments[0]) < IDLE_SECONDS_MIN:
+    def _do(self, effect: str, arguments: tuple[Any, ...]) -> Generator[Effect, bytes | None, Answer]:
+        """Performs a call for the program; returns the result or the exception to raise in it."""
+        if effect != "sleep" or float(arguments[0]) < IDLE_SECONDS_MIN:
             yield from self._shell.work.spend(CALL_STEPS)
-        if wish == "sleep":
+        if effect == "sleep":
             self._breaths = 0
             yield Sleep(float(arguments[0]))
-        elif wish == "preempt":
+        elif effect == "preempt":
             yield from self._shell.work.spend(SLICE_STEPS)
             return {"return_value": max(SLICE_ITERATIONS, len(self._state) // STATE_BYTES_PER_ITERATION)}
-        elif wish == "breathe":
+        elif effect == "breathe":
             self._breaths += 1
-            yield from spinning(self._shell) if self._breaths >= BREATHS_MAX else (Sleep(0.0),)
-        elif wish in ("write", "complain"):
-            yield Write(OUT if wish == "write" else ERR, str(arguments[0]).encode())
+            yield from use_cpu_forever(self._shell) if self._breaths >= BREATHS_MAX else (Sleep(0.0),)
+        elif effect in ("write", "complain"):
+            yield Write(OUT if effect == "write" else ERR, str(arguments[0]).encode())
             return {"return_value": len(arguments[0])}
-        elif wish == "read":
+        elif effect == "read":
             if arguments:
                 yield Write(OUT, str(arguments[0]).encode())
             line = yield from self._shell.read_line()
             if not line:
                 return {"exc_type": "OSError", "message": "EOF when reading a line"}
             return {"return_value": line.decode().rstrip("\n")}
-        elif wish == "run":
+        elif effect == "run":
             printed, code = yield from self._shell.output_of(arguments[0])
             return {"return_value": (code, printed)}
-        elif wish in ("resolve", "connect", "fetch"):
-            return (yield from self._ask(wish, arguments))
-        return {"return_value": {"getpid": 1, "hostname": self._shell.environment.hostname}.get(wish)}
+        elif effect in ("resolve", "connect", "fetch"):
+            return (yield from self._ask(effect, arguments))
+        return {"return_value": {"getpid": 1, "hostname": self._shell.environment.hostname}.get(effect)}
 
-    def _ask(self, wish: str, arguments: tuple[Any, ...]) -> Generator[Effect, bytes | None, Answer]:
-        """The network: an address, a connection or a page."""
-        url = parse_url(arguments[1]) if wish == "fetch" else None
+    def _ask(self, effect: str, arguments: tuple[Any, ...]) -> Generator[Effect, bytes | None, Answer]:
+        """Performs a DNS lookup, a connection or an HTTP request."""
+        url = parse_url(arguments[1]) if effect == "fetch" else None
         host = url.host if url is not None else str(arguments[0])
         found = yield from look_up(self._shell, host)
         if not found.addresses:
             return {"exc_type": "OSError", "message": "[Errno -2] Name or service not known"}
-        if wish == "resolve":
+        if effect == "resolve":
             return {"return_value": found.addresses[0]}
         port = url.port if url is not None else int(arguments[1])
         seconds = float(arguments[-1] or 0)
@@ -250,12 +250,12 @@ class PythonProcess:
             return {"exc_type": "OSError", "message": "[Errno 111] Connection refused"}
         if reply.outcome not in (ANSWERED, CONNECTED):
             return {"exc_type": "TimeoutError", "message": "timed out"}
-        return {"return_value": (reply.code, dict(reply.headers), reply.body) if wish == "fetch" else None}
+        return {"return_value": (reply.code, dict(reply.headers), reply.body) if effect == "fetch" else None}
 
     # -- its end --------------------------------------------------------------------------------------
 
     def _left(self, arguments: tuple[Any, ...]) -> Program:
-        """`sys.exit(…)`: a number, nothing, or words for standard error."""
+        """Handles `sys.exit(…)` with a number, None or a message."""
         code = arguments[0] if arguments else None
         if code is None or isinstance(code, int):
             return int(code or 0) % 256
@@ -263,7 +263,7 @@ class PythonProcess:
         return 1
 
     def _failed(self, error: MontyRuntimeError | MontySyntaxError) -> Program:
-        """A traceback and exit code 1; too much memory ends the container; what is no fault of its own hinders."""
+        """Handles an uncaught exception: a traceback and exit code 1, an OOM kill, or UnsupportedProgramError."""
         exception = error.exception()
         words = str(exception)
         limit = self._shell.files.read(MEMORY_LIMIT)
@@ -278,7 +278,7 @@ class PythonProcess:
             or name in vars(builtins)
             or ("onty" in words or "not supported in this environment" in words or words.startswith("module '"))
         ):
-            raise HinderedError(words)
+            raise UnsupportedProgramError(words)
         lines = self._code.split("\n")
         text = "" if isinstance(exception, SyntaxError) else "Traceback (most recent call last):\n"
         for frame in error.traceback():

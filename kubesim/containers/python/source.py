@@ -1,7 +1,7 @@
-"""Python's source: which modules it needs, and how it is fitted to the interpreter.
+"""Analyzes the imports of Python source code and rewrites it for the interpreter.
 
-Monty knows few modules; `library.py` adds more. Calls that it lacks (`sys.exit`) are led to `_container`. Edits never
-add or remove a line, so a traceback names the right one.
+Monty has few modules; `library.py` adds more. Calls that it lacks (`sys.exit`) are redirected to `_container`. Edits
+never add or remove a line, so tracebacks show the correct line numbers.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ class Edit(NamedTuple):
 
 @lru_cache(maxsize=256)
 def missing_module(code: str) -> str:
-    """A module that a program imports and that is not there; "" if all are."""
+    """An imported module that is not available; "" if there is none."""
     try:
         nodes = list(ast.walk(ast.parse(code)))
     except UNPARSABLE:
@@ -45,8 +45,8 @@ def missing_module(code: str) -> str:
     return next((name for name in names if name.partition(".")[0] not in BUNDLED and name not in LIBRARY), "")
 
 
-def fitted(code: str) -> str:
-    """A program whose calls lead to where they are answered, and whose loops and functions count their steps."""
+def instrument(code: str) -> str:
+    """Redirects unsupported calls, and makes loops and functions count their steps."""
     try:
         tree = ast.parse(code)
     except UNPARSABLE:

@@ -1,4 +1,4 @@
-"""A small shell and the tools of a busybox: what `kubectl exec` runs inside a simulated container."""
+"""A small shell with busybox-style tools, which runs scripts and `kubectl exec` commands in simulated containers."""
 
 from typing import TYPE_CHECKING
 

@@ -1,6 +1,6 @@
-"""The programs that come with well-known images: `nginx -t`, `node --version`, the clients of databases.
+"""Programs that come with well-known images: `nginx -t`, `node --version` and database clients.
 
-A program is there in the images that have it, and in unknown images. It tells the version of its image's tag.
+A program exists in the images that ship it and in unknown images. It reports the version of the image's tag.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from kubesim.containers.known_images import KnownImage, known_image
 from kubesim.containers.nginx import MAIN, ConfigurationError, Nginx
 from kubesim.containers.program import ERR, OUT, Program, Signal, Write
 from kubesim.containers.python.command import NAMES as PYTHONS
-from kubesim.containers.python.command import is_run, pip, python
+from kubesim.containers.python.command import is_runnable, pip, python
 from kubesim.containers.shell.arithmetic import arithmetic
 from kubesim.containers.shell.builtins import SIGNALS
 from kubesim.containers.shell.clients import CLIENTS
@@ -36,7 +36,7 @@ def version_in(shell: Shell, image: str) -> str:
 
 
 def version(text: str, image: str = "", otherwise: str = "") -> Tool:
-    """A program of which only the version is known, which stands for {} in `text`; else it says `otherwise`."""
+    """A program that only prints its version, which replaces {} in `text`; other arguments print `otherwise`."""
 
     def run(shell: Shell, words: Sequence[str]) -> Result:
         is_asked = any(word in VERSION_OPTIONS for word in words)
@@ -66,13 +66,13 @@ def nginx(shell: Shell, words: Sequence[str]) -> Program:
     return 0
 
 
-def plays_script(known: KnownImage | None, words: Sequence[str]) -> bool:
-    """Whether a program is one of the scripts that can be run here."""
+def is_simulated_script(known: KnownImage | None, words: Sequence[str]) -> bool:
+    """Whether a command is one of the scripts that can be simulated."""
     name = words[0].rpartition("/")[2]
     if name == "perl":
         return PI.search(" ".join(words)) is not None
     if name in PYTHONS:
-        return is_run(known, words[1:])
+        return is_runnable(known, words[1:])
     return name == "node" and "-e" in words[1:2] and not re.search(r"listen|setInterval|setTimeout|while", words[-1])
 
 
@@ -81,14 +81,14 @@ def perl(shell: Shell, words: Sequence[str]) -> Result:
     if match := PI.search(" ".join(words)):
         digits = int(match[1])
         if digits > PI_DIGITS_MAX:
-            return Result("", f"kubesim: at most {PI_DIGITS_MAX} digits of pi are computed\n", 1)
+            return Result("", f"kubesim: cannot compute more than {PI_DIGITS_MAX} digits of pi\n", 1)
         shell.work.add(digits * digits // 1000)
         return Result(f"{pi(digits)}\n")
     return Result(f"This is perl 5 (v{version_in(shell, 'perl')}) built for x86_64-linux-gnu\n" * ("-v" in words))
 
 
 def pi(digits: int) -> str:
-    """So many digits, by Machin's formula."""
+    """Computes digits of pi with Machin's formula."""
     one: int = 10 ** (digits + 10)
 
     def arctangent(inverse: int) -> int:
@@ -112,7 +112,7 @@ def node(shell: Shell, words: Sequence[str]) -> Result:
     if not script:
         return Result(f"v{version_in(shell, 'node')}\n" if set(words) & set(VERSION_OPTIONS) else "")
     if len(script) > SCRIPT_LENGTH_MAX or PRINT.sub("", script):
-        return Result("", "kubesim: this JavaScript program is not run here\n")
+        return Result("", "kubesim: this JavaScript program cannot be simulated\n")
     lines = [
         arithmetic(term, shell.lookup, shell.assign)
         if term
@@ -157,14 +157,14 @@ APPS: dict[str, Tool] = {
 }
 
 
-def of_conformance_suite(place: str) -> Tool:
-    """A program of the images with which Kubernetes tests itself; it is imported when it is first run."""
+def conformance_program(place: str) -> Tool:
+    """A program from the Kubernetes e2e test images, imported on first use."""
     return lambda shell, words: resolve_name(f"kubesim_fidelity.images.{place}")(shell, words)
 
 
 APPS |= {
-    "agnhost": of_conformance_suite("agnhost.subcommands:AGNHOST"),
-    "agnhost-2": of_conformance_suite("agnhost.subcommands:AGNHOST_2"),
-    "nnp": of_conformance_suite("agnhost.subcommands:nnp"),
-    "sample-apiserver": of_conformance_suite("sample_apiserver:sample_apiserver"),
+    "agnhost": conformance_program("agnhost.subcommands:AGNHOST"),
+    "agnhost-2": conformance_program("agnhost.subcommands:AGNHOST_2"),
+    "nnp": conformance_program("agnhost.subcommands:nnp"),
+    "sample-apiserver": conformance_program("sample_apiserver:sample_apiserver"),
 }

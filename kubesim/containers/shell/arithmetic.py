@@ -1,4 +1,4 @@
-"""`$(( … ))`: integers of 64 bits, variables, and the operators of C, including assignments."""
+"""Arithmetic expansion, `$(( … ))`: 64-bit integers, variables and the C operators, including assignments."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ TOKEN = re.compile(
     r"\s*(?:(0[xX][0-9a-fA-F]+|\d+)|\$?\{?([A-Za-z_]\w*|\d+|[#?])\}?"
     r"|(\+\+|--|\*\*|<<=|>>=|<<|>>|&&|\|\||[-+*/%&|^<>=!]=|[-+*/%<>=!~&|^?:(),]))"
 )
-BINDING = {  # How strongly a sign binds.
+BINDING = {  # Operator precedence.
     "||": 1, "&&": 2, "|": 3, "^": 4, "&": 5, "==": 6, "!=": 6, "<": 7, "<=": 7, ">": 7, ">=": 7, "<<": 8, ">>": 8,
     "+": 9, "-": 9, "*": 10, "/": 10, "%": 10,
 }  # fmt: skip
@@ -26,7 +26,7 @@ Token = tuple[str, str]  # "number", "name" or "sign", and its text.
 
 
 def arithmetic(text: str, lookup: Lookup, assign: Assign) -> int:
-    """The value of an expression; ScriptError if it is none."""
+    """Evaluates an expression; raises ScriptError if it is invalid."""
     tokens = _tokens(text.strip())
     if not tokens:
         return 0
@@ -63,7 +63,7 @@ class _Reader:
         self._assign = assign
 
     def _sign(self, *signs: str) -> str:
-        """Takes the next sign if it is one of these."""
+        """Consumes the next token if it is one of these operators."""
         if self.place < len(self._tokens):
             kind, text = self._tokens[self.place]
             if kind == "sign" and text in signs:
@@ -84,7 +84,7 @@ class _Reader:
             sign = following[1][1]
             self.place += 2
             value = self.assigned()
-            return self._set(name, value if sign == "=" else computed(self._value(name), sign[:-1], value))
+            return self._set(name, value if sign == "=" else apply_operator(self._value(name), sign[:-1], value))
         return self._chosen()
 
     def _chosen(self) -> int:
@@ -98,7 +98,7 @@ class _Reader:
         return first if value else second
 
     def _level(self, least: int) -> int:
-        """Operations that bind at least so strongly."""
+        """Parses operations with at least this precedence."""
         value = self._power()
         while self.place < len(self._tokens):
             sign = self._tokens[self.place][1]
@@ -106,12 +106,12 @@ class _Reader:
             if not binding or binding < least:
                 break
             self.place += 1
-            value = computed(value, sign, self._level(binding + 1))
+            value = apply_operator(value, sign, self._level(binding + 1))
         return value
 
     def _power(self) -> int:
         value = self._single()
-        return computed(value, "**", self._power()) if self._sign("**") else value
+        return apply_operator(value, "**", self._power()) if self._sign("**") else value
 
     def _single(self) -> int:
         if sign := self._sign("-", "+", "!", "~"):
@@ -153,13 +153,13 @@ def number_of(text: str) -> int:
     """`10`, `010` (eight) or `0x10`."""
     try:
         base = 8 if text[0] == "0" else 10
-        return wrapped(int(text, 16 if text[:2].lower() == "0x" else base))
+        return wrap_int64(int(text, 16 if text[:2].lower() == "0x" else base))
     except ValueError:
         raise ScriptError("arithmetic syntax error") from None
 
 
-def computed(left: int, sign: str, right: int) -> int:
-    """One operation, as in C."""
+def apply_operator(left: int, sign: str, right: int) -> int:
+    """Applies a binary operator with the semantics of C."""
     if sign in ("/", "%"):
         if not right:
             raise ScriptError("divide by zero")
@@ -168,14 +168,14 @@ def computed(left: int, sign: str, right: int) -> int:
     if sign == "**":
         if right < 0:
             raise ScriptError("exponent less than 0")
-        return wrapped(pow(left, right, 1 << 64))
+        return wrap_int64(pow(left, right, 1 << 64))
     if sign in ("<<", ">>"):
-        return wrapped(left << (right & SHIFT_MAX)) if sign == "<<" else left >> (right & SHIFT_MAX)
-    return wrapped(int(OPERATIONS[sign](left, right)))
+        return wrap_int64(left << (right & SHIFT_MAX)) if sign == "<<" else left >> (right & SHIFT_MAX)
+    return wrap_int64(int(OPERATIONS[sign](left, right)))
 
 
-def wrapped(value: int) -> int:
-    """As it fits into 64 bits."""
+def wrap_int64(value: int) -> int:
+    """Wraps a value to a signed 64-bit integer."""
     return (value + (1 << 63)) % (1 << 64) - (1 << 63)
 
 

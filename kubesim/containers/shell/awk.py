@@ -1,7 +1,7 @@
-"""`awk`: patterns, actions, fields, variables, arrays, `printf` and the functions on texts and numbers.
+"""The `awk` interpreter: patterns, actions, fields, variables, arrays, `printf`, and string and numeric functions.
 
-`awk_grammar.py` reads a program into nodes; here they run line by line. Upstream: POSIX, "awk". Left out: functions of
-one's own, `getline` and pipes; a program that uses them says so.
+`awk_grammar.py` parses the program. Upstream: POSIX, "awk". User-defined functions, `getline` and pipes are not
+supported and cause an error.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ Value = Any  # A number (float) or a text; a `Field` is either.
 
 
 class Field(str):
-    """A text from outside: it is compared as a number if it looks like one."""
+    """A string from the input, which is compared as a number if it looks like one."""
 
     __slots__ = ()
 
@@ -60,14 +60,14 @@ class Jump(Exception):  # noqa: N818 - it is no error
 
 
 def text_of(value: Value, form: str = "%.6g") -> str:
-    """As `print` shows it."""
+    """Converts a value to a string, as `print` does."""
     if isinstance(value, float):
         return str(int(value)) if abs(value) < 1e16 and value == int(value) else form % value
     return str(value)
 
 
 def number_of(value: Value) -> float:
-    """As arithmetic takes it: what a text begins with."""
+    """Converts a value to a number, using the numeric prefix of a string."""
     if isinstance(value, float):
         return value
     match = NUMBER.match(value)
@@ -75,7 +75,7 @@ def number_of(value: Value) -> float:
 
 
 class Awk:
-    """A program that runs."""
+    """The state of a running awk program."""
 
     def __init__(self, shell: Shell, rules: Sequence[Rule], variables: dict[str, Value]) -> None:
         self.code = 0
@@ -132,13 +132,13 @@ class Awk:
         self._array_bytes[name] = 0
 
     def only(self, name: str) -> Working[None]:
-        """Does what belongs to BEGIN or END."""
+        """Runs the BEGIN or END rules."""
         for rule in self._rules:
             if rule.when == (name,):
                 yield from self._do(rule.action)
 
     def line(self, text: str) -> Working[None]:
-        """Does what belongs to a line."""
+        """Runs the rules for one input line."""
         for counter in ("NR", "FNR"):
             self.variables[counter] = number_of(self.variables[counter]) + 1.0
         yield from self._split(text)
@@ -226,7 +226,7 @@ class Awk:
             raise Jump(kind)
 
     def _goes_on(self, body: Node) -> Working[bool]:
-        """One round of a loop; False if it leaves the loop."""
+        """Runs one iteration of a loop; returns False after `break`."""
         try:
             yield from self._do(body)
         except Jump as jump:
@@ -244,7 +244,7 @@ class Awk:
             shown = [text_of(each, form) for each in found] or [self._fields[0]]
             text = (yield from self.join(self.variables["OFS"], shown)) + text_of(self.variables["ORS"])
         else:
-            text = yield from formatted(self, found)
+            text = yield from format_printf(self, found)
         path = (yield from self.text(target[1])) if target else "/dev/stdout"
         if path == "/dev/stdout":
             self._out.append(text)
@@ -285,7 +285,7 @@ class Awk:
         return bool(value)
 
     def value(self, node: Node) -> Working[Value]:
-        """What an expression is."""
+        """Evaluates an expression."""
         kind = node[0]
         if kind in ("number", "text"):
             return node[1]
@@ -425,8 +425,8 @@ COMPARING: dict[str, Callable[[Any, Any], bool]] = {
 }  # fmt: skip
 
 
-def formatted(awk: Awk, values: Sequence[Value]) -> Working[str]:
-    """`printf`."""
+def format_printf(awk: Awk, values: Sequence[Value]) -> Working[str]:
+    """Formats values as awk's `printf` does."""
     template = text_of(values[0]) if values else ""
     rest = iter(values[1:])
     out = StringIO()
@@ -459,7 +459,7 @@ def _call(awk: Awk, name: str, nodes: list[Node]) -> Working[Value]:
     if name in ON_NODES:
         return (yield from ON_NODES[name](awk, nodes))
     values = yield from awk.values(nodes)
-    return (yield from formatted(awk, values)) if name == "sprintf" else ON_VALUES[name](awk, values)
+    return (yield from format_printf(awk, values)) if name == "sprintf" else ON_VALUES[name](awk, values)
 
 
 def _length(awk: Awk, nodes: list[Node]) -> Working[Value]:

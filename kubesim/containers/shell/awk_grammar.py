@@ -1,7 +1,7 @@
-"""The grammar of awk: from the text of a program to the rules that `awk.py` runs.
+"""Parses an awk program into the rules that `awk.py` runs.
 
-A node is a tuple: what it is, and its parts. Two texts side by side are joined, and `/` begins an expression only where
-no value is before it, so that tokens depend on each other.
+A node is a tuple of its kind and its children. Tokenizing depends on context: adjacent expressions are concatenated,
+and `/` starts a regular expression only if no value precedes it.
 """
 
 from __future__ import annotations
@@ -37,14 +37,14 @@ Node = tuple[Any, ...]
 
 
 class Rule(NamedTuple):
-    """A pattern (two: a range) and what is done; BEGIN and END by name."""
+    """A pattern (or two, for a range) and its action. BEGIN and END are stored by name."""
 
     when: tuple[Any, ...]
     action: Node
 
 
 class _Reader:
-    """From a program to its rules."""
+    """The parser."""
 
     def __init__(self, text: str) -> None:
         self._tokens: list[tuple[str, str]] = []
@@ -132,7 +132,7 @@ class _Reader:
         if word == ";":
             return ("block", [])
         if word in ("getline", "function"):
-            raise ToolError(f"cmd. line:1: `{word}' is not played here", 2)
+            raise ToolError(f"cmd. line:1: `{word}' is not supported by kubesim", 2)
         if word in KEYWORDS and word != "in":
             self._next()
             return self._keyword(word)
@@ -202,7 +202,7 @@ class _Reader:
         if grouped:
             self._expect(")")
         if self._peek() == "|":
-            raise ToolError("cmd. line:1: pipes are not played here", 2)
+            raise ToolError("cmd. line:1: pipes are not supported by kubesim", 2)
         if self._peek() in (">", ">>"):
             target = (self._next(), self._level(5))
         self._in_print = False
@@ -245,7 +245,7 @@ class _Reader:
         return left
 
     def _level(self, level: int) -> Node:
-        """Operations that bind at least so strongly; two texts side by side are joined."""
+        """Parses operations with at least this precedence, including concatenation."""
         if level == len(BINARY):
             return self._unary()
         left = self._level(level + 1)
@@ -325,7 +325,7 @@ class _Reader:
 
 @lru_cache(maxsize=256)
 def rules_of(text: str) -> tuple[Rule, ...]:
-    """The rules of a program; ToolError if it cannot be understood."""
+    """Parses a program; raises ToolError on a syntax error."""
     try:
         return tuple(_Reader(text).rules())
     except RecursionError:

@@ -1,4 +1,4 @@
-"""The commands that a shell does itself, because they change the shell."""
+"""Shell built-ins: commands that run in the shell itself because they change its state."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from functools import partial
 from string import ascii_letters
 
 from kubesim.containers.program import ERR, OUT, Program, Signal, Until, Write
-from kubesim.containers.shell.conditions import BadTestError, holds
+from kubesim.containers.shell.conditions import BadTestError, evaluate_test
 from kubesim.containers.shell.expand import WORDS_MAX
 from kubesim.containers.shell.files import PATH_LENGTH_MAX
-from kubesim.containers.shell.processes import OF_SIGNAL, Exit, Process, Return, Skip, shown_job
+from kubesim.containers.shell.processes import OF_SIGNAL, Exit, LoopControl, Process, Return, format_job
 from kubesim.containers.shell.shell import NOT_FOUND, Shell, Tool
 from kubesim.containers.shell.work import SCANNED_BYTES_PER_STEP
 
@@ -45,10 +45,10 @@ def leave(kind: type[Exit | Return], shell: Shell, words: Sequence[str]) -> Prog
     raise kind(int(words[0]) % 256 if words and words[0].isdigit() else shell.code)
 
 
-def skip(_shell: Shell, words: Sequence[str], *, goes_on: bool) -> Program:
+def skip(_shell: Shell, words: Sequence[str], *, continues: bool) -> Program:
     """`break N`, `continue N`: leaves a loop, or several, or only this round."""
     yield from ()
-    raise Skip(depth=int(words[0]) if words and words[0].isdigit() else 1, goes_on=goes_on)
+    raise LoopControl(depth=int(words[0]) if words and words[0].isdigit() else 1, continues=continues)
 
 
 def export(shell: Shell, words: Sequence[str]) -> Program:
@@ -87,7 +87,7 @@ def local(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def unset(shell: Shell, words: Sequence[str]) -> Program:
-    """Forgets variables and functions."""
+    """Removes variables and functions."""
     yield from ()
     for word in words:
         shell.variables.pop(word, None)
@@ -213,9 +213,9 @@ def wait(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def jobs(shell: Shell, words: Sequence[str]) -> Program:
-    """What is in the background."""
+    """Lists background jobs."""
     for job in shell.jobs:
-        text = f"{job.process.pid}\n" if "-p" in words else shown_job(job, is_current=job is shell.jobs[-1])
+        text = f"{job.process.pid}\n" if "-p" in words else format_job(job, is_current=job is shell.jobs[-1])
         yield Write(OUT, text.encode())
     shell.jobs = [job for job in shell.jobs if job.process.code is None]
     return 0
@@ -334,7 +334,7 @@ def command(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def exec_(shell: Shell, words: Sequence[str]) -> Program:
-    """A program in place of the shell; one that is not there ends it, too."""
+    """Replaces the shell with a program. The shell exits even if the program is not found."""
     if not words:
         return 0
     if shell.programs.find(shell, words[0]) is None:
@@ -344,7 +344,7 @@ def exec_(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def eval_(shell: Shell, words: Sequence[str]) -> Program:
-    """Words as a script."""
+    """Runs its arguments as a script."""
     return (yield from shell.body((yield from shell.parse(" ".join(words)))))
 
 
@@ -363,7 +363,7 @@ def alias(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def unalias(shell: Shell, words: Sequence[str]) -> Program:
-    """Forgets an alias."""
+    """Removes an alias."""
     yield from ()
     for word in words:
         shell.aliases.pop(word, None)
@@ -371,13 +371,13 @@ def unalias(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def history(shell: Shell, _: Sequence[str]) -> Program:
-    """What was typed."""
+    """Prints the command history."""
     yield Write(OUT, "".join(f"{place:5}  {line}\n" for place, line in enumerate(shell.history, 1)).encode())
     return 0
 
 
 def pwd(shell: Shell, _: Sequence[str]) -> Program:
-    """Where it is."""
+    """Prints the working directory."""
     yield Write(OUT, f"{shell.directory}\n".encode())
     return 0
 
@@ -406,7 +406,7 @@ def shift(shell: Shell, words: Sequence[str]) -> Program:
 def test(shell: Shell, words: Sequence[str]) -> Program:
     """A condition."""
     try:
-        return int(not holds(words, shell))
+        return int(not evaluate_test(words, shell))
     except BadTestError as error:
         yield shell.complaint(str(error))
         return 2
@@ -421,8 +421,8 @@ def bracket(shell: Shell, words: Sequence[str]) -> Program:
 
 
 BUILTINS: dict[str, Tool] = {
-    ".": source, ":": nothing, "[": bracket, "alias": alias, "break": partial(skip, goes_on=False), "cd": cd,
-    "command": command, "complete": nothing, "continue": partial(skip, goes_on=True), "declare": local, "eval": eval_,
+    ".": source, ":": nothing, "[": bracket, "alias": alias, "break": partial(skip, continues=False), "cd": cd,
+    "command": command, "complete": nothing, "continue": partial(skip, continues=True), "declare": local, "eval": eval_,
     "exec": exec_, "exit": partial(leave, Exit), "export": export, "false": false, "fg": fg, "history": history,
     "jobs": jobs, "kill": kill, "let": let, "local": local, "pwd": pwd, "read": read, "readonly": local,
     "return": partial(leave, Return), "set": set_, "shift": shift, "shopt": nothing, "source": source, "test": test,

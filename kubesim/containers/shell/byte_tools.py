@@ -1,6 +1,6 @@
-"""Programs that look at bytes and move them: dd, truncate, hexdump, cmp, checksums, and `tar`, which `kubectl cp` runs.
+"""Tools for binary data: dd, truncate, hexdump, cmp, checksums, and `tar`, which `kubectl cp` runs.
 
-A file that is only large keeps its beginning and its size (`LargeFile`). Left out: unusual formats of numbers.
+Only the size and the beginning of a large file are stored (`LargeFile`). Unusual number formats are not supported.
 """
 
 from __future__ import annotations
@@ -14,9 +14,17 @@ from collections.abc import Sequence
 from functools import partial
 
 from kubesim.containers.environment import File, LargeFile, size_of
-from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, Use, Write
-from kubesim.containers.shell.file_tools import below, human, status_of
-from kubesim.containers.shell.files import CONTENT_BYTES_MAX, DISK_BYTES, NO_SPACE, NO_SUCH, NOT_KEPT, is_cut, is_link
+from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, ResourceUse, Write
+from kubesim.containers.shell.file_tools import format_size, status_of, walk_tree
+from kubesim.containers.shell.files import (
+    CONTENT_BYTES_MAX,
+    DISK_BYTES,
+    NO_SPACE,
+    NO_SUCH,
+    NOT_KEPT,
+    is_link,
+    is_truncated,
+)
 from kubesim.containers.shell.tools import (
     Input,
     Result,
@@ -30,13 +38,13 @@ from kubesim.containers.shell.tools import (
     options_of,
     plain,
     print_lines,
-    spinning,
+    use_cpu_forever,
 )  # fmt: skip
 from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, Working
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
 MEMBER_STEPS = 100
-TOO_LARGE = f"an archive can hold {CONTENT_BYTES_MAX >> 20} MiB in kubesim"
+TOO_LARGE = f"kubesim limits archives to {CONTENT_BYTES_MAX >> 20} MiB"
 ROW_BYTES = 16
 DUMP_BLOCK_BYTES = 1024
 
@@ -76,11 +84,11 @@ def dd(shell: Shell, words: Sequence[str]) -> Program:
     target = options.get("of", "")
     if device := shell.files.device(shell.path(source)) if source else None:
         if size > KEPT_BYTES:
-            yield Use(0.0, size)  # Its buffer.
+            yield ResourceUse(0.0, size)  # Its buffer.
         if count is None and target in ("", "/dev/null"):
-            yield from spinning(shell) if target else shell.run_program(["cat", source])
+            yield from use_cpu_forever(shell) if target else shell.run_program(["cat", source])
         if size > KEPT_BYTES:
-            yield Use(0.0, 0)
+            yield ResourceUse(0.0, 0)
         total = size * count if count is not None else DISK_BYTES
         data = device()[:total]
         if not target:
@@ -101,7 +109,7 @@ def dd(shell: Shell, words: Sequence[str]) -> Program:
     whole, part = divmod(total, size)
     records = f"{whole}+{int(bool(part))} records"
     if options.get("status") != "none":
-        rate = f"{total} bytes ({human(total)}B) copied, 0.001000 seconds, {human(total * 1000)}B/s\n"
+        rate = f"{total} bytes ({format_size(total)}B) copied, 0.001000 seconds, {format_size(total * 1000)}B/s\n"
         yield Write(ERR, f"{records} in\n{records} out\n{rate}".encode())
     return 0
 
@@ -239,11 +247,11 @@ def _pack(shell: Shell, where: str, paths: Sequence[str]) -> Working[tuple[bytes
             if not shell.files.exists(start):
                 err += f"tar: {path}: {NO_SUCH}\n"
                 continue
-            for at in (yield from below(shell, start)):
+            for at in (yield from walk_tree(shell, start)):
                 file, folder = status_of(shell, at)
                 yield from shell.work.spend(MEMBER_STEPS + size_of(file) // BYTES_PER_STEP)
-                if is_cut(file) or written.tell() + size_of(file) > CONTENT_BYTES_MAX:
-                    raise ToolError(f"{at}: {NOT_KEPT if is_cut(file) else TOO_LARGE}")
+                if is_truncated(file) or written.tell() + size_of(file) > CONTENT_BYTES_MAX:
+                    raise ToolError(f"{at}: {NOT_KEPT if is_truncated(file) else TOO_LARGE}")
                 member = tarfile.TarInfo(posixpath.normpath(path + at[len(start) :]).lstrip("/"))
                 member.mtime = shell.unix_ns() // NANOSECONDS_PER_SECOND
                 member.mode = file.mode & 0o7777
@@ -295,7 +303,7 @@ def _unpack(
 
 
 def digest(kind: str, shell: Shell, words: Sequence[str]) -> Program:
-    """`sha256sum` and its kin; -c checks."""
+    """`sha256sum` and similar tools; -c verifies checksums."""
     letters, paths = flags_of(words)
     code = 0
     for path in paths or ["-"]:
@@ -314,7 +322,7 @@ def digest(kind: str, shell: Shell, words: Sequence[str]) -> Program:
 
 def _hash(kind: str, shell: Shell, source: Input, path: str) -> Working[str]:
     if shell.files.device(shell.path(path)):
-        yield from spinning(shell)
+        yield from use_cpu_forever(shell)
     found = hashlib.new(kind, usedforsecurity=False)
     while data := (yield from source.block()):
         found.update(data)

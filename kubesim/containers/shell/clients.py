@@ -1,7 +1,7 @@
-"""Clients of databases: redis-cli, mysql, psql, mongosh, and those that only ask whether a server lives.
+"""Database clients: redis-cli, mysql, psql, mongosh, and the health checks mysqladmin and pg_isready.
 
-They reach their server on the Pod network, also one in their own container (`redis.py`, `sql.py`). A server that is not
-played only takes the connection, and then every command succeeds. Without a command they read their input.
+They connect over the Pod network, even to a server in the same container (`redis.py`, `sql.py`). With a server that
+is not simulated, every command succeeds once the connection is open. Without a command, they read standard input.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import msgspec
 
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST
 from kubesim.containers.program import ERR, OUT, Effect, Program, Write
-from kubesim.containers.redis import RedisError, Reply, Status, decoded
+from kubesim.containers.redis import RedisError, Reply, Status, decode_resp
 from kubesim.containers.shell.net_tools import dial, look_up
 from kubesim.containers.shell.tools import Shell, Tool, input_of
 from kubesim.containers.sql import Query, Table, statements_of
@@ -29,7 +29,7 @@ Arguments = dict[str, str]  # By long name; "" has the words that are no options
 
 
 class Client(NamedTuple):
-    """What differs between clients before they are connected. The texts have {host}, {port} and {why}."""
+    """The connection options and errors of one client. Messages contain {host}, {port} and {why}."""
 
     port: int
     letters: str  # Of options with a value, each before its long name.
@@ -40,7 +40,7 @@ class Client(NamedTuple):
 
 
 class NotConnectedError(Exception):
-    """The server was not reached, or did not let the client in."""
+    """The server is unreachable or has rejected the login."""
 
 
 REDIS_FAILS = "Could not connect to Redis at {host}:{port}: "
@@ -128,7 +128,7 @@ class Session:
         return b"" if reply.body.startswith(b"HTTP/") else reply.body  # So answers a program that is not known.
 
     def failure(self, why: str) -> NotConnectedError:
-        """In the client's words."""
+        """The client's error message."""
         return NotConnectedError(self.client.no_server.format(host=self.host, port=self.port, why=why))
 
     def line(self, prompt: str) -> Generator[Effect, bytes | None, str]:
@@ -150,11 +150,11 @@ def redis_cli(session: Session) -> Program:
         if line.lower().startswith("auth "):
             password = line.split()[-1]
         said = yield from session.send(f"AUTH {shlex.quote(password)}\n{line}\n".encode())
-        login, rest = decoded(said or b"+OK\r\n+%s\r\n" % (b"PONG" if line.lower().startswith("ping") else b"OK"))
+        login, rest = decode_resp(said or b"+OK\r\n+%s\r\n" % (b"PONG" if line.lower().startswith("ping") else b"OK"))
         if password and isinstance(login, RedisError):
             yield Write(ERR, f"AUTH failed: {login}\n".encode())
         is_raw = not session.shows or "raw" in session.given or line.lower().startswith("info")
-        yield Write(OUT, f"{_redis_text(decoded(rest)[0], is_raw=is_raw)}\n".encode())
+        yield Write(OUT, f"{_redis_text(decode_resp(rest)[0], is_raw=is_raw)}\n".encode())
         if command:
             break
     return 0
@@ -202,7 +202,7 @@ def sql(session: Session) -> Program:
                 continue
             query = asked
             if table.notice:
-                yield Write(ERR, f"kubesim: this statement is not run here: {table.notice}\n".encode())
+                yield Write(ERR, f"kubesim: this statement cannot be simulated: {table.notice}\n".encode())
             yield Write(OUT, (_mysql_text if is_mysql else _psql_text)(session, statement, table).encode())
         if script:
             break

@@ -1,4 +1,4 @@
-"""Conditions: `test`, `[ … ]` and bash's `[[ … ]]`."""
+"""Conditional expressions: `test`, `[ … ]` and bash's `[[ … ]]`."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ OTHER_KINDS = ("-S", "-p", "-b", "-k", "-u", "-g")  # Sockets and the like, of w
 
 
 class BadTestError(Exception):
-    """A condition that is none; the text is busybox's."""
+    """An invalid expression, with busybox's error message."""
 
 
-def compared(left: str, sign: str, right: str) -> bool:
-    """`a = b`, `1 -lt 2`."""
+def binary_test(left: str, sign: str, right: str) -> bool:
+    """Evaluates `a = b` or `1 -lt 2`."""
     if sign in ("=", "==", "!="):
         return (left == right) is (sign != "!=")
     if sign in ("<", ">"):
@@ -40,8 +40,8 @@ def compared(left: str, sign: str, right: str) -> bool:
     return NUMBERS[sign](int(left), int(right))
 
 
-def checked(sign: str, word: str, path: str, files: Files) -> bool:
-    """`-n WORD`, `-f PATH`."""
+def unary_test(sign: str, word: str, path: str, files: Files) -> bool:
+    """Evaluates `-n WORD` or `-f PATH`."""
     if sign in ("-n", "-z"):
         return bool(word) is (sign == "-n")
     if sign == "-d":
@@ -59,28 +59,28 @@ def checked(sign: str, word: str, path: str, files: Files) -> bool:
     raise BadTestError(f"{sign}: unknown operand")
 
 
-def holds(words: Sequence[str], shell: Variables) -> bool:
-    """`test WORDS`; BadTestError if that is no condition."""
+def evaluate_test(words: Sequence[str], shell: Variables) -> bool:
+    """Evaluates the arguments of `test`; raises BadTestError if they are invalid."""
     if len(words) > WORDS_MAX:
         raise BadTestError("too many arguments")
     if words and words[0] == "!" and len(words) > 1:
-        return not holds(words[1:], shell)
+        return not evaluate_test(words[1:], shell)
     if len(words) > 3 and words[0] == "(" and words[-1] == ")":
-        return holds(words[1:-1], shell)
+        return evaluate_test(words[1:-1], shell)
     for joint in ("-o", "-a"):
         if joint in words[1:-1] and len(words) > 3:
             place = words.index(joint, 1)
-            left = holds(words[:place], shell)
-            right = holds(words[place + 1 :], shell)
+            left = evaluate_test(words[:place], shell)
+            right = evaluate_test(words[place + 1 :], shell)
             return (left or right) if joint == "-o" else (left and right)
     if len(words) == 3:
-        return compared(*words)
+        return binary_test(*words)
     if len(words) == 2 and words[0] == "-t":
         return shell.is_terminal
     if len(words) == 2 and words[0] == "-v":
         return shell.is_set(words[1])
     if len(words) == 2:
-        return checked(words[0], words[1], absolute_from(shell.directory, words[1]), shell.files)
+        return unary_test(words[0], words[1], absolute_from(shell.directory, words[1]), shell.files)
     if len(words) > 3:
         raise BadTestError(f"{words[1]}: unknown operand")
     return len(words) == 1 and bool(words[0])
@@ -151,7 +151,7 @@ class DoubleBracket:
         self._place = end
         if len(words) == 3:
             return (yield from self._compared(words[0][1], words[1][0], *words[2]))
-        return holds([meaning for _, meaning in words], self._shell)
+        return evaluate_test([meaning for _, meaning in words], self._shell)
 
     def _compared(self, left: str, sign: str, raw: str, right: str) -> Working[bool]:
         if sign == "=~":
@@ -162,4 +162,4 @@ class DoubleBracket:
             return (yield from regex.contains(left))
         if sign in ("=", "==", "!=") and raw[:1] not in ("'", '"'):
             return (yield from self._shell.processes.patterns.matches_glob(left, right)) is (sign != "!=")
-        return compared(left, sign, right)
+        return binary_test(left, sign, right)

@@ -1,7 +1,7 @@
-"""`curl`, as far as lessons use it: its options, its words, its exit codes.
+"""A simulated `curl` with the options, messages and exit codes that lessons use.
 
-Upstream: curl 8.17 with OpenSSL. Left out: HTTP/2, proxies, cookies, uploads of files, parallel transfers; certificates
-of its own (`--cert`) are accepted, and no server asks for them.
+Upstream: curl 8.17 with OpenSSL. Not supported: HTTP/2, proxies, cookies, file uploads, parallel transfers. Client
+certificates (`--cert`) are accepted but never requested by a server.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ NO_TLS_WORDS = "TLS connect error: error:0A0000C6:SSL routines::packet length to
 
 @dataclass
 class Transfer:
-    """What came of one URL."""
+    """The result of fetching one URL."""
 
     url: Url
     call: HttpCall = field(default_factory=HttpCall)
@@ -87,7 +87,7 @@ def curl(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def _with_retries(shell: Shell, options: Options, url: Url) -> Generator[Effect, bytes | None, Transfer]:
-    """--retry: what may pass by itself is tried again, after 1, 2, 4 … seconds."""
+    """--retry: retries transient failures after 1, 2, 4 … seconds."""
     left = int(float(options.values.get("retry", 0)))
     pause = float(options.values.get("retry-delay", 0))
     delay = pause or 1.0
@@ -110,7 +110,7 @@ def _with_retries(shell: Shell, options: Options, url: Url) -> Generator[Effect,
 
 
 def _follow(shell: Shell, options: Options, url: Url) -> Generator[Effect, bytes | None, Transfer]:
-    """One transfer, with -L on to where it is sent."""
+    """Performs one transfer, following redirects with -L."""
     started = shell.unix_ns()
     redirects = 0
     while True:
@@ -201,10 +201,10 @@ def _request(shell: Shell, options: Options, url: Url, authorities: str) -> Http
 
 
 def _judge(transfer: Transfer, options: Options, milliseconds: int, limit: float) -> None:
-    """The exit code and the words of a failed transfer."""
+    """The exit code and error message of a failed transfer."""
     reply = transfer.reply
     url = transfer.url
-    assert reply is not None, "there was one, or an error before"
+    assert reply is not None, "a missing reply was reported as an error"
     if reply.outcome in (ANSWERED, CONNECTED):
         if reply.outcome == CONNECTED:  # The server speaks neither HTTP nor TLS.
             transfer.code, transfer.error = (35, NO_TLS_WORDS) if transfer.call.tls else (52, "Empty reply from server")
@@ -391,7 +391,7 @@ LONG_FLAGS = {*FLAGS.values(), "fail-with-body", "no-progress-meter", "compresse
 
 @dataclass
 class Options:
-    """What the words of the command say."""
+    """The parsed command line."""
 
     flags: set[str] = field(default_factory=set)
     values: dict[str, str] = field(default_factory=dict)
@@ -403,7 +403,7 @@ class Options:
 
 
 def parse_options(words: Sequence[str]) -> Options:
-    """The words of the command."""
+    """Parses the command line."""
     options = Options()
     queue = list(words)
     while queue and not options.problem:

@@ -1,4 +1,4 @@
-"""How the shells of images differ in what they say: ash of busybox, dash of Debian, and bash."""
+"""The prompts and error messages of the shells in images: busybox ash, Debian's dash, and bash."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 
 class Dialect(NamedTuple):
-    """The prompt, how a complaint begins, and the complaints that are worded otherwise, by the beginning of ash's."""
+    """A shell's prompt, its error prefix, and the messages that differ from ash's, keyed by the start of ash's."""
 
     prompt: str
     begins: str = "{name}: "
@@ -52,15 +52,15 @@ VERSION = "5.2"
 
 
 def dialect_of(name: str, base: str) -> Dialect:
-    """That of the shell which is called `name` in an image with that base; "": its base is not known."""
+    """The dialect of the shell `name` in an image with this base; "" is an unknown base."""
     name = name.rpartition("/")[2]
     if name == "bash" or (base == "redhat" and name == "sh"):
         return BASH._replace(prompt=PROMPTS.get(base, BASH.prompt))
     return DASH if name == "dash" or (name == "sh" and base == "debian") else ASH
 
 
-def complaint(dialect: Dialect, name: str, line: int, text: str) -> bytes:
-    """What a shell says of an error. `line` 0: it was typed."""
+def format_error(dialect: Dialect, name: str, line: int, text: str) -> bytes:
+    """Formats a shell error. `line` is 0 for interactive input."""
     for pattern, words in dialect.words:
         if re.match(pattern, text):
             text = re.sub(pattern, words, text, count=1)
@@ -69,7 +69,7 @@ def complaint(dialect: Dialect, name: str, line: int, text: str) -> bytes:
     return f"{begins.format(name=name, line=line)}{text}\n".encode()
 
 
-def shown_prompt(template: str, name: str, user: str, host: str, directory: str, home: str) -> str:
+def expand_prompt(template: str, name: str, user: str, host: str, directory: str, home: str) -> str:
     r"""PS1 with its signs replaced: `\u@\h:\w\$ `."""
     is_at_home = home not in ("", "/") and f"{directory}/".startswith(f"{home}/")
     short = f"~{directory[len(home) :]}" if is_at_home else directory

@@ -1,10 +1,10 @@
-"""`dig`, `host` and `nslookup` of BIND, `nslookup` of busybox, and `getent hosts`: what a DNS server says of a name.
+"""DNS tools: BIND's `dig`, `host` and `nslookup`, busybox's `nslookup`, and `getent hosts`.
 
-They differ in which names they ask for. dig takes a name as it is, unless told `+search`. BIND's other two, as all
-other programs, try the search path until a name exists. busybox tries none for a name with a dot; for one without it
-asks for every name of the path, and fails if one of them does not exist. So `nslookup web` finds the address and
-still ends with 1, which is why `until nslookup web` never ends; busybox up to 1.28 is the exception.
-Upstream: bin/dig of BIND, networking/nslookup.c of busybox. Left out: several questions of dig, interactive use.
+They use the search path differently. dig ignores it unless given `+search`. BIND's other tools, like most programs,
+try it until a name exists. busybox ignores it for a name with a dot; otherwise it queries every search domain and
+fails if any of them does not exist. So `nslookup web` prints the address but exits with 1, and `until nslookup web`
+loops forever, except with busybox 1.28 and older.
+Upstream: bin/dig of BIND, networking/nslookup.c of busybox. Not supported: multiple queries in dig, interactive use.
 """
 
 from __future__ import annotations
@@ -40,8 +40,8 @@ CODES = {"SERVFAIL": 2, "NXDOMAIN": 3, "REFUSED": 5}
 Asking = Generator[Effect, bytes | None, Addresses]
 
 
-def ask(shell: Shell, name: str, type_: str, server: str, *, search: bool) -> Asking:
-    """The answer of a DNS server ("": that of /etc/resolv.conf) to a question for one name."""
+def query_dns(shell: Shell, name: str, type_: str, server: str, *, search: bool) -> Asking:
+    """Queries a DNS server for one name; "" is the server in /etc/resolv.conf."""
     environment = shell.environment
     asked = name if search or name.endswith(".") else f"{name}."
     wanted = Lookup(
@@ -66,7 +66,7 @@ def reversed_name(address: str) -> str:
 
 
 class Question(NamedTuple):
-    """What the words of dig or host ask for."""
+    """The query that the arguments of dig or host describe."""
 
     name: str
     type: str  # "": not said.
@@ -106,7 +106,7 @@ def dig(shell: Shell, words: Sequence[str]) -> Program:
     if problem:
         yield Write(OUT, f"dig: couldn't get address for '{question.server}': not found\n".encode())
         return 10
-    found = yield from ask(shell, question.name, type_, server, search="search" in options)
+    found = yield from query_dns(shell, question.name, type_, server, search="search" in options)
     server = server or server_of(shell.environment)
     if found.reason == "timeout":
         yield Write(
@@ -187,7 +187,7 @@ def host(shell: Shell, words: Sequence[str]) -> Program:
     if is_address(name):
         name = reversed_name(name)
         type_ = type_ or "PTR"
-    found = yield from ask(shell, name, type_ or "A", server, search=True)
+    found = yield from query_dns(shell, name, type_ or "A", server, search=True)
     if found.reason == "timeout":
         yield Write(OUT, SILENCE.encode())
         return 1
@@ -240,7 +240,7 @@ def _bind_nslookup(shell: Shell, others: Sequence[str], type_: str) -> Program:
     if is_address(name):
         name = reversed_name(name)
         type_ = type_ or "PTR"
-    found = yield from ask(shell, name, type_ or "A", server, search=True)
+    found = yield from query_dns(shell, name, type_ or "A", server, search=True)
     if found.reason == "timeout":
         yield Write(OUT, f"{SILENCE}\n".encode())
         return 1
@@ -281,7 +281,7 @@ def _busybox_nslookup(shell: Shell, type_: str, name: str, server: str = "") -> 
     text += f"Address:\t{server or server_of(shell.environment)}:53\n\n"
     for each in types:
         for full in [f"{name}.{suffix}" for suffix in searches] or [name]:
-            found = yield from ask(shell, full, each, server, search=False)
+            found = yield from query_dns(shell, full, each, server, search=False)
             if found.reason == "timeout":
                 yield Write(OUT, f"{SILENCE}\n".encode())
                 return 1
@@ -312,7 +312,7 @@ def _old_busybox_nslookup(shell: Shell, name: str, server: str = "") -> Program:
 
 
 def _with_name(shell: Shell, address: str) -> Generator[Effect, bytes | None, str]:
-    found = yield from ask(shell, reversed_name(address), "PTR", "", search=False)
+    found = yield from query_dns(shell, reversed_name(address), "PTR", "", search=False)
     return " ".join([address, *(record.data.rstrip(".") for record in found.records[:1])])
 
 

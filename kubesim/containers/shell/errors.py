@@ -1,12 +1,12 @@
-"""The errors that end a script or one of its programs."""
+"""The errors that abort a script or one of its programs."""
 
 
 class ScriptError(Exception):
-    """A script that is none, or a word in it that means nothing."""
+    """A syntax or expansion error in a script."""
 
 
 class ToolError(Exception):
-    """Ends a program with a complaint, which begins with its name, and an exit code."""
+    """Ends a program with an exit code and an error message that is prefixed with its name."""
 
     def __init__(self, text: str, code: int = 1) -> None:
         super().__init__(text)

@@ -1,6 +1,6 @@
-"""What words mean in a shell: variables, arrays, quotes, arithmetic, the output of commands, patterns.
+"""Shell word expansion: variables, arrays, quotes, arithmetic, command substitution and globbing.
 
-Upstream: POSIX, "Word Expansions". Left out: associative arrays.
+Upstream: POSIX, "Word Expansions". Associative arrays are not supported.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from hashlib import sha256
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.program import ERR, KEPT_BYTES, Effect, Write
 from kubesim.containers.shell.arithmetic import arithmetic
-from kubesim.containers.shell.dialects import Dialect, complaint, dialect_of, shown_prompt
+from kubesim.containers.shell.dialects import Dialect, dialect_of, expand_prompt, format_error
 from kubesim.containers.shell.errors import ScriptError
 from kubesim.containers.shell.files import LISTING_STEPS, PATH_LENGTH_MAX, Files, absolute_from
 from kubesim.containers.shell.patterns import glob_regex, substitute
@@ -44,7 +44,7 @@ Expanded = Generator[Effect, bytes | None, str]
 
 
 class Variables:
-    """What a shell remembers. `output` runs a script and returns what it printed."""
+    """The variables and options of a shell. `output` runs a script and returns its output."""
 
     def __init__(
         self, environment: ContainerEnvironment, files: Files, unix_ns: Callable[[], int], name: str,
@@ -78,8 +78,8 @@ class Variables:
         return self.processes.work
 
     def complaint(self, text: str) -> Write:
-        """What it says of an error."""
-        return Write(ERR, complaint(self._dialect(), self.name, self._line, text))
+        """The shell's error message."""
+        return Write(ERR, format_error(self._dialect(), self.name, self._line, text))
 
     @property
     def base(self) -> str:
@@ -95,10 +95,10 @@ class Variables:
         template = self.variables.get("PS1") or self._dialect().prompt
         name = self.name.rpartition("/")[2]
         user = "root" if self.environment.user_id == 0 else str(self.environment.user_id)
-        return shown_prompt(template, name, user, self.environment.hostname, self.directory, self.home())
+        return expand_prompt(template, name, user, self.environment.hostname, self.directory, self.home())
 
     def path(self, word: str) -> str:
-        """A path from the root."""
+        """Resolves a path against the working directory."""
         return absolute_from(self.directory, word)
 
     def visit_file(self) -> tuple[Effect, ...]:
@@ -169,7 +169,7 @@ class Variables:
     def _random(self) -> int:
         """A number below 32768 that depends on the Pod, the moment and how many there were before."""
         self._numbers += 1
-        self.files.saw_volume = True  # So what a script does with it cannot be foreseen.
+        self.files.saw_volume = True  # The script's result cannot be predicted.
         seed = f"{self.environment.hostname}/{self.unix_ns()}/{self._numbers}"
         return int.from_bytes(sha256(seed.encode()).digest()[:2], "big") >> 1
 
@@ -204,8 +204,8 @@ class Variables:
             yield from self.set(name, value)
         return [name]
 
-    def unhide(self, outer: dict[str, str | None]) -> None:
-        """A function has ended, and its local variables with it."""
+    def restore_shadowed(self, outer: dict[str, str | None]) -> None:
+        """Restores the variables that the locals of a returning function have shadowed."""
         for name, value in self.hidden.items():
             if value is None:
                 self.variables.pop(name, None)
@@ -277,7 +277,7 @@ class Variables:
         return (yield from fields(pieces, self))
 
     def environment_variables(self) -> dict[str, str]:
-        """What the programs that it starts find."""
+        """The environment of child processes."""
         return {name: self.variables[name] for name in self.exported if name in self.variables}
 
     def home(self) -> str:
@@ -358,7 +358,7 @@ def _index(raw: str, sign: str, start: int) -> int:
 
 
 def text_of(raw: str, scope: Variables, *, is_assigned: bool = False) -> Expanded:
-    """A word that stays one: `> ~/log`, `export KUBECONFIG=~/mine`."""
+    """Expands a word without field splitting: `> ~/log`, `export KUBECONFIG=~/mine`."""
     word = "".join(text for text, _ in (yield from expand(raw, scope)))
     if is_assigned and NOT_KEPT in word:
         return NOT_KEPT

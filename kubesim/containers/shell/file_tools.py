@@ -1,6 +1,6 @@
-"""Programs that look after files: ls, stat, du, cp, mv, rm, ln, mkdir, touch, chmod, chown and others.
+"""File management tools: ls, stat, du, cp, mv, rm, ln, mkdir, touch, chmod, chown and others.
 
-Their words are busybox's. Left out: dates of files, hard links.
+Their output follows busybox. Not supported: file timestamps, hard links.
 """
 
 from __future__ import annotations
@@ -54,8 +54,8 @@ def name_of(shell: Shell, number: int, table: str = "passwd", otherwise: str = "
     return otherwise or str(number)
 
 
-def human(size: float) -> str:
-    """`5.0M`, `12`"""
+def format_size(size: float) -> str:
+    """Formats a size as `5.0M` or `12`."""
     for unit in ("", "K", "M", "G", "T"):
         if size < 1024 or unit == "T":
             return f"{size:.0f}" if not unit else f"{size:.1f}{unit}"
@@ -146,9 +146,9 @@ def entry(shell: Shell, path: str, name: str, letters: str) -> str:
     user = str(file.user) if "n" in letters else name_of(shell, file.user)
     group = str(file.group) if "n" in letters else name_of(shell, file.group, "group")
     size = FOLDER_BYTES if folder else size_of(file)
-    shown = human(size) if "h" in letters else str(size)
+    shown = format_size(size) if "h" in letters else str(size)
     target = f" -> {file.data.decode(errors='replace')}" if is_link(file) else mark
-    mode = "c" + shown_mode(file.mode, folder=False)[1:] if path in DEVICES else shown_mode(file.mode, folder=folder)
+    mode = "c" + format_mode(file.mode, folder=False)[1:] if path in DEVICES else format_mode(file.mode, folder=folder)
     return f"{mode} {2 if folder else 1:>4} {user:<8} {group:<8} {shown:>9} {now(shell):%b %e %H:%M} {name}{target}\n"
 
 
@@ -161,8 +161,8 @@ def status_of(shell: Shell, path: str) -> tuple[File, bool]:
     return file, not is_link(file) and shell.files.is_directory(path)
 
 
-def shown_mode(mode: int, *, folder: bool) -> str:
-    """`drwxr-xr-x`"""
+def format_mode(mode: int, *, folder: bool) -> str:
+    """Formats a mode as `drwxr-xr-x`."""
     return modes.filemode(mode if mode & KIND else mode | (modes.S_IFDIR if folder else modes.S_IFREG))
 
 
@@ -192,7 +192,7 @@ def stat(shell: Shell, words: Sequence[str]) -> Program:
         )
         size = FOLDER_BYTES if folder else size_of(file)
         mode = file.mode & ~KIND
-        shown = shown_mode(file.mode, folder=folder)
+        shown = format_mode(file.mode, folder=folder)
         moment = now(shell)
         known = {"a": f"{mode:o}", "A": shown, "F": kind, "g": file.group, "G": group, "n": path, "s": size,
                  "u": file.user, "U": user, "%": "%", "N": path, "Y": int(moment.timestamp()), "h": 1}  # fmt: skip
@@ -213,8 +213,8 @@ def stat(shell: Shell, words: Sequence[str]) -> Program:
     return (yield from print_result(Result(out, err, 1 if err else 0)))
 
 
-def below(shell: Shell, path: str, *, follows: bool = False) -> Working[list[str]]:
-    """A path and all that is in it. Links are not followed, except with `follows` the path itself."""
+def walk_tree(shell: Shell, path: str, *, follows: bool = False) -> Working[list[str]]:
+    """A path and everything below it. Symbolic links are not followed, except the path itself with `follows`."""
     found = []
     waiting = [path]
     while waiting:
@@ -237,7 +237,7 @@ def du(shell: Shell, words: Sequence[str]) -> Program:
     )
 
     def shown(kibibytes: int, path: str) -> str:
-        size = human(kibibytes * 1024) if "h" in options or "human-readable" in options else str(kibibytes)
+        size = format_size(kibibytes * 1024) if "h" in options or "human-readable" in options else str(kibibytes)
         return f"{kibibytes // 1024 if 'm' in options else size}\t{path}\n"
 
     for path in options.words or ["."]:
@@ -245,7 +245,7 @@ def du(shell: Shell, words: Sequence[str]) -> Program:
         if not shell.files.exists(shell.path(path)):
             raise ToolError(f"{path}: {NO_SUCH}")
         sizes: dict[str, int] = {}
-        for each in (yield from below(shell, path)):
+        for each in (yield from walk_tree(shell, path)):
             yield from shell.work.spend(ENTRY_STEPS)
             file, folder = status_of(shell, shell.path(each))
             blocks = 4 if folder else -(-size_of(file) // FOLDER_BYTES) * 4
@@ -299,8 +299,8 @@ def dirname(_shell: Shell, words: Sequence[str]) -> Result:
 # -- changing -------------------------------------------------------------------------------------------
 
 
-def said(name: str, problems: Sequence[tuple[str, str]]) -> Result:
-    """What went wrong with which paths."""
+def report_errors(name: str, problems: Sequence[tuple[str, str]]) -> Result:
+    """Reports the error for each path that failed."""
     return Result("", "".join(f"{name}: {text.format(path)}\n" for path, text in problems), int(bool(problems)))
 
 
@@ -317,7 +317,7 @@ def rm(shell: Shell, words: Sequence[str]) -> Program:
             problems.append((path, "'{}' is a directory"))
         elif problem := shell.files.remove(at):
             problems.append((path, f"can't remove '{{}}': {problem}"))
-    return (yield from print_result(said("rm", problems)))
+    return (yield from print_result(report_errors("rm", problems)))
 
 
 def rmdir(shell: Shell, words: Sequence[str]) -> Program:
@@ -331,11 +331,11 @@ def rmdir(shell: Shell, words: Sequence[str]) -> Program:
             else (shell.files.remove(shell.path(path)) if shell.files.is_directory(shell.path(path)) else NO_SUCH)
         )
         problems += [(path, f"'{{}}': {problem}")] if problem else []
-    return (yield from print_result(said("rmdir", problems)))
+    return (yield from print_result(report_errors("rmdir", problems)))
 
 
 def mkdir(shell: Shell, words: Sequence[str]) -> Program:
-    """Makes directories."""
+    """Creates directories."""
     options = options_of(words, "pm:v", "parents mode=")
     parents = "p" in options or "parents" in options
     problems = []
@@ -350,17 +350,17 @@ def mkdir(shell: Shell, words: Sequence[str]) -> Program:
             mode = changed_mode(options.get("m", options.get("mode", "755")), 0o755, folder=True)
             problem = problem or (shell.files.change(at, mode=mode) if mode != 0o755 else "")
         problems += [(path, f"can't create directory '{{}}': {problem}")] if problem else []
-    return (yield from print_result(said("mkdir", problems)))
+    return (yield from print_result(report_errors("mkdir", problems)))
 
 
 def touch(shell: Shell, words: Sequence[str]) -> Program:
-    """Makes empty files."""
+    """Creates empty files."""
     problems = list[tuple[str, str]]()
     for path in options_of(words, "acmt:d:r:h", "date=").words:
         yield from shell.visit_file()
         problem = "" if shell.files.exists(shell.path(path)) else shell.files.write(shell.path(path), b"")
         problems += [(path, f"{{}}: {problem}")] if problem else []
-    return (yield from print_result(said("touch", problems)))
+    return (yield from print_result(report_errors("touch", problems)))
 
 
 def ln(shell: Shell, words: Sequence[str]) -> Result:
@@ -377,7 +377,7 @@ def ln(shell: Shell, words: Sequence[str]) -> Result:
         shell.files.remove(at)
     data, problem = (b"", "") if "s" in letters else input_of(shell, target)
     problem = problem or (shell.files.link(at, target) if "s" in letters else shell.files.write(at, data))
-    return said("ln", [(name, f"{{}}: {problem}")] if problem else [])
+    return report_errors("ln", [(name, f"{{}}: {problem}")] if problem else [])
 
 
 def copy(name: str, shell: Shell, words: Sequence[str]) -> Program:
@@ -407,12 +407,12 @@ def copy(name: str, shell: Shell, words: Sequence[str]) -> Program:
         if not problem and name == "mv":
             problem = shell.files.remove(shell.path(source))
         problems += [(target, f"can't create '{{}}': {problem}")] if problem else []
-    return (yield from print_result(said(name, problems)))
+    return (yield from print_result(report_errors(name, problems)))
 
 
 def _copy(shell: Shell, source: str, target: str) -> Working[str]:
     """Copies a file or a directory with all that is in it; returns what is wrong, "" if nothing is."""
-    for each in (yield from below(shell, source)):
+    for each in (yield from walk_tree(shell, source)):
         file, folder = status_of(shell, shell.path(each))
         yield from shell.work.spend(shell.files.access_steps() + len(file.data) // BYTES_PER_STEP)
         to = target + each[len(source) :] if each != source else target
@@ -443,7 +443,7 @@ def chmod(shell: Shell, words: Sequence[str]) -> Program:
             raise ToolError(f"invalid mode '{rest[0]}'")
         problem = shell.files.change(shell.path(path), mode=mode)
         problems += [(path, f"{{}}: {problem}")] if problem else []
-    return (yield from print_result(said("chmod", problems)))
+    return (yield from print_result(report_errors("chmod", problems)))
 
 
 def changed_mode(text: str, mode: int, *, folder: bool) -> int | None:
@@ -487,14 +487,14 @@ def chown(name: str, shell: Shell, words: Sequence[str]) -> Program:
         if not problem and shell.environment.user_id:
             problem = "Operation not permitted"
         problems += [(path, f"{{}}: {problem}")] if problem else []
-    return (yield from print_result(said(name, problems)))
+    return (yield from print_result(report_errors(name, problems)))
 
 
 def _named(shell: Shell, paths: Sequence[str], *, recursive: bool) -> Working[list[str]]:
     """Paths, and with -R all that is in them."""
     found: list[str] = []
     for path in paths:
-        found += (yield from below(shell, path)) if recursive else [path]
+        found += (yield from walk_tree(shell, path)) if recursive else [path]
         if len(found) > PATHS_MAX:
             raise ToolError("Argument list too long")
     return found

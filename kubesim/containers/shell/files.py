@@ -1,9 +1,8 @@
-"""The file system that a process in a simulated container sees.
+"""The file system of a simulated container: the image, mounted volumes and written files.
 
-What its image has, what volumes show, and what was written since. Written files belong to the container and go with it;
-those below a mounted volume belong to the Pod, whose containers share them. Every directory has an entry of its own:
-its path ends with a slash; a link is a file with its target in it. Modes hold for all users but root. Left out: hard
-links, and what a sticky bit forbids.
+Written files are deleted with the container, except those in a volume, which the Pod's containers share. Every
+directory has an entry whose path ends with a slash, and a symbolic link is a file that contains its target.
+Permissions apply to all users except root. Not supported: hard links, the sticky bit.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ from kubesim.containers.environment import (
     large_file,
     size_of,
 )  # fmt: skip
-from kubesim.containers.image_files import files_of, with_folders
+from kubesim.containers.image_files import files_of, with_directories
 from kubesim.containers.name_files import hosts, resolver
 from kubesim.containers.program import KEPT_BYTES
 
@@ -50,7 +49,7 @@ NO_SPACE = "No space left on device"
 # What fits into one file, and into /dev/shm.
 DISK_BYTES = 58 << 30
 SHARED_BYTES = 64 << 20
-CUT_BYTES = 1 << 20  # What is kept of a file whose content is too large; see `is_cut`.
+CUT_BYTES = 1 << 20  # What is kept of a file whose content is too large; see `is_truncated`.
 NOT_KEPT = "File too large: kubesim keeps only the size and the first 1 MiB of a file this large"
 NAME_TOO_LONG = "File name too long"
 PATH_LENGTH_MAX = 4096
@@ -65,23 +64,23 @@ DEVICES = ("/dev/full", "/dev/random", "/dev/tty", "/dev/urandom", "/dev/zero")
 
 
 def absolute_from(directory: str, path: str) -> str:
-    """A path from the root, of one from a directory."""
+    """Resolves a path against a directory."""
     return posixpath.normpath(posixpath.join(directory, path)).replace("//", "/")
 
 
 def is_link(file: File | None) -> bool:
-    """Whether it only names another path."""
+    """Whether a file is a symbolic link."""
     return file is not None and file.mode & KIND == LINK & KIND
 
 
-def is_cut(file: File | None) -> bool:
+def is_truncated(file: File | None) -> bool:
     """Whether a part of its content is lost. Any other `LargeFile` is sparse: what is not stored are zeros."""
     return isinstance(file, LargeFile) and len(file.data) >= CUT_BYTES
 
 
 def _appended(old: File, data: bytes, room_bytes: int) -> bytes:
     """What is stored of a file after an append."""
-    if is_cut(old):
+    if is_truncated(old):
         return old.data
     size = size_of(old) + len(data)
     if size > NOTABLE_BYTES and len(old.data) < CUT_BYTES and data.count(0) == len(data):
@@ -111,7 +110,7 @@ def mount_table(environment: ContainerEnvironment) -> list[tuple[str, str, str, 
 
 
 class Volume(NamedTuple):
-    """What containers have written to a volume, and where one of them has it."""
+    """The files that containers have written to a volume, and where one container mounts it."""
 
     mount: str
     folder: Folder
@@ -137,14 +136,14 @@ class Files:
     """Files and directories of one container."""
 
     def __init__(self, volumes: Sequence[Volume] = (), on_size: Callable[[], None] = lambda: None) -> None:
-        self._on_size = on_size  # Hears that a large file has changed.
+        self._on_size = on_size  # Called when a large file changes.
         self._written: Folder = {}
         self._shown: dict[str, File] = {}
         self._environment = ContainerEnvironment()
         self._volumes = sorted(volumes, key=lambda volume: -len(volume.mount))
         self.saw_volume = False  # Whether a mounted volume was read …
         self.misses = 0  # … and how often a file was not found.
-        self.has_unknown_writer = False  # Whether a program has run that is not played.
+        self.has_unknown_writer = False  # Whether a program that is not simulated has run.
         self._blocks = 0  # How many were read from a device.
         self._streams = 0  # How many `stream` has created.
         self.process_count = 0  # In all sessions of the container, which share nothing but its files.
@@ -154,7 +153,7 @@ class Files:
         return 20 + len(self._written) // 4 + sum(len(volume.folder) for volume in self._volumes)
 
     def show(self, environment: ContainerEnvironment) -> None:
-        """What the image, volumes and the runtime put there now."""
+        """Sets the files that the image, volumes and the runtime provide."""
         self._environment = environment
         mounts = (*environment.mounts, *(volume.mount for volume in self._volumes))
         covered = tuple(f"{mount}/" for mount in mounts)
@@ -163,7 +162,7 @@ class Files:
         variables = "".join(f"{name}={text}\0" for name, text in environment.variables.items())
         working = environment.working_dir.rstrip("/")
         self._shown = {
-            **with_folders({f"{working}/": DIRECTORY} if working else {}),
+            **with_directories({f"{working}/": DIRECTORY} if working else {}),
             **{path: file for path, file in files_of(environment.known).items() if not path.startswith(covered)},
             "/etc/hostname": File(f"{environment.hostname}\n".encode()),
             "/etc/hosts": File(hosts(environment).encode()),
@@ -177,7 +176,7 @@ class Files:
             "/proc/1/cmdline": File(environment.main_command.replace(" ", "\0").encode() + b"\0", 0o444),
             **dict.fromkeys(("/dev/null", *DEVICES), File(mode=0o666)),
             "/dev/termination-log": File(mode=0o666),
-            **with_folders(mounted | environment.files),
+            **with_directories(mounted | environment.files),
         }  # fmt: skip
 
     def below(self, root: str) -> tuple[Files, dict[str, File]]:
@@ -205,7 +204,7 @@ class Files:
         file = None if problem else self.status(path)
         if not isinstance(file, LargeFile):
             return data, problem
-        return (b"", NOT_KEPT) if is_cut(file) or file.size > KEPT_BYTES else (data.ljust(file.size, b"\0"), "")
+        return (b"", NOT_KEPT) if is_truncated(file) or file.size > KEPT_BYTES else (data.ljust(file.size, b"\0"), "")
 
     def open_stored(self, path: str) -> tuple[bytes, str]:
         """Like `open`, but of a `LargeFile` only the part that is stored."""
@@ -250,7 +249,7 @@ class Files:
         return self.read(path) is not None or self.is_directory(path)
 
     def real(self, path: str, *, follows: bool = True) -> str:
-        """The path without links in it. `follows`: also if the last part is one."""
+        """Resolves the symbolic links in a path; with `follows`, also in its last component."""
         for _ in range(LINKS_MAX):
             if _is_too_long(path):
                 break
@@ -281,7 +280,7 @@ class Files:
         return bool(found.mode >> shift & way)
 
     def may_be_there(self, path: str) -> bool:
-        """Whether what is not there may be a part of its image, or the work of a program that is not played."""
+        """Whether a missing file could be part of the image, or written by a program that is not simulated."""
         if self.has_unknown_writer:
             return not self.exists(path)
         known = self._environment.known
@@ -359,8 +358,8 @@ class Files:
         return NO_SPACE if total < wanted else ""
 
     def keep(self, path: str, data: bytes, mode: int = NEW_FILE) -> None:
-        """Writes a file and the folders above it, whoever may: for programs whose image has prepared that."""
-        for name, file in with_folders({path: File(data, mode)}).items():
+        """Writes a file and its parent directories without checking permissions."""
+        for name, file in with_directories({path: File(data, mode)}).items():
             if name == path or self._at(name) is None:
                 folder, inside = self._place(name.rstrip("/"))
                 folder[inside + "/" * name.endswith("/")] = file
@@ -378,7 +377,7 @@ class Files:
         return ""
 
     def make_directory(self, path: str) -> str:
-        """It is there from now on, and those above it; returns what is wrong, "" if nothing is."""
+        """Creates a directory and its parents; returns an error message, or ""."""
         path = self.real(path)
         if self.is_directory(path):
             return ""
@@ -414,7 +413,7 @@ class Files:
         return ""
 
     def remove(self, path: str) -> str:
-        """The file, or the directory with all that is in it, is gone; returns what is wrong, "" if nothing is."""
+        """Removes a file, or a directory recursively; returns an error message, or ""."""
         path = self.real(path, follows=False)
         if problem := self._closed(path, posixpath.dirname(path)):
             return problem

@@ -1,6 +1,6 @@
-"""`find` and `xargs`: the files below directories that fit an expression, and commands with many arguments.
+"""`find` and `xargs`.
 
-Upstream: findutils/find.c of busybox. Left out: `-regex`, and dates, since files have none: all are new.
+Upstream: findutils/find.c of busybox. `-regex` is not supported. Files have no timestamps, so all count as new.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from posixpath import basename
 
 from kubesim.containers.environment import File, size_of
 from kubesim.containers.program import ERR, OUT, Effect, Program, Write
-from kubesim.containers.shell.file_tools import FOLDER_BYTES, below, entry, name_of, status_of
+from kubesim.containers.shell.file_tools import FOLDER_BYTES, entry, name_of, status_of, walk_tree
 from kubesim.containers.shell.files import NO_SUCH, PATH_LENGTH_MAX, is_link
 from kubesim.containers.shell.shell import ARGUMENTS_MAX
 from kubesim.containers.shell.tools import (
@@ -215,7 +215,7 @@ def find(shell: Shell, words: Sequence[str]) -> Program:
             yield Write(ERR, f"find: {shown}: {NO_SUCH}\n".encode())
             code = 1
             continue
-        for path in (yield from below(shell, root)):
+        for path in (yield from walk_tree(shell, root)):
             yield from shell.work.spend(shell.files.access_steps() + len(words))
             file, folder = status_of(shell, shell.path(path))
             depth = path[len(root.rstrip("/")) :].count("/")

@@ -9,7 +9,7 @@ from functools import partial
 
 from kubesim.api.regexp import PatternError
 from kubesim.containers.program import OUT, Program, Write
-from kubesim.containers.shell.file_tools import below
+from kubesim.containers.shell.file_tools import walk_tree
 from kubesim.containers.shell.patterns import Regex, posix_regex
 from kubesim.containers.shell.tools import Input, Options, Shell, Tool, ToolError, input_of, number_of, options_of
 from kubesim.containers.shell.work import ITEM_BYTES, Working
@@ -103,7 +103,7 @@ class Grep:
         shell = self._shell
         found = []
         is_directory = shell.files.is_directory(shell.path(root))
-        for path in (yield from below(shell, root, follows=True)) if is_directory else [root]:
+        for path in (yield from walk_tree(shell, root, follows=True)) if is_directory else [root]:
             yield from shell.visit_file()
             name = path.rpartition("/")[2]
             is_device = is_directory and shell.files.device(shell.path(path))

@@ -1,8 +1,8 @@
-"""Programs that write a Secret for the Pods that come after them, with the token of their ServiceAccount.
+"""Programs that use their ServiceAccount token to create Secrets for other Pods.
 
-`kube-webhook-certgen` of ingress-nginx makes a certificate and puts its authority into webhooks; `argocd admin
-redis-initial-password` makes a password. Operators make the certificates of their own webhooks. What they write are no
-real keys.
+ingress-nginx's `kube-webhook-certgen` creates a certificate and injects its CA into webhook configurations. `argocd
+admin redis-initial-password` creates a password. Operators create the certificates of their own webhooks. The
+generated keys are placeholders.
 """
 
 from __future__ import annotations
@@ -36,8 +36,8 @@ FIRST_PAUSES = (1.0, 4.0, 10.0, 15.0)
 LATER_PAUSE = 60.0
 
 
-def ask(shell: Shell, method: str, path: str, body: Any = None) -> Generator[Effect, bytes | None, Answer]:
-    """A request to the apiserver: the code (0 if there is no answer) and the body."""
+def call_api_server(shell: Shell, method: str, path: str, body: Any = None) -> Generator[Effect, bytes | None, Answer]:
+    """Sends a request to the API server; returns the status code (0 without a response) and the body."""
     token = (shell.files.read(TOKEN) or b"").decode()
     headers = {"authorization": f"Bearer {token}", "content-type": "application/json"}
     if method == "PATCH":
@@ -49,7 +49,7 @@ def ask(shell: Shell, method: str, path: str, body: Any = None) -> Generator[Eff
     )
 
 
-def made_up(kind: str, *seeds: str) -> str:
+def fake_key(kind: str, *seeds: str) -> str:
     """A text that looks like a key or a certificate."""
     digest = b"".join(sha256(f"{kind}{index}{seeds}".encode()).digest() for index in range(12))
     text = base64.b64encode(digest).decode()
@@ -65,11 +65,11 @@ def _options(words: Sequence[str]) -> dict[str, str]:
 def _write_secret(shell: Shell, namespace: str, name: str, data: dict[str, str]) -> Program:
     """Makes a Secret unless it is there; 1 if that is refused."""
     path = f"/api/v1/namespaces/{namespace}/secrets"
-    code, said = yield from ask(shell, "GET", f"{path}/{name}")
+    code, said = yield from call_api_server(shell, "GET", f"{path}/{name}")
     if code == 404:
         secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name, "namespace": namespace},
                   "data": {key: base64.b64encode(value.encode()).decode() for key, value in data.items()}}  # fmt: skip
-        code, said = yield from ask(shell, "POST", path, secret)
+        code, said = yield from call_api_server(shell, "POST", path, secret)
     if code in (200, 201):
         return 0
     yield Write(ERR, f"error writing secret {namespace}/{name}: {said.get('message', '')}\n".encode())
@@ -77,19 +77,19 @@ def _write_secret(shell: Shell, namespace: str, name: str, data: dict[str, str])
 
 
 def certgen(shell: Shell, words: Sequence[str]) -> Program:
-    """`create` makes the Secret, `patch` puts its authority into webhooks."""
+    """`create` creates the Secret, and `patch` injects its CA into webhook configurations."""
     options = _options(words)
     namespace = options.get("namespace", shell.environment.namespace or "default")
     name = options.get("secret-name", "")
     if words[:1] == ["create"] or words[:1] == ("create",):
         host = options.get("host", "")
         data = {
-            "ca": made_up("CERTIFICATE", "ca", host),
-            options.get("cert-name", "cert"): made_up("CERTIFICATE", host),
-            options.get("key-name", "key"): made_up("EC PRIVATE KEY", host),
+            "ca": fake_key("CERTIFICATE", "ca", host),
+            options.get("cert-name", "cert"): fake_key("CERTIFICATE", host),
+            options.get("key-name", "key"): fake_key("EC PRIVATE KEY", host),
         }
         return (yield from _write_secret(shell, namespace, name, data))
-    code, secret = yield from ask(shell, "GET", f"/api/v1/namespaces/{namespace}/secrets/{name}")
+    code, secret = yield from call_api_server(shell, "GET", f"/api/v1/namespaces/{namespace}/secrets/{name}")
     if code != 200:
         yield Write(ERR, f"no secret with '{name}' in '{namespace}'\n".encode())
         return 1
@@ -97,12 +97,12 @@ def certgen(shell: Shell, words: Sequence[str]) -> Program:
         if options.get(option, "true") != "true":
             continue
         path = f"/apis/admissionregistration.k8s.io/v1/{plural}/{options.get('webhook-name', '')}"
-        code, found = yield from ask(shell, "GET", path)
+        code, found = yield from call_api_server(shell, "GET", path)
         if code == 200:
             for webhook in found.get("webhooks") or ():
                 webhook["clientConfig"]["caBundle"] = secret["data"]["ca"]
                 webhook["failurePolicy"] = options.get("patch-failure-policy") or webhook["failurePolicy"]
-            code, found = yield from ask(shell, "PUT", path, found)
+            code, found = yield from call_api_server(shell, "PUT", path, found)
         if code != 200:
             yield Write(ERR, f"failed patching webhook: {found.get('message', '')}\n".encode())
             return 1
@@ -119,13 +119,13 @@ def argocd(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def operator(shell: Shell) -> Program:
-    """What Gatekeeper, KEDA and their like do at their start, if their ServiceAccount may.
+    """What Gatekeeper, KEDA and similar operators do at startup, if their ServiceAccount is allowed to.
 
-    They write a certificate into the Secrets that their Pods wait for, and its authority into whatever calls a Service
-    of their namespace and trusts nobody yet. Upstream: github.com/open-policy-agent/cert-controller.
+    They write a certificate to the Secrets that their Pods wait for, and its CA to every empty caBundle that refers
+    to a Service in their namespace. Upstream: github.com/open-policy-agent/cert-controller.
     """
     namespace = shell.environment.namespace
-    authority = base64.b64encode(made_up("CERTIFICATE", "ca", namespace).encode()).decode()
+    authority = base64.b64encode(fake_key("CERTIFICATE", "ca", namespace).encode()).decode()
     paths = [f"/apis/{group}/v1/{plural}" for group, plural in TRUSTING]
     for number, pause in enumerate(chain(FIRST_PAUSES, repeat(LATER_PAUSE))):
         yield Sleep(pause)
@@ -144,32 +144,32 @@ def _write_certificates(shell: Shell, namespace: str, authority: str) -> Generat
     """
     path = f"/api/v1/namespaces/{namespace}"
     data = {"ca.crt": authority} | {
-        name: base64.b64encode(made_up(kind, namespace).encode()).decode()
+        name: base64.b64encode(fake_key(kind, namespace).encode()).decode()
         for name, kind in (("tls.crt", "CERTIFICATE"), ("tls.key", "EC PRIVATE KEY"))
     }
-    code, listed = yield from ask(shell, "GET", f"{path}/secrets")
+    code, listed = yield from call_api_server(shell, "GET", f"{path}/secrets")
     secrets = {each["metadata"]["name"]: each for each in listed.get("items", ())}
-    pods = (yield from ask(shell, "GET", f"{path}/pods"))[1].get("items", ())
+    pods = (yield from call_api_server(shell, "GET", f"{path}/pods"))[1].get("items", ())
     mounted = [
         each["secret"]["secretName"] for pod in pods for each in pod["spec"].get("volumes", ()) if "secret" in each
     ]
     for name in filter(OF_CERTIFICATE.search, dict.fromkeys((*secrets, *mounted))):
         if name not in secrets:
             secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "data": data}
-            yield from ask(shell, "POST", f"{path}/secrets", secret)
+            yield from call_api_server(shell, "POST", f"{path}/secrets", secret)
         elif not any((secrets[name].get("data") or {}).values()):
             secret = {"apiVersion": "v1", "kind": "Secret", **secrets[name], "data": data}
-            yield from ask(shell, "PUT", f"{path}/secrets/{name}", secret)
+            yield from call_api_server(shell, "PUT", f"{path}/secrets/{name}", secret)
     return code != 403
 
 
 def _write_authority(shell: Shell, path: str, namespace: str, authority: str) -> Generator[Effect, bytes | None, bool]:
     """Fills the empty caBundles of the objects at `path`; returns whether it may look at them."""
-    code, listed = yield from ask(shell, "GET", path)
+    code, listed = yield from call_api_server(shell, "GET", path)
     kind = {"apiVersion": listed.get("apiVersion"), "kind": listed.get("kind", "").removesuffix("List")}
     objects = [kind | each for each in listed.get("items", ())]
     for name in _usual_names(shell, path.rpartition("/")[2]) if code == 403 else ():
-        answer = yield from ask(shell, "GET", f"{path}/{name}")
+        answer = yield from call_api_server(shell, "GET", f"{path}/{name}")
         objects += [answer[1]] if answer[0] == 200 else []
     for found in objects:
         spec = found.get("spec") or {}
@@ -184,8 +184,8 @@ def _write_authority(shell: Shell, path: str, namespace: str, authority: str) ->
         for config in waiting:
             config["caBundle"] = authority
         own = f"{path}/{found['metadata']['name']}"
-        if waiting and (yield from ask(shell, "PUT", own, found))[0] == 403:
-            yield from ask(shell, "PATCH", own, found)
+        if waiting and (yield from call_api_server(shell, "PUT", own, found))[0] == 403:
+            yield from call_api_server(shell, "PATCH", own, found)
     return code != 403 or bool(objects)
 
 

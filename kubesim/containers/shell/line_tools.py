@@ -1,4 +1,4 @@
-"""Programs that need all lines at once: sort, tac, shuf, paste and diff. Left out: locales."""
+"""Tools that need all input lines at once: sort, tac, shuf, paste and diff. Locales are not supported."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What all programs that use the network need: URLs, names, words for trouble."""
+"""Helpers shared by the network tools: URLs, DNS lookups, connections and error messages."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ URL = re.compile(
 
 
 class Url(NamedTuple):
-    """Where a request goes."""
+    """A parsed URL."""
 
     scheme: str
     host: str
@@ -41,7 +41,7 @@ class Url(NamedTuple):
 
 
 def parse_url(text: str) -> Url | None:
-    """A URL, http if nothing else is said; None if it is none."""
+    """Parses a URL, with http as the default scheme; None if it is invalid."""
     match = URL.fullmatch(text)
     if match is None or int(match["port"] or 0) > 65535:
         return None
@@ -81,12 +81,12 @@ def dial(
 
 
 def location_of(reply: Reply) -> str:
-    """Where an answer sends its client; "" if nowhere."""
+    """The redirect target of a response, or ""."""
     return next((value for name, value in reply.headers.items() if name.lower() == "location"), "")
 
 
 def seconds_of(text: str) -> float | None:
-    """A number of seconds; None if it is none."""
+    """Parses a number of seconds; None if it is invalid."""
     return float(text) if re.fullmatch(r"\d+(\.\d*)?|\.\d+", text) else None
 
 

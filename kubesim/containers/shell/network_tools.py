@@ -1,8 +1,8 @@
-"""Programs that look at the network: ping, nc, telnet, traceroute, and ip, ifconfig, route, arp, netstat, ss.
+"""Network diagnostics: ping, nc, telnet, traceroute, ip, ifconfig, route, arp, netstat and ss.
 
-A ping is a connection to a port without a listener, since a refusal shows that the machine is there, too. The address
-of a Service answers none: kube-proxy translates ports only. Which ports are open is found by trying those that may be.
-Their words are busybox's, or where an image has others those of iputils, net-tools and OpenBSD's nc.
+A ping is simulated as a connection to a closed port, since a refusal also proves that the host is up. A Service's
+ClusterIP does not respond to ping, because kube-proxy only translates ports. Open ports are found by trying
+candidates. The output follows busybox, or iputils, net-tools and OpenBSD's nc in images that have them.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.program import (
     ERR,
     OUT,
-    Answering,
     Effect,
+    HttpHandling,
     Interrupted,
     Program,
     ServeBytes,
@@ -139,10 +139,10 @@ def traceroute(shell: Shell, words: Sequence[str]) -> Program:
     return 0
 
 
-def converse(
+def send_and_receive(
     shell: Shell, address: str, port: int, data: bytes, *, seconds: float = 0.0, protocol: str = TCP
 ) -> Generator[Effect, bytes | None, Reply]:
-    """Sends bytes and takes the answer; a request of HTTP is answered as one, with its head."""
+    """Sends bytes and returns the reply. An HTTP request gets a full HTTP response with headers."""
     match = REQUEST.fullmatch(data) if protocol == TCP else None
     if match is None:
         return (yield from dial(shell, address, port, data=data, seconds=seconds, protocol=protocol))
@@ -188,7 +188,7 @@ def _listen(shell: Shell, port: str, protocol: str) -> Program:
     """`echo TEXT | nc -l -p 8080` answers all who ask with its input, as it does in the usual loop."""
     said = b"" if isinstance(shell.streams.get(0, 0), int) else (yield from Input(shell, "nc", ()).all())
 
-    def page(_: HttpRequest) -> Answering:
+    def page(_: HttpRequest) -> HttpHandling:
         yield from ()
         head, _blank, body = said.replace(b"\r\n", b"\n").partition(b"\n\n")
         return HttpAnswer(int(head[9:12]), {}, body)
@@ -211,7 +211,7 @@ def _connect(shell: Shell, host: str, address: str, port: int, protocol: str, se
     if data is None:
         reply = yield from dial(shell, address, port, seconds=seconds, protocol=protocol)
     else:
-        reply = yield from converse(shell, address, port, data, seconds=seconds, protocol=protocol)
+        reply = yield from send_and_receive(shell, address, port, data, seconds=seconds, protocol=protocol)
     if reply.outcome not in (ANSWERED, CONNECTED):
         if protocol == UDP and reply.outcome == LOST:
             return 1  # The loss of a datagram is not reported.
@@ -247,7 +247,7 @@ def _typed(shell: Shell, address: str, port: int) -> Program:
         data += line.replace(b"\n", b"\r\n")
         if re.match(rb"[A-Z]+ \S+ HTTP/1", data) and not data.endswith(b"\r\n\r\n"):
             continue
-        reply = yield from converse(shell, address, port, data)
+        reply = yield from send_and_receive(shell, address, port, data)
         yield Write(OUT, reply.body)
         if data.endswith(b"\r\n\r\n") or reply.outcome not in (ANSWERED, CONNECTED):
             yield Write(OUT, b"Connection closed by foreign host\n")
@@ -287,7 +287,7 @@ def telnet(shell: Shell, words: Sequence[str]) -> Program:
 # -- its own network ------------------------------------------------------------------------------------
 
 
-def hardware_of(address: str) -> str:
+def mac_address(address: str) -> str:
     """The hardware address that the CNI plugin derives from an IP address."""
     return "0a:58:" + ":".join(f"{int(part):02x}" for part in address.split("."))
 
@@ -306,8 +306,8 @@ def ip(shell: Shell, words: Sequence[str]) -> Result:
     if "route".startswith(what):
         return Result(f"default via {network}.1 dev eth0 \n{network}.0/24 dev eth0 scope link  src {address} \n")
     if "neigh".startswith(what):
-        return Result(f"{network}.1 dev eth0 lladdr {hardware_of(f'{network}.1')} REACHABLE\n")
-    device = f"{DEVICE}    link/ether {hardware_of(address)} brd ff:ff:ff:ff:ff:ff\n"
+        return Result(f"{network}.1 dev eth0 lladdr {mac_address(f'{network}.1')} REACHABLE\n")
+    device = f"{DEVICE}    link/ether {mac_address(address)} brd ff:ff:ff:ff:ff:ff\n"
     if "link".startswith(what):
         return Result(LOOPBACK + device)
     valid = "       valid_lft forever preferred_lft forever\n"
@@ -329,7 +329,7 @@ def ifconfig(shell: Shell, words: Sequence[str]) -> Result:
         "          RX bytes:1296 (1.2 KiB)  TX bytes:838 (838.0 B)\n\n"
     )
     shown = {
-        "eth0": f"eth0      Link encap:Ethernet  HWaddr {hardware_of(address).upper()}  \n"
+        "eth0": f"eth0      Link encap:Ethernet  HWaddr {mac_address(address).upper()}  \n"
                 f"          inet addr:{address}  Bcast:{address.rpartition('.')[0]}.255  Mask:255.255.255.0\n"
                 "          UP BROADCAST RUNNING MULTICAST  MTU:1500  Metric:1\n" + counted.format(0),
         "lo": "lo        Link encap:Local Loopback  \n          inet addr:127.0.0.1  Mask:255.0.0.0\n"
@@ -354,7 +354,7 @@ def route(shell: Shell, _: Sequence[str]) -> Result:
 def arp(shell: Shell, _: Sequence[str]) -> Result:
     """The gateway, the only neighbour of a Pod."""
     gateway = f"{(shell.environment.pod_ip or '127.0.0.1').rpartition('.')[0]}.1"
-    return Result(f"? ({gateway}) at {hardware_of(gateway)} [ether]  on eth0\n")
+    return Result(f"? ({gateway}) at {mac_address(gateway)} [ether]  on eth0\n")
 
 
 def open_ports(shell: Shell) -> Generator[Effect, bytes | None, list[int]]:

@@ -1,6 +1,6 @@
-"""apt-get, apk and yum, each where the image has it: after a moment the programs of a package are there.
+"""The package managers apt-get, apk and yum, which install a package's programs after a short delay.
 
-Any name is a package. Its program has the same name, unless `PROGRAMS_OF` knows better.
+Any package name is accepted. It installs a program of the same name unless `PROGRAMS_OF` lists others.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""From a script to its commands: the grammar of a POSIX shell, with bash's `[[ ]]`, `(( ))`, arrays and `function`.
+"""The shell parser: the POSIX grammar, plus bash's `[[ ]]`, `(( ))`, arrays and `function`.
 
-Words stay as they are written, quotes and all; `expand.py` takes them apart when they are used. Here-documents stand
-behind their `<<` as one quoted word; `(( … ))` and arrays are one word each.
+Words keep their quotes until `expand.py` expands them. A here-document follows its `<<` as one quoted word; `(( …
+))` and arrays are also one word each.
 """
 
 from __future__ import annotations
@@ -59,14 +59,14 @@ Body = tuple[Joined, ...]
 
 
 class If(NamedTuple):
-    """Conditions with what they lead to, and what is done if none holds."""
+    """An `if` command with its `elif` and `else` branches."""
 
     branches: tuple[tuple[Body, Body], ...]
     otherwise: Body
 
 
 class While(NamedTuple):
-    """Again and again, as long as (until) the condition holds."""
+    """A `while` or `until` loop."""
 
     condition: Body
     body: Body
@@ -74,7 +74,7 @@ class While(NamedTuple):
 
 
 class For(NamedTuple):
-    """Once for each word."""
+    """A `for` loop over words."""
 
     name: str
     words: tuple[str, ...]
@@ -82,7 +82,7 @@ class For(NamedTuple):
 
 
 class Case(NamedTuple):
-    """The first branch of which a pattern fits."""
+    """A `case` command."""
 
     word: str
     branches: tuple[tuple[tuple[str, ...], Body], ...]
@@ -127,16 +127,16 @@ Command = Simple | If | While | For | Case | Group | Function | Arithmetic | Con
 # -- the grammar ------------------------------------------------------------------------------------------
 
 
-def parse(script: str, *, goes_on: bool = False) -> Body:
-    """All of it; ScriptError if it cannot be understood. If it `goes_on`, its end does not end a here-document."""
+def parse(script: str, *, is_partial: bool = False) -> Body:
+    """Parses a script, or raises ScriptError. If `is_partial`, the end of the text does not end a here-document."""
     try:
-        return (_parse_cached if len(script) <= CACHED_LENGTH_MAX else _parse)(script, goes_on=goes_on)
+        return (_parse_cached if len(script) <= CACHED_LENGTH_MAX else _parse)(script, is_partial=is_partial)
     except RecursionError:
         raise ScriptError("syntax error: nesting is too deep") from None
 
 
-def _parse(script: str, *, goes_on: bool) -> Body:
-    parser = _Parser(tokens_of(script, goes_on=goes_on))
+def _parse(script: str, *, is_partial: bool) -> Body:
+    parser = _Parser(tokens_of(script, is_partial=is_partial))
     body = parser.body(())
     if parser.peek() is not None:
         raise ScriptError(f'syntax error: unexpected "{parser.peek()}"')

@@ -1,8 +1,8 @@
-"""The processes of one session, side by side: a shell, the commands of its pipelines, and its background jobs.
+"""Schedules the processes of one session: a shell, the commands of its pipelines, and its background jobs.
 
-Each goes on until it has to wait: for time, for the network, for a line, for room in a pipe. `run` is a program itself:
-to whoever runs it all of them together look like one, which waits only when all wait. So a pipeline costs no task and
-no thread, and its order is always the same. A process that computes is preempted after each time slice (`work.py`).
+Each process runs until it blocks on time, the network or a pipe, or until its time slice ends (`work.py`). `run` is
+itself a program, which blocks only when all processes do. So a pipeline needs no task or thread, and its order is
+deterministic.
 Upstream: pipe(7), signal(7).
 """
 
@@ -24,14 +24,14 @@ from kubesim.containers.program import (
     Await,
     Dial,
     Effect,
-    Either,
     Interrupted,
     Lookup,
     Program,
     Read,
+    ResourceUse,
     Sleep,
     Until,
-    Use,
+    WaitAny,
     Write,
 )
 from kubesim.containers.shell.errors import ScriptError
@@ -43,8 +43,8 @@ from kubesim.sim import NANOSECONDS_PER_SECOND
 
 PIPE_BYTES = 1 << 16  # A writer waits once so much is in a pipe.
 FIRST_PID = 7
-FORESEEN_ROUNDS = 30  # Of a busy loop: enough to see that it doubles a text each time.
-FORESEEN_GROWTH_BYTES = 20  # More than the digits that counters gain in those rounds.
+PREDICTION_ROUNDS = 30  # Of a busy loop: enough to see that it doubles a text each time.
+PREDICTION_GROWTH_BYTES = 20  # More than the digits that counters gain in those rounds.
 FREE_ROUNDS = 1000
 ROUND_SECONDS = 0.1
 REQUEST_SECONDS = 0.01
@@ -60,48 +60,48 @@ FORK_STEPS = 40
 # More lines than this leave the session in pieces.
 OUTPUT_LINES_MAX = 2048
 OUTPUT_PIECE_BYTES = 2048
-OUTSIDE = (Read, Lookup, Dial, Await, Either)  # What comes when it comes.
+OUTSIDE = (Read, Lookup, Dial, Await, WaitAny)  # Effects whose duration is not known in advance.
 BLOCKING = (Sleep, *OUTSIDE)
 
 
-class BrokenPipe(Exception):  # noqa: N818 - it is no error: who wrote has written enough
-    """Thrown into a program that writes to a pipe which nobody reads any more: SIGPIPE."""
+class BrokenPipe(Exception):  # noqa: N818 - SIGPIPE is not an error
+    """SIGPIPE, raised in a program that writes to a pipe without a reader."""
 
 
 class WriteError(Exception):
     """Thrown into a program whose output cannot be written; the text says why."""
 
 
-class Leaving(Exception):  # noqa: N818 - it is no error
-    """The way out of a part of a script, with an exit code."""
+class ControlFlowExit(Exception):  # noqa: N818 - it is no error
+    """Unwinds a part of a script with an exit code."""
 
     def __init__(self, code: int = 0) -> None:
         super().__init__(code)
         self.code = code
 
 
-class Exit(Leaving):
+class Exit(ControlFlowExit):
     """`exit`: leaves the shell."""
 
 
-class Return(Leaving):
+class Return(ControlFlowExit):
     """`return`: leaves the function."""
 
 
-class Skip(Leaving):
-    """`break N`, `continue N`: leaves the loop, or its round."""
+class LoopControl(ControlFlowExit):
+    """`break N` or `continue N`."""
 
-    def __init__(self, *, depth: int, goes_on: bool) -> None:
+    def __init__(self, *, depth: int, continues: bool) -> None:
         super().__init__()
         self.depth = depth
-        self.goes_on = goes_on
+        self.continues = continues
 
     def ends_loop(self) -> bool:
-        """Whether the loop that has caught this ends; one further out hears of it too."""
+        """Whether the loop that caught this ends; re-raises it if it targets an outer loop."""
         if self.depth > 1:
             self.depth -= 1
             raise self
-        return not self.goes_on
+        return not self.continues
 
 
 class Pipe:
@@ -155,8 +155,8 @@ class Pipe:
         return found
 
 
-class Target:
-    """A file that is written to."""
+class OutputFile:
+    """A file that output is redirected to."""
 
     def __init__(self, files: Files, path: str) -> None:
         self._files = files
@@ -172,11 +172,11 @@ class Target:
 
 
 # By descriptor. A number is a stream of whoever runs the session, None an input without anything in it.
-Streams = dict[int, "int | Pipe | Target | None"]
+Streams = dict[int, "int | Pipe | OutputFile | None"]
 
 
 class Process:
-    """One of them."""
+    """One process of a session."""
 
     def __init__(self, pid: int, program: Program, streams: Streams, text: str, files: Files) -> None:
         self.pid = pid
@@ -184,7 +184,7 @@ class Process:
         self.code: int | None = None  # None while it runs.
         self.streams = streams
         self.program = program
-        self.wish: Effect | None = None  # What it waits for.
+        self.pending: Effect | None = None  # What it waits for.
         self.due = 0.0
         self.answer: bytes | None = None
         self.thrown: Exception | None = None
@@ -194,7 +194,7 @@ class Process:
 
     def is_runnable(self) -> bool:
         """Whether it neither waits nor has ended."""
-        return self.wish is None and self.code is None
+        return self.pending is None and self.code is None
 
     def held_bytes(self) -> int:
         """The data in the pipes that it reads."""
@@ -219,14 +219,14 @@ class Process:
 
 
 class Job(NamedTuple):
-    """What was sent to the background."""
+    """A background job."""
 
     number: int
     process: Process
 
 
-def shown_job(job: Job, *, is_current: bool) -> str:
-    """`[1]+  Running                 sleep 100 &`"""
+def format_job(job: Job, *, is_current: bool) -> str:
+    """Formats a job as `[1]+ Running sleep 100 &`."""
     code = job.process.code
     state = "Running" if code is None else "Done" if not code else "Terminated" if code > OF_SIGNAL else f"Exit {code}"
     return (
@@ -251,7 +251,7 @@ class Processes:
         self._last_pid = FIRST_PID
 
     def start(self, program: Program, streams: Streams, text: str = "") -> Process:
-        """A program that goes on by itself."""
+        """Starts a program as a new process."""
         self._last_pid += 1
         process = Process(self._last_pid, program, streams, text, self._files)
         self.running.append(process)
@@ -268,36 +268,36 @@ class Processes:
         return next((process for process in self.running[1:] if process.pid == pid and process.code is None), None)
 
     def waited(self) -> tuple[int, int, int]:
-        """What `end_round` compares."""
+        """The counts of sleeps, network requests and pipe reads, which `end_round` compares."""
         return self._pauses, self._requests, self._reads
 
     def end_round(
-        self, before: tuple[int, int, int], rounds: int, is_eternal: bool, *, foresees: bool
+        self, before: tuple[int, int, int], rounds: int, is_infinite: bool, *, is_predicting: bool
     ) -> Generator[Effect, bytes | None, None]:
-        """Lets a round of a loop take time if nothing in it has, so that no script stands still in time.
+        """Makes a loop iteration take virtual time if nothing in it did, so that the clock always advances.
 
-        A loop that neither waits nor asks keeps a core busy after its first thousand rounds.
+        A loop that neither sleeps nor uses the network keeps a core busy after its first thousand iterations.
         """
         paused, asked, read = (now > then for now, then in zip(self.waited(), before, strict=True))
-        keeps_forking = len(self.running) > FORESEEN_ROUNDS  # It ends at the limit of processes.
-        if foresees and is_eternal and not paused and self._loop_leaks(rounds):
-            yield Use(0.0)  # Its exit cannot be predicted, so the program has to run live.
-        if foresees and is_eternal and (paused or (rounds > FORESEEN_ROUNDS and not keeps_forking)):
+        keeps_forking = len(self.running) > PREDICTION_ROUNDS  # It ends at the limit of processes.
+        if is_predicting and is_infinite and not paused and self._loop_leaks(rounds):
+            yield ResourceUse(0.0)  # Its exit cannot be predicted, so the program has to run live.
+        if is_predicting and is_infinite and (paused or (rounds > PREDICTION_ROUNDS and not keeps_forking)):
             yield from () if paused else (FOR_EVER,)
             yield Sleep(None)
         if asked and not paused:
             yield Sleep(REQUEST_SECONDS)
-        elif not paused and (is_eternal or not read) and rounds > FREE_ROUNDS:
-            yield Use(ROUND_SECONDS)
+        elif not paused and (is_infinite or not read) and rounds > FREE_ROUNDS:
+            yield ResourceUse(ROUND_SECONDS)
             yield Sleep(ROUND_SECONDS)
-            if is_eternal and self._leak.observe(ROUND_SECONDS):
+            if is_infinite and self._leak.observe(ROUND_SECONDS):
                 yield from self.work.run_out_of_memory()
 
     def _loop_leaks(self, rounds: int) -> bool:
         """Whether the memory has grown during the iterations that are run to predict an infinite loop."""
         if rounds == 1:
             self._first_round_bytes = self.work.held_bytes()
-        return rounds > FORESEEN_ROUNDS and self.work.held_bytes() > self._first_round_bytes + FORESEEN_GROWTH_BYTES
+        return rounds > PREDICTION_ROUNDS and self.work.held_bytes() > self._first_round_bytes + PREDICTION_GROWTH_BYTES
 
     def run(self, program: Program, streams: Streams) -> Program:
         """Runs a program and all that it starts, until it ends itself; the others are ended then."""
@@ -311,7 +311,7 @@ class Processes:
                     yield from self._turn()
                 except Interrupted as interrupt:
                     main.thrown = interrupt
-                    main.wish = None
+                    main.pending = None
             return main.code
         finally:
             for process in self.running:
@@ -319,7 +319,7 @@ class Processes:
             self.running.clear()
 
     def _turn(self) -> Generator[Effect, bytes | None, None]:
-        """Lets each go on that need not wait; if there is none, waits."""
+        """Runs every process that is ready, or waits if there is none."""
         ready = [process for process in self.running if self._is_ready(process)]
         for process in ready:
             if process.code is None and self._is_ready(process):
@@ -339,9 +339,9 @@ class Processes:
         if seconds:
             self._busy_until = max(self._busy_until, self._now) + seconds
             for process in filter(Process.is_runnable, self.running):
-                process.wish = Sleep(seconds)
+                process.pending = Sleep(seconds)
                 process.due = self._busy_until
-            yield Use(seconds)
+            yield ResourceUse(seconds)
             if self._leak.observe(seconds):
                 yield from self._run_out_of_memory()
         yield PREEMPT
@@ -355,19 +355,19 @@ class Processes:
             for process in others:
                 process.end(OF_SIGNAL + KILL_SIGNAL)
             main.thrown = error
-            main.wish = None
+            main.pending = None
 
     def _is_ready(self, process: Process) -> bool:
-        wish = process.wish
-        if isinstance(wish, Until):
-            return wish.holds()
-        return wish is None or (isinstance(wish, Sleep) and process.due <= self._now)
+        pending = process.pending
+        if isinstance(pending, Until):
+            return pending.holds()
+        return pending is None or (isinstance(pending, Sleep) and process.due <= self._now)
 
     def _advance(self, process: Process) -> Working[None]:
         """Runs one process until it ends, has to wait, or has used up the time slice."""
-        if isinstance(process.wish, Until):
-            process.answer = process.wish.answer()
-        process.wish = None
+        if isinstance(process.pending, Until):
+            process.answer = process.pending.answer()
+        process.pending = None
         while process.is_runnable():
             effect = yield from self._resume(process)
             if effect is not None and effect is not PREEMPT:
@@ -402,7 +402,7 @@ class Processes:
             if effect.holds():
                 process.answer = effect.answer()
             else:
-                process.wish = effect
+                process.pending = effect
         elif isinstance(effect, Read) and not isinstance(source := process.streams.get(0, 0), int):
             self._reads += 1
             if not isinstance(source, Pipe):
@@ -411,12 +411,12 @@ class Processes:
                 process.answer = source.take(whole=effect.whole)
             else:
                 whole = effect.whole
-                process.wish = Until(partial(source.has_data, whole=whole), partial(source.take, whole=whole))
+                process.pending = Until(partial(source.has_data, whole=whole), partial(source.take, whole=whole))
         elif isinstance(effect, BLOCKING) and effect != PREEMPT:
             self._requests += isinstance(effect, Lookup | Dial | Await)
             self._pauses += not isinstance(effect, Lookup | Dial | Await)
             if len(self.running) > 1:
-                process.wish = effect
+                process.pending = effect
                 process.due = self._due(effect)
             else:
                 process.answer = yield effect
@@ -435,9 +435,9 @@ class Processes:
             if target.held_bytes > KEPT_BYTES and not self.work.has_oom_killer:
                 process.thrown = OutOfMemoryError()
                 return
-            yield from holding(target, effect.data)
+            yield from write_to_pipe(target, effect.data)
             if not target.has_room():
-                process.wish = Until(target.has_room)
+                process.pending = Until(target.has_room)
         elif target is not None:
             self.work.add(target.steps())
             if problem := target.write(effect.data):
@@ -460,9 +460,9 @@ class Processes:
         return self._now + effect.seconds if isinstance(effect, Sleep) and effect.seconds is not None else NEVER
 
     def _wait(self) -> Generator[Effect, bytes | None, None]:
-        """All wait: for time, or for what comes from outside."""
-        waiting = [process for process in self.running if isinstance(process.wish, OUTSIDE)]
-        due = min((process.due for process in self.running if isinstance(process.wish, Sleep)), default=NEVER)
+        """Waits for a timer or an external effect while all processes are blocked."""
+        waiting = [process for process in self.running if isinstance(process.pending, OUTSIDE)]
+        due = min((process.due for process in self.running if isinstance(process.pending, Sleep)), default=NEVER)
         pause = Sleep(None if due == NEVER else due - self._now)
         if not waiting:
             yield pause
@@ -470,26 +470,26 @@ class Processes:
             return
         if len(waiting) > 1 or due < NEVER:
             before_ns = self._unix_ns()
-            either = Either((*(process.wish for process in waiting if isinstance(process.wish, OUTSIDE)), pause))
+            either = WaitAny((*(process.pending for process in waiting if isinstance(process.pending, OUTSIDE)), pause))
             yield either
             for place, answer in either.answers.items():
                 if place < len(waiting):
                     waiting[place].answer = answer
-                    waiting[place].wish = None
+                    waiting[place].pending = None
             passed = (self._unix_ns() - before_ns) / NANOSECONDS_PER_SECOND
             self._now = due if len(waiting) in either.answers else min(due, self._now + passed)
             if either.answers:
                 return
         first = waiting[0]
-        assert isinstance(first.wish, OUTSIDE), "it was chosen for that"
-        first.answer = yield first.wish
-        first.wish = None
+        assert isinstance(first.pending, OUTSIDE), "only processes with an external effect are selected"
+        first.answer = yield first.pending
+        first.pending = None
 
 
-def holding(pipe: Pipe, data: bytes) -> Generator[Effect, bytes | None, None]:
-    """Writes to a pipe. `$(…)` keeps what it gets, which takes memory and, as in `filling`, time."""
+def write_to_pipe(pipe: Pipe, data: bytes) -> Generator[Effect, bytes | None, None]:
+    """Writes to a pipe. Output captured by `$(…)` takes memory and, as in `exhaust_memory`, time."""
     before = pipe.held_bytes
     pipe.write(data)
     if pipe.held_bytes > KEPT_BYTES and before // KEPT_BYTES < pipe.held_bytes // KEPT_BYTES:
-        yield Use(0.0, pipe.held_bytes)
+        yield ResourceUse(0.0, pipe.held_bytes)
         yield Sleep(FILL_SECONDS * KEPT_BYTES / FILL_BYTES)

@@ -1,8 +1,8 @@
-"""Every program that a simulated container has: one visible list, and one function that finds them.
+"""The table of all simulated programs, and command lookup.
 
-`kubectl exec`, probes, scripts and process 1 all ask `find`. What an image lacks is missing everywhere. An unknown
-image may have any program: as process 1 of a Job, an init container or a hook it ends with 0 after a moment; elsewhere
-the last command of a script is taken for the server that the container is for, and serves until it is stopped.
+`kubectl exec`, probes, scripts and process 1 all use `find`, so a program that an image lacks is missing everywhere.
+An unknown image may contain any program. In a Job, an init container or a hook, such a program exits with 0 after a
+second. Elsewhere, the last command of a script is assumed to be the container's server and runs until it is stopped.
 """
 
 from __future__ import annotations
@@ -12,13 +12,13 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache, partial
 
 from kubesim.containers.commands import ASKED_ONLY
-from kubesim.containers.entrypoint import is_long_running, servers_of
+from kubesim.containers.entrypoint import is_long_running, server_names
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.image_programs import has_program, missing
+from kubesim.containers.image_programs import has_program, missing_program_error
 from kubesim.containers.image_programs import words as words_of
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import ERR, MOMENT_SECONDS, SERVES, SUCCEEDS, Program, Sleep, Write
-from kubesim.containers.shell.apps import APPS, VERSION_OPTIONS, plays_script, version
+from kubesim.containers.shell.apps import APPS, VERSION_OPTIONS, is_simulated_script, version
 from kubesim.containers.shell.awk import awk
 from kubesim.containers.shell.builtins import BUILTINS
 from kubesim.containers.shell.byte_tools import BYTE_TOOLS
@@ -87,12 +87,12 @@ class Interpreter(Shell):
 
     def __init__(
         self, environment: ContainerEnvironment, files: Files, clock: Callable[[], int], *, is_terminal: bool = False,
-        unknown: str = "", foresees: bool = False,
+        unknown: str = "", is_predicting: bool = False,
     ) -> None:  # fmt: skip
         own = {**BUILTINS, "echo": PROGRAMS["echo"], "printf": PROGRAMS["printf"]}
-        programs = Programs(own, find, where, complete)
+        programs = Programs(own, find, program_path, complete)
         super().__init__(
-            environment, files, clock, programs, is_terminal=is_terminal, unknown=unknown, foresees=foresees
+            environment, files, clock, programs, is_terminal=is_terminal, unknown=unknown, is_predicting=is_predicting
         )
 
 
@@ -108,7 +108,7 @@ def find(shell: Shell, word: str) -> Tool | None:
         return None
     if is_file and (data := shell.files.read(path)):
         return partial(_run_file, data.decode(errors="replace"))
-    is_there = has(environment.known, word) if environment.image or shell.unknown else is_known(word)
+    is_there = may_have_program(environment.known, word) if environment.image or shell.unknown else is_known(word)
     if not is_file and not is_there:
         return None
     if name in SHELLS:
@@ -126,7 +126,7 @@ def _run_shell(name: str, shell: Shell, words: Sequence[str]) -> Program:
 
 
 def _run(tool: Tool | None, word: str, shell: Shell, words: Sequence[str]) -> Program:
-    """A program, be it one that we can play or not."""
+    """Runs a program, whether it is simulated or not."""
     known = shell.environment.known
     rest = words[1:] if words and words[0] == "--" else words
     if word.rpartition("/")[2] in STARTERS and rest and not rest[0].startswith("-"):
@@ -140,7 +140,7 @@ def _run(tool: Tool | None, word: str, shell: Shell, words: Sequence[str]) -> Pr
         return (yield from version(f"{word.rpartition('/')[2]} {{}}")(shell, words))
     if tool is None:
         yield Write(
-            ERR, f"kubesim: {word} may be in this image, but what it does is not known: it ends with 0\n".encode()
+            ERR, f"kubesim: {word} may exist in this image but is not simulated; assuming exit code 0\n".encode()
         )
         return 0
     return (yield from tool(shell, words))
@@ -152,7 +152,7 @@ def _is_unknown_main(shell: Shell, word: str) -> bool:
     return shell.unknown != SUCCEEDS and name not in ("nginx", "httpd", "httpd-foreground", "pause")
 
 
-def where(shell: Shell, word: str) -> str:
+def program_path(shell: Shell, word: str) -> str:
     """The path of a program that is known to be there; "" if it is not."""
     folder, _, name = word.rpartition("/")
     known = shell.environment.known
@@ -174,7 +174,7 @@ def complete(shell: Shell, line: str) -> list[str]:
         names = {*shell.programs.builtins, *shell.functions, *shell.aliases, *PROGRAMS, *SHELLS, *APPS}
         names |= {path.rpartition("/")[2] for path in shell.environment.programs}
         is_own = {*shell.programs.builtins, *shell.functions, *shell.aliases}.__contains__
-        return sorted(name for name in names if name.startswith(word) and (is_own(name) or where(shell, name)))
+        return sorted(name for name in names if name.startswith(word) and (is_own(name) or program_path(shell, name)))
     folder, slash, begin = word.rpartition("/")
     inside = shell.path(folder + slash or ".")
     names_in = (name for name in shell.files.entries(inside) if name.startswith(begin) and (begin or name[0] != "."))
@@ -182,7 +182,7 @@ def complete(shell: Shell, line: str) -> list[str]:
 
 
 def is_shell(word: str) -> bool:
-    """Whether a command is a shell that we play."""
+    """Whether a command is a simulated shell."""
     return word.rsplit("/", 1)[-1] in SHELLS
 
 
@@ -201,16 +201,16 @@ def apps_of(known: KnownImage | None) -> Mapping[str, Tool]:
 
 
 def unknown_program(known: KnownImage | None, words: Sequence[str], how: str, *, is_last: bool) -> Program | None:
-    """What a program does as process 1 that we cannot play; None: it can be played."""
+    """The assumed behaviour of an unknown program as process 1; None if the program is simulated."""
     name = words[0].rpartition("/")[2]
-    only_asks = len(words) > 1 and (words[1] in ASKED_ONLY or plays_script(known, words))
+    only_asks = len(words) > 1 and (words[1] in ASKED_ONLY or is_simulated_script(known, words))
     if find_program(words[0]) is not None:
         return None
     is_server = name in SERVERS or (name == "httpd" and any(FOREGROUND.match(word) for word in words[1:]))
     if is_server and not only_asks and how != SUCCEEDS:
-        goes_aside = name == "nginx" and len(words) == 1 and not is_last  # As a daemon.
+        goes_aside = name == "nginx" and len(words) == 1 and not is_last  # It daemonizes.
         return _ending(0.0) if goes_aside else _serving()
-    if len(words) == 2 and words[1] in VERSION_OPTIONS and known is not None and name in servers_of(known):
+    if len(words) == 2 and words[1] in VERSION_OPTIONS and known is not None and name in server_names(known):
         return None
     if name in APPS and (name not in LANGUAGES or only_asks or len(words) == 1):
         return None
@@ -227,31 +227,31 @@ def _is_known_server(known: KnownImage | None, words: Sequence[str]) -> bool:
         return is_long_running(known, ())
     if name in LANGUAGES:
         return "http.server" in words
-    return known is not None and name in servers_of(known) and is_long_running(known, words[1:])
+    return known is not None and name in server_names(known) and is_long_running(known, words[1:])
 
 
-def is_played(known: KnownImage | None, words: Sequence[str]) -> bool:
-    """Whether a program is one that we can play."""
+def is_simulated(known: KnownImage | None, words: Sequence[str]) -> bool:
+    """Whether a program is simulated."""
     if words[0].rpartition("/")[2] in STARTERS and (rest := [word for word in words[1:] if word != "--"]):
-        return is_played(known, rest)
+        return is_simulated(known, rest)
     return unknown_program(known, words, SERVES, is_last=True) is None
 
 
-def has(known: KnownImage | None, word: str) -> bool:
-    """Whether an image may have a program; an unknown one has whatever it is asked to run."""
-    return not missing(known, word)
+def may_have_program(known: KnownImage | None, word: str) -> bool:
+    """Whether an image may contain a program. An unknown image may contain any."""
+    return not missing_program_error(known, word)
 
 
 def is_known(word: str) -> bool:
-    """Whether a word names a program that we play."""
+    """Whether a word names a simulated program."""
     return word in APPS or find_program(word) is not None
 
 
 def is_tool(known: KnownImage | None, name: str) -> bool:
-    """Whether a program is one of those that do something and end."""
+    """Whether a program is a short-lived tool."""
     if name in ENDING or known is None:
         return name in ENDING
-    return has_program(known, name) and name not in (*known.programs, *servers_of(known), *SERVERS, *LANGUAGES)
+    return has_program(known, name) and name not in (*known.programs, *server_names(known), *SERVERS, *LANGUAGES)
 
 
 def _ending(seconds: float = MOMENT_SECONDS) -> Program:

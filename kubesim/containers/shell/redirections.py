@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from kubesim.containers.program import ERR, OUT, Program
 from kubesim.containers.shell.expand import Variables, text_of
 from kubesim.containers.shell.parse import Redirect
-from kubesim.containers.shell.processes import Pipe, Target
+from kubesim.containers.shell.processes import OutputFile, Pipe
 
 STREAMS = {"/dev/stdin": 0, "/dev/stdout": OUT, "/dev/stderr": ERR, "/proc/1/fd/1": OUT, "/proc/1/fd/2": ERR}
 
@@ -47,7 +47,7 @@ def redirect(shell: Variables, redirects: Sequence[Redirect]) -> Program:
             shell.streams[number] = Pipe(data, make=shell.files.device(path))
         else:
             problem = shell.files.write(path, b"", append=sign == ">>")
-            shell.streams[number] = None if path == "/dev/null" else Target(shell.files, path)
+            shell.streams[number] = None if path == "/dev/null" else OutputFile(shell.files, path)
         if problem:
             verb = "open" if sign == "<" else "create"
             yield shell.complaint(f"can't {verb} {word}: {problem}")

@@ -49,7 +49,7 @@ class Address(NamedTuple):
     ahead: int = 0
 
 
-class Edit(NamedTuple):
+class SedCommand(NamedTuple):
     """One command of a script."""
 
     name: str
@@ -71,8 +71,8 @@ class _Script:
         self._extended = extended
         self._last_pattern = ""
 
-    def edits(self, work: Work) -> Working[list[Edit]]:
-        found: list[Edit] = []
+    def edits(self, work: Work) -> Working[list[SedCommand]]:
+        found: list[SedCommand] = []
         opened: list[int] = []
         size = 0
         while self._skip("; \t\n"):
@@ -154,8 +154,8 @@ class _Script:
             return Address(pattern=self._pattern(self._until(text[1])))
         return None
 
-    def _command(self, name: str, addresses: tuple[Address, ...], negated: bool) -> Edit:
-        edit = Edit(name, addresses, negated)
+    def _command(self, name: str, addresses: tuple[Address, ...], negated: bool) -> SedCommand:
+        edit = SedCommand(name, addresses, negated)
         if name in ("s", "y"):
             sign = self._take(".")
             old = self._until(sign)
@@ -185,7 +185,9 @@ class _Script:
 class _Run:
     """One script on the lines of its input. With `is_in_place` the output stays in `out`."""
 
-    def __init__(self, shell: Shell, edits: Sequence[Edit], source: Input, *, quiet: bool, is_in_place: bool) -> None:
+    def __init__(
+        self, shell: Shell, edits: Sequence[SedCommand], source: Input, *, quiet: bool, is_in_place: bool
+    ) -> None:
         self.out: list[str] = []
         self.code = 0
         self._shell = shell
@@ -281,7 +283,7 @@ class _Run:
             yield from self._print(self._space)
         return end
 
-    def _discard(self, at: int, edit: Edit) -> Working[str]:
+    def _discard(self, at: int, edit: SedCommand) -> Working[str]:
         """The commands that end a cycle without printing the pattern space."""
         if edit.name == "Q":
             self.code = int(edit.text or 0)
@@ -293,7 +295,7 @@ class _Run:
             return RESTART
         return NEXT_LINE
 
-    def _simple(self, edit: Edit) -> Working[None]:
+    def _simple(self, edit: SedCommand) -> Working[None]:
         space = self._space
         match edit.name:
             case "p":
@@ -336,7 +338,7 @@ class _Run:
         else:
             yield from append_to(self._shell, path, f"{self._space}\n".encode())
 
-    def _substitute(self, edit: Edit) -> Working[bool]:
+    def _substitute(self, edit: SedCommand) -> Working[bool]:
         assert edit.pattern is not None, "`s` has one"
         flags, writes, path = edit.text.partition("w")
         first = int("".join(filter(str.isdigit, flags)) or 1)
@@ -351,7 +353,7 @@ class _Run:
             yield from self._write(path.strip())
         return bool(count)
 
-    def _selects(self, at: int, edit: Edit) -> Working[bool]:
+    def _selects(self, at: int, edit: SedCommand) -> Working[bool]:
         """Whether the addresses of a command select this line."""
         first = edit.addresses[0]
         last = edit.addresses[-1]
@@ -423,7 +425,7 @@ def sed(shell: Shell, words: Sequence[str]) -> Program:
     return run.code or source.code
 
 
-def _in_place(shell: Shell, options: Options, edits: Sequence[Edit], *, quiet: bool) -> Program:
+def _in_place(shell: Shell, options: Options, edits: Sequence[SedCommand], *, quiet: bool) -> Program:
     """Each file for itself, and then written; `-i.bak` keeps the old one."""
     code = 0
     for path in options.words:

@@ -1,7 +1,7 @@
-"""One shell in a container, and what the programs that it starts see of it: files, variables, input, other programs.
+"""The shell interpreter: runs lists, pipelines, `if`, `case`, loops, functions and redirections.
 
-It runs lists, pipelines, `if`, `case`, loops, functions and redirections. Which words are built-in commands and which
-are programs is told by its `Programs` (`programs.py`).
+A `Shell` also gives the programs that it starts access to files, variables and input. It looks up built-ins and
+programs through `Programs` (`programs.py`).
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ from kubesim.containers.program import (
     OUT,
     SERVES,
     SUCCEEDS,
-    Editing,
     Effect,
     Interrupted,
+    LineEditing,
     Program,
     Read,
     Until,
@@ -61,17 +61,17 @@ from kubesim.containers.shell.processes import (
     BrokenPipe,
     Exit,
     Job,
+    LoopControl,
     Pipe,
     Process,
     Processes,
     Return,
-    Skip,
     Streams,
     WriteError,
-    shown_job,
+    format_job,
 )
 from kubesim.containers.shell.redirections import redirect, redirected
-from kubesim.containers.shell.tails import is_eternal, tails_of
+from kubesim.containers.shell.script_analysis import is_infinite, last_commands
 from kubesim.containers.shell.tokens import tokens_of
 from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, OutOfMemoryError, Working
 
@@ -89,7 +89,7 @@ NOT_EXECUTABLE, NOT_FOUND = 126, 127
 
 
 class Programs(NamedTuple):
-    """What the words of a command can mean."""
+    """The functions with which a shell looks up commands."""
 
     builtins: Mapping[str, Tool]
     find: Callable[[Shell, str], Tool | None]
@@ -100,19 +100,20 @@ class Programs(NamedTuple):
 class Shell(Variables):
     """One shell.
 
-    `unknown` says what a program does that cannot be played: it "ends", "serves" or "succeeds"; "": it says so.
+    `unknown` is the assumed behaviour of a program that is not simulated: "ends", "serves" or "succeeds". With "",
+    the shell reports that the program is not simulated.
     """
 
     def __init__(
         self, environment: ContainerEnvironment, files: Files, clock: Callable[[], int], programs: Programs, *,
-        is_terminal: bool = False, unknown: str = "", foresees: bool = False,
+        is_terminal: bool = False, unknown: str = "", is_predicting: bool = False,
     ) -> None:  # fmt: skip
         processes = Processes(clock, files, has_oom_killer=bool(unknown or environment.image))
         super().__init__(environment, files, clock, "sh", (), self.output_of_script, processes)
         self.programs = programs
         self.is_terminal = is_terminal
         self.unknown = unknown
-        self.foresees = foresees  # Whether an endless loop may be left after its first round.
+        self.is_predicting = is_predicting  # Whether an endless loop may be left after its first round.
         self.pid = 1 if unknown in (ENDS, SERVES) else FIRST_PID
         self.functions: dict[str, Command] = {}
         self.aliases: dict[str, str] = {}
@@ -138,7 +139,7 @@ class Shell(Variables):
         return (yield from self._program(words, is_last=True))
 
     def trapped(self, signal: str, number: int) -> Program:
-        """What its trap does at a signal, beside the script."""
+        """Runs the trap for a signal, concurrently with the script."""
         handler, child = (
             self.traps.get(signal) or self.traps.get(f"SIG{signal}") or self.traps.get(str(number), ""),
             self._child(),
@@ -199,10 +200,10 @@ class Shell(Variables):
         try:
             body = yield from self.parse(text)
             if self.unknown:
-                self._tails = tails_of(body)
+                self._tails = last_commands(body)
             with self.work.holding(self.held_bytes):
                 self.code = yield from self.body(body)
-        except Skip:
+        except LoopControl:
             self.code = 0
         except (ScriptError, TooComplexError) as error:
             yield self.complaint(str(error))
@@ -215,10 +216,10 @@ class Shell(Variables):
             return code
         return self.code
 
-    def parse(self, text: str, *, goes_on: bool = False) -> Working[Body]:
+    def parse(self, text: str, *, is_partial: bool = False) -> Working[Body]:
         """Parses a script, and counts that work."""
         yield from self.work.spend(len(text) // SCANNED_BYTES_PER_STEP + text.count(" ") // 4 + text.count("\n"))
-        return parse(text, goes_on=goes_on)
+        return parse(text, is_partial=is_partial)
 
     def held_bytes(self) -> int:
         """The approximate memory of its variables and definitions."""
@@ -239,7 +240,7 @@ class Shell(Variables):
                 if pending.endswith("\\\n"):
                     continue
                 try:
-                    body = yield from self.parse(pending, goes_on=True)
+                    body = yield from self.parse(pending, is_partial=True)
                 except ScriptError as error:
                     if "end of file" in str(error) or "unterminated" in str(error):
                         continue
@@ -254,7 +255,7 @@ class Shell(Variables):
             except (ScriptError, TooComplexError, RecursionError) as error:
                 yield self.complaint(TOO_DEEP if isinstance(error, RecursionError) else str(error))
                 pending, self.code = "", 2
-            except (Return, Skip):
+            except (Return, LoopControl):
                 pending = ""
             except Exit as leaving:
                 if prompt and self.name.endswith("bash"):
@@ -262,9 +263,9 @@ class Shell(Variables):
                 return leaving.code
 
     def _typed(self, prompt: str) -> Generator[Effect, bytes | None, bytes]:
-        """A line from who sits at the terminal."""
+        """Reads a line from the terminal."""
         yield Write(ERR, self._finished_jobs() + prompt.encode())
-        line = yield Read(editing=Editing(prompt, self.history, partial(self.programs.complete, self)))
+        line = yield Read(editing=LineEditing(prompt, self.history, partial(self.programs.complete, self)))
         if self.streams.get(0, 0) == 0:
             self.work.reset()
         return line or b""
@@ -316,7 +317,7 @@ class Shell(Variables):
         """What an interactive shell says of jobs that have ended, and then forgets."""
         ended = [job for job in self.jobs if job.process.code is not None]
         self.jobs = [job for job in self.jobs if job.process.code is None]
-        return "".join(shown_job(job, is_current=job is ended[-1]) for job in ended).encode()
+        return "".join(format_job(job, is_current=job is ended[-1]) for job in ended).encode()
 
     def _condition(self, body: Body) -> Program:
         self._tested += 1
@@ -345,7 +346,7 @@ class Shell(Variables):
         return int(not code) if pipeline.negated else code
 
     def wait_for(self, processes: Sequence[Process]) -> Generator[Effect, bytes | None, list[int]]:
-        """The exit codes of processes, once they have ended; who is interrupted takes them along."""
+        """Waits for processes and returns their exit codes. An interrupt also terminates them."""
         try:
             yield Until(lambda: all(each.code is not None for each in processes))
         except BaseException:
@@ -392,11 +393,11 @@ class Shell(Variables):
                 return code
             try:
                 code = yield from self.body(command.body)
-            except Skip as leaving:
+            except LoopControl as leaving:
                 if leaving.ends_loop():
                     return 0
             rounds += 1
-            yield from self.processes.end_round(before, rounds, is_eternal(command), foresees=self.foresees)
+            yield from self.processes.end_round(before, rounds, is_infinite(command), is_predicting=self.is_predicting)
 
     def _for(self, command: For) -> Program:
         words = yield from self.all_words(command.words)
@@ -405,7 +406,7 @@ class Shell(Variables):
             self.assign(command.name, word)
             try:
                 code = yield from self.body(command.body)
-            except Skip as leaving:
+            except LoopControl as leaving:
                 if leaving.ends_loop():
                     return 0
         return code
@@ -427,7 +428,7 @@ class Shell(Variables):
                 return (yield from self.body(body))
         except (Exit, Return) as leaving:
             return leaving.code
-        except Skip:
+        except LoopControl:
             return 0
         except (ScriptError, TooComplexError) as error:
             if isinstance(error, OutOfMemoryError):
@@ -499,7 +500,7 @@ class Shell(Variables):
         self._depth += 1
 
     def _program(self, words: Sequence[str], *, is_last: bool) -> Program:
-        """A program: a file, a tool, another shell, or one that cannot be played."""
+        """Resolves a program: a script file, a tool, another shell, or one that is not simulated."""
         self.work.add(COMMAND_STEPS)
         program = self.programs.find(self, words[0])
         if program is None:
@@ -537,11 +538,11 @@ class Shell(Variables):
         return code
 
     def run_program(self, words: Sequence[str]) -> Program:
-        """A program, not what a function or the shell itself makes of its name."""
+        """Runs a program, bypassing functions and built-ins."""
         return self._program(words, is_last=self.is_last)
 
     def start_program(self, words: Sequence[str]) -> Process:
-        """A program that goes on by itself."""
+        """Starts a program as a new process."""
         self.processes.check_fork(1)
         child = self._child()
         child.streams = dict(self.streams)
@@ -563,7 +564,7 @@ class Shell(Variables):
             return leaving.code
         finally:
             self.arguments = before
-            self.unhide(outer)
+            self.restore_shadowed(outer)
 
     # -- streams --------------------------------------------------------------------------------------
 

@@ -1,7 +1,7 @@
-"""Programs that look at the machine and its processes, and those that run others: env, timeout, nohup, watch, chroot.
+"""Tools that inspect the system and its processes, and wrappers such as env, timeout, nohup, watch and chroot.
 
-A container sees process 1 and those of the session. What `free` and `df` tell is the node's, as in life; the limits of
-the container stand in /sys/fs/cgroup. Their words are busybox's.
+A container sees process 1 and the processes of the session. As on a real node, `free` and `df` report the node's
+values; the container's limits are in /sys/fs/cgroup. The output follows busybox.
 """
 
 from __future__ import annotations
@@ -12,11 +12,11 @@ from dataclasses import replace
 from functools import partial
 
 from kubesim.containers.behaviour import Behaviour
-from kubesim.containers.commands import stressed
-from kubesim.containers.environment import VARIABLE, Running
-from kubesim.containers.program import ERR, OUT, Program, Sleep, Until, Use, Write
+from kubesim.containers.commands import with_stress
+from kubesim.containers.environment import VARIABLE, ProcessInfo
+from kubesim.containers.program import ERR, OUT, Program, ResourceUse, Sleep, Until, Write
 from kubesim.containers.shell.builtins import SIGNALS, kill
-from kubesim.containers.shell.file_tools import human, name_of
+from kubesim.containers.shell.file_tools import format_size, name_of
 from kubesim.containers.shell.files import NO_SUCH, mount_table
 from kubesim.containers.shell.processes import OF_SIGNAL
 from kubesim.containers.shell.tools import (
@@ -123,8 +123,8 @@ def _clock(seconds: float) -> Program:
     return 0
 
 
-def prefixed(letters: str, shell: Shell, words: Sequence[str]) -> Program:
-    """`nohup CMD`, `nice -n 5 CMD`, `setsid CMD`: runs a command, since nobody is polite or hangs up here."""
+def run_wrapped(letters: str, shell: Shell, words: Sequence[str]) -> Program:
+    """`nohup CMD`, `nice -n 5 CMD`, `setsid CMD`: runs the command; the wrapper has no effect."""
     rest = options_of(words, letters, leading=True).words
     if not rest:
         raise ToolError("missing operand", 125)
@@ -132,7 +132,7 @@ def prefixed(letters: str, shell: Shell, words: Sequence[str]) -> Program:
 
 
 def su(name: str, shell: Shell, words: Sequence[str]) -> Program:
-    """`su USER -c SCRIPT`, `gosu USER CMD`: only root may. Left out: what it runs keeps the rights of root."""
+    """`su USER -c SCRIPT`, `gosu USER CMD`: requires root. The command still runs with root's permissions."""
     if shell.environment.user_id:
         raise ToolError("Authentication failure" if name == "su" else "operation not permitted")
     script = words[words.index("-c") :][:2] if "-c" in words else ()
@@ -210,14 +210,14 @@ def sleep(_shell: Shell, words: Sequence[str]) -> Program:
 
 def stress(shell: Shell, words: Sequence[str]) -> Program:
     """Keeps cores busy and holds memory: `stress --cpu 2 --vm 1 --vm-bytes 200M --timeout 60`."""
-    asked = stressed("stress", ("stress", *words), Behaviour())
+    asked = with_stress("stress", ("stress", *words), Behaviour())
     yield Write(OUT, f"stress: info: [{shell.pid}] dispatching hogs\n".encode())
     seconds = 0
     while asked.run_seconds is None or seconds < asked.run_seconds:
         yield Sleep(1.0)
         seconds += 1
-        yield Use(asked.cpu_milli / 1000, asked.usage_at(seconds)[1])
-    yield Use(0.0, 0)
+        yield ResourceUse(asked.cpu_milli / 1000, asked.usage_at(seconds)[1])
+    yield ResourceUse(0.0, 0)
     yield Write(OUT, f"stress: info: [{shell.pid}] successful run completed in {seconds}s\n".encode())
     return 0
 
@@ -301,16 +301,18 @@ def uname(shell: Shell, words: Sequence[str]) -> Result:
 # -- processes ------------------------------------------------------------------------------------------
 
 
-def processes_of(shell: Shell, own: str) -> list[Running]:
-    """What runs: process 1 and others that the container sees, this session, and who asks."""
+def processes_of(shell: Shell, own: str) -> list[ProcessInfo]:
+    """The visible processes: process 1, those of other containers and this session, and the caller."""
     user = name_of(shell, shell.environment.user_id)
-    found = list(shell.environment.running()) or [Running(1, user, shell.environment.main_command or "/pause")]
+    found = list(shell.environment.running()) or [ProcessInfo(1, user, shell.environment.main_command or "/pause")]
     if shell.pid != 1 and not shell.is_last:
-        found.append(Running(shell.pid, user, shell.name))
-    found += [Running(each.pid, user, each.text) for each in shell.processes.running if each.text and each.code is None]
+        found.append(ProcessInfo(shell.pid, user, shell.name))
+    found += [
+        ProcessInfo(each.pid, user, each.text) for each in shell.processes.running if each.text and each.code is None
+    ]
     shell.work.add(len(found))
     check_size(sum(len(each[2]) for each in found))
-    return [*sorted(found), Running(max(shell.pid, max(found).pid) + 1, user, own)]
+    return [*sorted(found), ProcessInfo(max(shell.pid, max(found).pid) + 1, user, own)]
 
 
 def ps(shell: Shell, words: Sequence[str]) -> Result:
@@ -413,7 +415,7 @@ def df(shell: Shell, words: Sequence[str]) -> Result:
     )  # fmt: skip
     lines = []
     for name, size, used, place in rows:
-        cells = [human(each * 1024) if human_ else str(each) for each in (size, used, size - used)]
+        cells = [format_size(each * 1024) if human_ else str(each) for each in (size, used, size - used)]
         width = 21 if human_ else 20
         lines.append(f"{name:<{width}} {cells[0]:>8} {cells[1]:>9} {cells[2]:>9} {used * 100 // size:>3}% {place}\n")
     return Result(head + "".join(lines))
@@ -427,7 +429,7 @@ def free(_shell: Shell, words: Sequence[str]) -> Result:
     used = MEMORY_KIB // 5
     cached = MEMORY_KIB // 2
     row = [total, used, total - used - cached, 0, cached, total - used]
-    cells = [f"{human(each * 1024)}i".replace("0i", "0") if "h" in letters else str(each // unit) for each in row]
+    cells = [f"{format_size(each * 1024)}i".replace("0i", "0") if "h" in letters else str(each // unit) for each in row]
     head = "".join(f"{name:>12}" for name in ("total", "used", "free", "shared", "buff/cache", "available"))
     return Result(f"      {head}\nMem:  {''.join(f'{cell:>12}' for cell in cells)}\nSwap: {0:>12}{0:>12}{0:>12}\n")
 
@@ -486,22 +488,22 @@ def which(shell: Shell, words: Sequence[str]) -> Program:
     return (yield from print_result(Result("".join(f"{path}\n" for path in found if path), code=int(not all(found)))))
 
 
-def said(text: str, _shell: Shell, _words: Sequence[str]) -> Result:
-    """A program that always says the same."""
+def constant_output(text: str, _shell: Shell, _words: Sequence[str]) -> Result:
+    """Creates a program that always prints the same text."""
     return Result(text)
 
 
 SYSTEM_TOOLS = all_plain({
-    "arch": partial(said, "x86_64\n"),
-    "clear": partial(said, "\033[H\033[J"), "df": df, "dmesg": dmesg,
+    "arch": partial(constant_output, "x86_64\n"),
+    "clear": partial(constant_output, "\033[H\033[J"), "df": df, "dmesg": dmesg,
     "free": free, "getconf": getconf, "hostname": hostname, "id": id_, "mount": mount,
-    "nproc": partial(said, "2\n"), "printenv": printenv, "ps": ps,
-    "stty": partial(said, ""), "sync": partial(said, ""), "uname": uname, "uptime": uptime,
+    "nproc": partial(constant_output, "2\n"), "printenv": printenv, "ps": ps,
+    "stty": partial(constant_output, ""), "sync": partial(constant_output, ""), "uname": uname, "uptime": uptime,
     "whoami": whoami,
 })  # fmt: skip
 SYSTEM_TOOLS |= {
-    "chroot": chroot, "env": env, "nice": partial(prefixed, "n:"), "nohup": partial(prefixed, ""),
-    "setsid": partial(prefixed, "w"), "sleep": sleep, "time": time, "timeout": timeout, "top": top, "watch": watch,
+    "chroot": chroot, "env": env, "nice": partial(run_wrapped, "n:"), "nohup": partial(run_wrapped, ""),
+    "setsid": partial(run_wrapped, "w"), "sleep": sleep, "time": time, "timeout": timeout, "top": top, "watch": watch,
     "envsubst": envsubst, "sysctl": sysctl, "which": which, "stress": stress, "stress-ng": stress,
     **{name: partial(su, name) for name in ("gosu", "su", "su-exec")},
     **{name: partial(by_name, name) for name in ("killall", "pgrep", "pidof", "pkill")},

@@ -1,7 +1,7 @@
-"""Programs that read text and print some of it: cat, head, tail, cut, tr, uniq, wc and others.
+"""Streaming text filters: cat, head, tail, cut, tr, uniq, wc and others.
 
-They print as their input comes, so that `tail -f log | grep x` shows each line at once. Their words are busybox's or
-GNU's, as the image has them. Left out: locales.
+They write output as input arrives, so `tail -f log | grep x` shows each line immediately. Messages follow busybox or
+GNU, depending on the image. Locales are not supported.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from sys import maxsize
 
 from kubesim.containers.environment import LargeFile
 from kubesim.containers.program import KEPT_BYTES, OUT, Program, Sleep, Write
-from kubesim.containers.shell.files import NOT_KEPT, is_cut
+from kubesim.containers.shell.files import NOT_KEPT, is_truncated
 from kubesim.containers.shell.tools import (
     LINE_BLOCK_BYTES,
     LINES_MAX,
@@ -27,11 +27,11 @@ from kubesim.containers.shell.tools import (
     ToolError,
     append_to,
     check_size,
-    computing,
     flags_of,
     number_of,
     options_of,
-    spinning,
+    use_cpu,
+    use_cpu_forever,
 )
 from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, Working
 
@@ -187,7 +187,7 @@ def _follow(shell: Shell, options: Options, seen: dict[str, int]) -> Program:
         yield Sleep(FOLLOW_SECONDS)
         for path, size in seen.items():
             yield from shell.visit_file()
-            if is_cut(shell.files.status(shell.path(path))):
+            if is_truncated(shell.files.status(shell.path(path))):
                 raise ToolError(f"{path}: {NOT_KEPT}")
             data = shell.files.read(shell.path(path)) or b""
             if len(data) < size:
@@ -202,10 +202,10 @@ def _follow(shell: Shell, options: Options, seen: dict[str, int]) -> Program:
 # -- columns and signs ----------------------------------------------------------------------------------
 
 
-def filtered(
+def map_lines(
     shell: Shell, name: str, paths: Sequence[str], change: Callable[[str], str | None], steps: int = 1
 ) -> Program:
-    """Prints each line as `change` makes it, as it comes; None: not at all."""
+    """Prints each line as transformed by `change`; a result of None drops the line."""
     source = Input(shell, name, paths)
     while lines := (yield from source.lines()):
         texts = [line.decode(errors="surrogateescape").removesuffix("\n") for line in lines]
@@ -238,7 +238,7 @@ def cut(shell: Shell, words: Sequence[str]) -> Program:
         check_size(len(pieces) * len(between))
         return between.join(chain.from_iterable(pieces[span] for span in spans))
 
-    return (yield from filtered(shell, "cut", options.words, change, 1 + len(spans)))
+    return (yield from map_lines(shell, "cut", options.words, change, 1 + len(spans)))
 
 
 def _spans(text: str, *, is_complement: bool) -> list[slice]:
@@ -415,7 +415,7 @@ def tee(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def base64(shell: Shell, words: Sequence[str]) -> Program:
-    """Encodes, 76 signs a line, or with -d decodes."""
+    """Encodes with 76 characters per line, or decodes with -d."""
     options = options_of(words, "diw:D", "decode wrap= ignore-garbage")
     source = Input(shell, "base64", options.words)
     if {"d", "D", "decode"} & {name for name, _ in options.pairs}:
@@ -446,12 +446,12 @@ def base64(shell: Shell, words: Sequence[str]) -> Program:
 def nl(shell: Shell, words: Sequence[str]) -> Program:
     """Numbered lines; empty ones have no number."""
     numbers = count_from(1)
-    return filtered(shell, "nl", flags_of(words)[1], lambda line: f"{next(numbers):6}\t{line}" if line else " " * 7)
+    return map_lines(shell, "nl", flags_of(words)[1], lambda line: f"{next(numbers):6}\t{line}" if line else " " * 7)
 
 
 def rev(shell: Shell, words: Sequence[str]) -> Program:
     """Each line backwards."""
-    return filtered(shell, "rev", flags_of(words)[1], lambda line: line[::-1])
+    return map_lines(shell, "rev", flags_of(words)[1], lambda line: line[::-1])
 
 
 def yes(shell: Shell, words: Sequence[str]) -> Program:
@@ -460,12 +460,12 @@ def yes(shell: Shell, words: Sequence[str]) -> Program:
     count = 0
     block = line * min(YES_LINES, 1 + LINE_BLOCK_BYTES * 8 // len(line))
     if shell.streams.get(OUT, OUT) is None:
-        yield from spinning(shell)
+        yield from use_cpu_forever(shell)
     while True:
         yield Write(OUT, block)
         count += 1
         if count > FREE_BLOCKS:
-            yield from computing(0.1)
+            yield from use_cpu(0.1)
 
 
 TEXT_TOOLS: dict[str, Tool] = {

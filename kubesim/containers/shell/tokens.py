@@ -30,7 +30,7 @@ class _Here:
         self.end = re.sub(r"['\"\\]", "", word)
 
 
-def tokens_of(script: str, *, goes_on: bool = False) -> list[str]:
+def tokens_of(script: str, *, is_partial: bool = False) -> list[str]:
     """Words and operators."""
     tokens: list[str] = []
     awaited: list[_Here] = []
@@ -46,7 +46,7 @@ def tokens_of(script: str, *, goes_on: bool = False) -> list[str]:
             place = len(script) if end < 0 else end
         elif sign == "\n" and awaited:
             tokens.append("\n")
-            place = _read_documents(script, place + 1, awaited, tokens, goes_on=goes_on)
+            place = _read_documents(script, place + 1, awaited, tokens, is_partial=is_partial)
         elif script.startswith(("<(", ">("), place) and _starts_word(script, place):
             end = bracket_end(script, place + 1)
             tokens.append(script[place:end])
@@ -76,7 +76,7 @@ def tokens_of(script: str, *, goes_on: bool = False) -> list[str]:
     return tokens
 
 
-def _read_documents(script: str, place: int, awaited: list[_Here], tokens: list[str], *, goes_on: bool) -> int:
+def _read_documents(script: str, place: int, awaited: list[_Here], tokens: list[str], *, is_partial: bool) -> int:
     """The texts of all here-documents of a line; returns where the script goes on."""
     for here in awaited:
         lines = []
@@ -89,7 +89,7 @@ def _read_documents(script: str, place: int, awaited: list[_Here], tokens: list[
                 break
             lines.append(f"{line}\n")
         else:
-            if goes_on:
+            if is_partial:
                 raise ScriptError("unterminated here-document")
         text = "".join(lines)
         quoted = "'" + text.replace("'", "'\\''") + "'"

@@ -1,6 +1,6 @@
-"""What the programs of a container are made of: options, complaints, the files that they read.
+"""Building blocks for the shell's tools: option parsing, error messages and input.
 
-A program takes the shell that started it and its words, and says what it does. Those that only print return a `Result`.
+A tool takes the calling shell and its arguments, and yields effects. A tool that only prints returns a `Result`.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ from io import BytesIO
 from typing import NamedTuple, NoReturn
 
 from kubesim.containers.environment import LargeFile, size_of
-from kubesim.containers.program import ERR, FOR_EVER, KEPT_BYTES, OUT, Effect, Program, Read, Sleep, Use, Write
+from kubesim.containers.program import ERR, FOR_EVER, KEPT_BYTES, OUT, Effect, Program, Read, ResourceUse, Sleep, Write
 from kubesim.containers.shell.errors import ToolError
-from kubesim.containers.shell.files import NO_SUCH, NOT_KEPT, is_cut
-from kubesim.containers.shell.processes import Target
+from kubesim.containers.shell.files import NO_SUCH, NOT_KEPT, is_truncated
+from kubesim.containers.shell.processes import OutputFile
 from kubesim.containers.shell.shell import Shell, Tool
 from kubesim.containers.shell.work import (
     BATCH_LENGTH,
@@ -36,7 +36,7 @@ SIZES = {
     "m": 1 << 20, "MiB": 1 << 20, "MB": 10**6, "G": 1 << 30, "g": 1 << 30, "GiB": 1 << 30, "GB": 10**9, "T": 1 << 40,
 }  # fmt: skip
 GNU = ("debian", "redhat")  # Images whose tools are GNU's and not busybox's.
-# Who reads without an end takes time.
+# Reading an endless device takes virtual time.
 FREE_BLOCKS = 64
 BLOCK_SECONDS = 0.01
 LARGE_BLOCKS = 256  # After the first ones, a device gives so many at once: 100 MB a second …
@@ -123,7 +123,7 @@ def options_of(words: Sequence[str], letters: str, names: str = "", *, leading: 
 
 
 def number_of(text: str, otherwise: str = "") -> int:
-    """`10`, `1k`, `5M`; ToolError if it is none."""
+    """Parses `10`, `1k` or `5M`; raises ToolError if it is invalid."""
     match = re.fullmatch(r"([-+]?\d+)([a-zA-Z]*)", text or otherwise)
     if match is None or match[2] not in SIZES:
         raise ToolError(f"invalid number '{text}'")
@@ -131,7 +131,7 @@ def number_of(text: str, otherwise: str = "") -> int:
 
 
 def seconds_of(text: str) -> float | None:
-    """`5`, `1m`, `0.5s`; None if it is none."""
+    """Parses `5`, `1m` or `0.5s`; None if it is invalid."""
     match = re.fullmatch(r"(\d+(?:\.\d*)?|\.\d+)([smhd]?)", text)
     return min(float(match[1]) * UNITS[match[2]], SECONDS_MAX) if match else None
 
@@ -143,7 +143,7 @@ def flags_of(words: Sequence[str]) -> tuple[str, list[str]]:
 
 
 def is_gnu(shell: Shell) -> bool:
-    """Whether its tools are GNU's, whose words are others than busybox's."""
+    """Whether the image has GNU tools, whose messages differ from busybox's."""
     return shell.base in GNU
 
 
@@ -161,7 +161,7 @@ def input_of(shell: Shell, path: str) -> tuple[bytes, str]:
 
 def append_to(shell: Shell, path: str, data: bytes) -> Working[None]:
     """Appends to a file; ToolError if that fails."""
-    target = Target(shell.files, shell.path(path))
+    target = OutputFile(shell.files, shell.path(path))
     if problem := target.write(data):
         raise ToolError(f"{path}: {problem}")
     yield from shell.work.spend(target.steps() + len(data) // BYTES_PER_STEP)
@@ -214,7 +214,7 @@ class Input:
     def _read(self) -> Reading:
         shell = self._shell
         if self._unstored_bytes:
-            if is_cut(shell.files.status(shell.path(self.path))):
+            if is_truncated(shell.files.status(shell.path(self.path))):
                 raise ToolError(f"{self.path}: {NOT_KEPT}")
             size = min(self._unstored_bytes, BLOCK_BYTES)
             self._unstored_bytes -= size
@@ -247,7 +247,7 @@ class Input:
             yield Sleep(BLOCK_SECONDS)
         if self._blocks <= FREE_BLOCKS:
             return device()
-        yield from computing(BLOCK_SECONDS if self._blocks < FAST_BLOCKS else 1.0)
+        yield from use_cpu(BLOCK_SECONDS if self._blocks < FAST_BLOCKS else 1.0)
         return device() * LARGE_BLOCKS
 
     def _is_at_end_of_file(self) -> bool:
@@ -288,8 +288,8 @@ class Input:
             raise OutOfMemoryError
         while data := (yield from self.block()):
             held_bytes += len(data)
-            yield Use(0.0, held_bytes)
-        yield Use(0.0, 0)
+            yield ResourceUse(0.0, held_bytes)
+        yield ResourceUse(0.0, 0)
 
     def check_is_finite(self) -> Working[None]:
         """A program that holds all of its input runs out of memory if that is a device."""
@@ -335,16 +335,16 @@ def print_lines(shell: Shell, lines: Iterable[str]) -> Working[None]:
         yield Write(OUT, "\n".join([*batch, ""]).encode())
 
 
-def computing(seconds: float) -> Generator[Effect, bytes | None, None]:
+def use_cpu(seconds: float) -> Generator[Effect, bytes | None, None]:
     """Keeps a core busy for a while."""
-    yield Use(seconds)
+    yield ResourceUse(seconds)
     yield Sleep(seconds)
 
 
-def spinning(shell: Shell) -> Generator[Effect, bytes | None, NoReturn]:
-    """Keeps a core busy for ever."""
+def use_cpu_forever(shell: Shell) -> Generator[Effect, bytes | None, NoReturn]:
+    """Keeps a core busy indefinitely."""
     while True:
-        yield from (FOR_EVER, Sleep(None)) if shell.foresees else computing(1.0)
+        yield from (FOR_EVER, Sleep(None)) if shell.is_predicting else use_cpu(1.0)
 
 
 def lines_of(data: bytes) -> list[bytes]:

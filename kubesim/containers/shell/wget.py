@@ -1,7 +1,7 @@
-"""`wget` of busybox, as far as lessons use it.
+"""A simulated busybox `wget`.
 
-That of the image busybox speaks TLS itself and trusts everybody; that of Alpine hands the connection to `ssl_client`,
-which does verify. Upstream: networking/wget.c of busybox, ssl_client of Alpine. Left out: FTP.
+In the busybox image it does not verify TLS certificates. In Alpine it uses `ssl_client`, which does.
+Upstream: networking/wget.c of busybox, ssl_client of Alpine. FTP is not supported.
 """
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ USAGE = "Usage: wget [-cqS] [--spider] [-O FILE] [-o LOGFILE] [--header STR]\n\t
 
 
 @dataclass
-class Wish:
-    """What the words of the command say."""
+class WgetOptions:
+    """The parsed command line."""
 
     target: str = ""
     quiet: bool = False
@@ -44,100 +44,100 @@ class Wish:
 
 def wget(shell: Shell, words: Sequence[str]) -> Program:
     """Fetches URLs into files, or with -O - to standard output."""
-    wish = parse_wish(words)
-    if wish.problem or not wish.urls:
-        yield Write(ERR, f"{wish.problem}BusyBox v1.37.0 multi-call binary.\n\n{USAGE}".encode())
+    options = parse_options(words)
+    if options.problem or not options.urls:
+        yield Write(ERR, f"{options.problem}BusyBox v1.37.0 multi-call binary.\n\n{USAGE}".encode())
         return 1
-    for text in wish.urls:
+    for text in options.urls:
         url = parse_url(text)
         if url is None or url.scheme not in ("http", "https"):
             yield Write(ERR, f"wget: not an http or ftp url: {text}\n".encode())
             return 1
-        name = wish.target or url.path.partition("?")[0].rpartition("/")[2] or "index.html"
-        if code := (yield from _fetch(shell, wish, url, name, REDIRECTS_MAX)):
+        name = options.target or url.path.partition("?")[0].rpartition("/")[2] or "index.html"
+        if code := (yield from _fetch(shell, options, url, name, REDIRECTS_MAX)):
             return code
     return 0
 
 
-def parse_wish(words: Sequence[str]) -> Wish:
-    """The words of the command."""
-    wish = Wish()
+def parse_options(words: Sequence[str]) -> WgetOptions:
+    """Parses the command line."""
+    options = WgetOptions()
     queue = list(words)
-    while queue and not wish.problem:
+    while queue and not options.problem:
         word = queue.pop(0)
         if word.startswith("--"):
             name, equals, value = word[2:].partition("=")
             if name in ("spider", "quiet", "server-response", "no-check-certificate"):
-                _flag(wish, {"quiet": "q", "server-response": "S"}.get(name, name))
+                _flag(options, {"quiet": "q", "server-response": "S"}.get(name, name))
             elif equals or queue:
-                _value(wish, name, value if equals else queue.pop(0))
+                _value(options, name, value if equals else queue.pop(0))
         elif word.startswith("-") and len(word) > 1:
-            _letters(wish, word[1:], queue)
+            _letters(options, word[1:], queue)
         else:
-            wish.urls.append(word)
-    return wish
+            options.urls.append(word)
+    return options
 
 
-def _letters(wish: Wish, letters: str, queue: list[str]) -> None:
+def _letters(options: WgetOptions, letters: str, queue: list[str]) -> None:
     for place, letter in enumerate(letters):
         if letter not in "OTtPUoY":
-            _flag(wish, letter)
+            _flag(options, letter)
             continue
         rest = letters[place + 1 :]
         if not rest and not queue:
-            wish.problem = f"wget: option requires an argument -- '{letter}'\n"
+            options.problem = f"wget: option requires an argument -- '{letter}'\n"
         else:
-            _value(wish, letter, rest or queue.pop(0))
+            _value(options, letter, rest or queue.pop(0))
         return
 
 
-def _flag(wish: Wish, name: str) -> None:
+def _flag(options: WgetOptions, name: str) -> None:
     if name == "q":
-        wish.quiet = True
+        options.quiet = True
     elif name == "S":
-        wish.shows_head = True
+        options.shows_head = True
     elif name == "spider":
-        wish.spider = True
+        options.spider = True
     elif name == "no-check-certificate":
-        wish.trusts_all = True
+        options.trusts_all = True
     elif name != "c":
-        wish.problem = f"wget: unrecognized option: {name}\n"
+        options.problem = f"wget: unrecognized option: {name}\n"
 
 
-def _value(wish: Wish, name: str, value: str) -> None:
+def _value(options: WgetOptions, name: str, value: str) -> None:
     if name in ("O", "output-document"):
-        wish.target = value
+        options.target = value
     elif name in ("T", "timeout"):
         seconds = seconds_of(value)
         if seconds is None:
-            wish.problem = f"wget: invalid number '{value}'\n"
-        wish.seconds = seconds or 0.0
+            options.problem = f"wget: invalid number '{value}'\n"
+        options.seconds = seconds or 0.0
     elif name == "header":
         head, _, text = value.partition(":")
-        wish.headers[head.strip().lower()] = text.strip()
+        options.headers[head.strip().lower()] = text.strip()
     elif name in ("post-data", "body-data"):
-        wish.body = value.encode()
+        options.body = value.encode()
     elif name in ("U", "user-agent"):
-        wish.headers["user-agent"] = value
+        options.headers["user-agent"] = value
 
 
-def _fetch(shell: Shell, wish: Wish, url: Url, name: str, redirects: int) -> Program:
-    found = yield from look_up(shell, url.host, wish.seconds)
+def _fetch(shell: Shell, options: WgetOptions, url: Url, name: str, redirects: int) -> Program:
+    found = yield from look_up(shell, url.host, options.seconds)
     if not found.addresses:
         yield Write(ERR, f"wget: bad address '{url.host}'\n".encode())
         return 1
     address = found.addresses[0]
-    if not wish.quiet:
+    if not options.quiet:
         yield Write(ERR, f"Connecting to {url.authority} ({address}:{url.port})\n".encode())
-    call = _request(shell, wish, url)
-    if call.tls and call.check is None and not wish.trusts_all:
+    call = _request(shell, options, url)
+    if call.tls and call.check is None and not options.trusts_all:
         yield Write(ERR, b"wget: note: TLS certificate validation not implemented\n")
-    reply = yield from dial(shell, address, url.port, data=call, seconds=wish.seconds)
-    if trouble := _trouble(wish, call, reply, address):
+    reply = yield from dial(shell, address, url.port, data=call, seconds=options.seconds)
+    if trouble := _trouble(options, call, reply, address):
         yield Write(ERR, trouble.encode())
         return 1
     line = f"HTTP/1.1 {reply.code} {REASONS.get(reply.code, '')}"
-    if wish.shows_head:
+    if options.shows_head:
         head = "".join(f"  {name}: {value}\n" for name, value in reply.headers.items())
         yield Write(ERR, f"  {line}\n{head}".encode())
     if reply.code >= 400:
@@ -148,15 +148,15 @@ def _fetch(shell: Shell, wish: Wish, url: Url, name: str, redirects: int) -> Pro
         if following is None or not redirects:
             yield Write(ERR, b"wget: too many redirections\n")
             return 1
-        return (yield from _fetch(shell, wish, following, name, redirects - 1))
-    return (yield from _save(shell, wish, name, reply.body))
+        return (yield from _fetch(shell, options, following, name, redirects - 1))
+    return (yield from _save(shell, options, name, reply.body))
 
 
-def _request(shell: Shell, wish: Wish, url: Url) -> HttpCall:
-    headers = {"host": url.authority, "user-agent": "Wget", "connection": "close"} | wish.headers
-    method = "POST" if wish.body is not None else "HEAD" if wish.spider else "GET"
+def _request(shell: Shell, options: WgetOptions, url: Url) -> HttpCall:
+    headers = {"host": url.authority, "user-agent": "Wget", "connection": "close"} | options.headers
+    method = "POST" if options.body is not None else "HEAD" if options.spider else "GET"
     known = shell.environment.known
-    verifies = known is not None and known.base == "alpine" and not wish.trusts_all
+    verifies = known is not None and known.base == "alpine" and not options.trusts_all
 
     def check(certificates: str) -> str:
         now = date_of(shell.unix_ns())
@@ -165,13 +165,13 @@ def _request(shell: Shell, wish: Wish, url: Url) -> HttpCall:
             return f"ssl_client: {url.host}: name `{url.host}' not present in server certificate"
         return f"ssl_client: {url.host}: certificate verification failed: {problem}" if problem else ""
 
-    return HttpCall(method, url.path, headers, wish.body or b"", tls=url.scheme == "https", server_name=url.host,
+    return HttpCall(method, url.path, headers, options.body or b"", tls=url.scheme == "https", server_name=url.host,
                     check=check if verifies else None)  # fmt: skip
 
 
-def _trouble(wish: Wish, call: HttpCall, reply: Reply, address: str) -> str:
-    """What it says of a connection without an answer."""
-    if reply.outcome == LOST and wish.seconds:
+def _trouble(options: WgetOptions, call: HttpCall, reply: Reply, address: str) -> str:
+    """The error message for a failed connection."""
+    if reply.outcome == LOST and options.seconds:
         return "wget: download timed out\n"
     if reply.outcome == UNTRUSTED:
         return f"{reply.reason}\n{RESET_WORDS}"
@@ -184,10 +184,10 @@ def _trouble(wish: Wish, call: HttpCall, reply: Reply, address: str) -> str:
     return "wget: error getting response\n" if reply.outcome == CONNECTED else ""
 
 
-def _save(shell: Shell, wish: Wish, name: str, body: bytes) -> Program:
+def _save(shell: Shell, options: WgetOptions, name: str, body: bytes) -> Program:
     """The page, and what wget says of it."""
-    if wish.spider:
-        if not wish.quiet:
+    if options.spider:
+        if not options.quiet:
             yield Write(ERR, b"remote file exists\n")
         return 0
     if name == "-":
@@ -195,17 +195,17 @@ def _save(shell: Shell, wish: Wish, name: str, body: bytes) -> Program:
     else:
         said = (f"saving to '{name}'", f"'{name}' saved")
         path = shell.path(name)
-        if not wish.target and shell.files.exists(path):
+        if not options.target and shell.files.exists(path):
             yield Write(ERR, f"wget: can't open '{name}': File exists\n".encode())
             return 1
         if name != "/dev/null" and (problem := shell.files.write(path, body)):
             yield Write(ERR, f"wget: can't open '{name}': {problem}\n".encode())
             return 1
-    if not wish.quiet:
+    if not options.quiet:
         yield Write(ERR, f"{said[0]}\n".encode())
     if name == "-" and body:
         yield Write(OUT, body)
-    if not wish.quiet:
+    if not options.quiet:
         bar = f"{name[:20]:<20} 100% |********************************| {len(body):>5}  0:00:00 ETA"
         yield Write(ERR, f"{bar}\n{said[1]}\n".encode())
     return 0

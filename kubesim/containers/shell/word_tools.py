@@ -1,6 +1,6 @@
-"""Programs that print words, numbers and dates: echo, printf, expr, seq, date.
+"""Tools that print strings, numbers and dates: echo, printf, expr, seq and date.
 
-Left out: time zones, and the dates that `date -d` takes beside the usual ones.
+Not supported: time zones, and uncommon formats of `date -d`.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ OUTPUT_LENGTH = 1 << 15
 
 
 def echo(shell: Shell, words: Sequence[str]) -> Program:
-    """Its words."""
+    """Prints its arguments."""
     end = "\n"
     escapes = False
     first = 0
@@ -65,13 +65,13 @@ def echo(shell: Shell, words: Sequence[str]) -> Program:
         yield from shell.work.spend(1)
     text = " ".join(words[first:])
     if escapes or (shell.base == "debian" and shell.name.rpartition("/")[2] in ("sh", "dash")):
-        text, _, cut = (yield from escaped(shell, text)).partition("\\c")
+        text, _, cut = (yield from expand_escapes(shell, text)).partition("\\c")
         end = "" if cut or text.endswith("\\c") else end
     return (yield from print_result(Result(text + end)))
 
 
-def escaped(shell: Shell, text: str) -> Working[str]:
-    """`\\n`, `\\t`, `\\033` as the signs that they mean."""
+def expand_escapes(shell: Shell, text: str) -> Working[str]:
+    """Replaces backslash escapes with the characters that they stand for."""
     found = StringIO()
     place = 0
     for match in ESCAPE.finditer(text):
@@ -92,7 +92,7 @@ def printf(shell: Shell, words: Sequence[str]) -> Program:
     rest = deque(words[1:] if words[:1] == ["--"] else words)
     if not rest:
         raise ToolError("usage: printf FORMAT [ARG]...")
-    template = yield from escaped(shell, rest.popleft())
+    template = yield from expand_escapes(shell, rest.popleft())
     if template.count("%") > CONVERSIONS_MAX:
         raise ToolError(f"the format has more than {CONVERSIONS_MAX} conversions")
     parts = CONVERSION.split(template)  # Text and conversions in turn.
@@ -126,7 +126,7 @@ def _converted(shell: Shell, conversion: str, rest: deque[str]) -> Working[tuple
     value = rest.popleft() if rest else ""
     problem = ""
     if kind == "b":
-        value = yield from escaped(shell, value)
+        value = yield from expand_escapes(shell, value)
     if kind == "q" and re.search(r"[^\w./:=-]", value):
         value = f"'{value}'"
     if kind in "sqbc":

@@ -11,7 +11,7 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager
 from typing import NoReturn, TypeVar
 
-from kubesim.containers.program import PREEMPT, Effect, filling
+from kubesim.containers.program import PREEMPT, Effect, exhaust_memory
 from kubesim.containers.shell.errors import ScriptError
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
@@ -101,5 +101,5 @@ class Work:
     def run_out_of_memory(self) -> Working[NoReturn]:
         """Ends a program that needs more memory than the simulator gives it: as OOMKilled, or with an error."""
         if self.has_oom_killer:
-            yield from filling()
+            yield from exhaust_memory()
         raise OutOfMemoryError

@@ -13,7 +13,7 @@ from itertools import count
 from kubesim.api.session import STDIN, Session, session_pair
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, NO_TLS, REFUSED, RESET, Addresses, HttpCall, Reply
 from kubesim.containers.program import Dial, Lookup
-from kubesim.containers.sockets import CONNECT_SECONDS, Reach
+from kubesim.containers.sockets import CONNECT_SECONDS, ProgramNetwork
 from kubesim.kubectl.terminal import Serve
 from kubesim.sim import Tasks
 
@@ -23,7 +23,7 @@ FIRST_FREE_PORT = 32768
 class Localhost:
     """Ports that programs of the shell have opened. Other addresses are reached through `beyond`, if there is one."""
 
-    def __init__(self, beyond: Reach | None) -> None:
+    def __init__(self, beyond: ProgramNetwork | None) -> None:
         self._beyond = beyond
         self._open: dict[int, Serve] = {}
 

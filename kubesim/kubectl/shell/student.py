@@ -21,7 +21,7 @@ from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, Write
 from kubesim.containers.shell import Interpreter, processes
 from kubesim.containers.shell.files import Files, absolute_from, is_link
 from kubesim.containers.shell.shell import Shell
-from kubesim.containers.sockets import Reach
+from kubesim.containers.sockets import ProgramNetwork
 from kubesim.containers.terminal import Runner, Terminal
 from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.kubectl.completion import completions
@@ -49,7 +49,7 @@ class StudentShell:
     def __init__(
         self, kubectl: Kubectl, *, files: Mapping[str, str | bytes] | None = None, editor: Editor | None = None,
         programs: Mapping[str, Main] | None = None, variables: Mapping[str, str] | None = None,
-        sockets: Reach | None = None, clock: Callable[[], int] | None = None,
+        sockets: ProgramNetwork | None = None, clock: Callable[[], int] | None = None,
     ) -> None:  # fmt: skip
         self.history: list[str] = []
         self._kubectl = copy(kubectl)

@@ -6,7 +6,7 @@ import json
 
 from kubesim.api.stored import Object
 from kubesim.containers.http_message import HttpRequest
-from kubesim.containers.program import Answering, Program, ServeHttp, Sleep
+from kubesim.containers.program import HttpHandling, Program, ServeHttp, Sleep
 from kubesim.containers.shell.shell import Shell
 from kubesim_fidelity.images.agnhost.flags import Flags
 from kubesim_fidelity.images.agnhost.serving import JSON, certificates_of, compact, klog, path_of, text
@@ -22,7 +22,7 @@ class ConversionError(Exception):
 def crd_conversion_webhook(shell: Shell, flags: Flags) -> Program:
     """Listens until it is stopped."""
 
-    def answer(request: HttpRequest) -> Answering:
+    def answer(request: HttpRequest) -> HttpHandling:
         if path_of(request) == "/readyz":
             return text("ok")
         if path_of(request) != "/crdconvert":

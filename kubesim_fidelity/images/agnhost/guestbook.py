@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 from kubesim.containers.http_message import HttpRequest
-from kubesim.containers.program import Answering, Program, ServeHttp, Sleep
+from kubesim.containers.program import HttpHandling, Program, ServeHttp, Sleep
 from kubesim.containers.shell.shell import Shell
 from kubesim_fidelity.images.agnhost.flags import Flags
 from kubesim_fidelity.images.agnhost.serving import DialError, compact, get, log_line, path_of, query_of, text
@@ -45,7 +45,7 @@ class Guestbook:
         self._port = backend_port
         self._replicas: list[str] = []
 
-    def answer(self, request: HttpRequest) -> Answering:
+    def answer(self, request: HttpRequest) -> HttpHandling:
         """/register, /get, /set, and /guestbook of the front end."""
         query = query_of(request)
         key, value = query.get("key", ""), query.get("value", "")
@@ -62,7 +62,7 @@ class Guestbook:
             return (yield from self._ask(query.get("cmd", "").lower(), key, value))
         return text("404 page not found\n", 404)
 
-    def _set(self, key: str, value: str) -> Answering:
+    def _set(self, key: str, value: str) -> HttpHandling:
         if not key:
             return text("cannot set with empty key.\n", 400)
         self.store[key] = value
@@ -73,7 +73,7 @@ class Guestbook:
                 return text(f"encountered error while propagating to replica '{replica}': {error}\n", 417)
         return text(compact({"message": "Updated"}))
 
-    def _ask(self, command: str, key: str, value: str) -> Answering:
+    def _ask(self, command: str, key: str, value: str) -> HttpHandling:
         if command not in ("get", "set"):
             return text(f"unsupported cmd: '{command}'\n", 400)
         if command == "set" and not key:

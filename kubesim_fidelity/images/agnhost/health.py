@@ -9,7 +9,7 @@ from collections.abc import Generator
 
 from kubesim.api.traffic import TCP
 from kubesim.containers.http_message import HttpRequest
-from kubesim.containers.program import Answering, Effect, Program, ServeBytes, ServeHttp, Sleep
+from kubesim.containers.program import Effect, HttpHandling, Program, ServeBytes, ServeHttp, Sleep
 from kubesim.containers.shell.shell import Shell
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim_fidelity.images.agnhost.flags import Flags
@@ -24,7 +24,7 @@ def grpc_health_checking(shell: Shell, flags: Flags) -> Program:
     started_ns, limit = shell.unix_ns(), flags.number("delay-unhealthy-sec")
     forced: list[bool] = []  # The last request to /make-serving or /make-not-serving.
 
-    def page(request: HttpRequest) -> Answering:
+    def page(request: HttpRequest) -> HttpHandling:
         path = path_of(request)
         if path not in ("/make-serving", "/make-not-serving"):
             return text("404 page not found\n", 404)

@@ -9,7 +9,7 @@ from collections.abc import Callable, Generator
 
 from kubesim.api.traffic import SCTP, UDP
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
-from kubesim.containers.program import Answering, Effect, Exit, Program, ServeBytes, ServeHttp, Sleep
+from kubesim.containers.program import Effect, Exit, HttpHandling, Program, ServeBytes, ServeHttp, Sleep
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import now
 from kubesim_fidelity.images.agnhost.flags import Flags
@@ -56,14 +56,14 @@ class Netexec:
         self._shell = shell
         self._flags = flags
         self._clients = 0
-        self._pages: dict[str, Callable[[HttpRequest], Answering]] = {
+        self._pages: dict[str, Callable[[HttpRequest], HttpHandling]] = {
             "/clientip": self._client_ip, "/serverport": self._server_port, "/header": self._header,
             "/dial": self._dial, "/echo": self._echo, "/exit": self._exit, "/healthz": self._healthz,
             "/readyz": self._readyz, "/hostname": self._hostname, "/hostName": self._hostname,
             "/redirect": self._redirect, "/shell": self._run, "/shutdown": self._shutdown,
         }  # fmt: skip
 
-    def answer(self, request: HttpRequest) -> Answering:
+    def answer(self, request: HttpRequest) -> HttpHandling:
         """The page that is asked for, or the time."""
         if override := self._flags.text("http-override"):
             request = HttpRequest("GET", override, request.headers, request.client)
@@ -92,27 +92,27 @@ class Netexec:
         self._clients += 1
         return f"{client}:{first + self._clients * 7919 % (last - first)}"
 
-    def _now(self, request: HttpRequest) -> Answering:
+    def _now(self, request: HttpRequest) -> HttpHandling:
         yield log_line(self._shell, f"{request.method} {path_of(request)}")
         return text(f"NOW: {now(self._shell):%Y-%m-%d %H:%M:%S.%f} +0000 UTC")
 
-    def _client_ip(self, request: HttpRequest) -> Answering:
+    def _client_ip(self, request: HttpRequest) -> HttpHandling:
         yield log_line(self._shell, "GET /clientip")
         return text(self._address(request.client))
 
-    def _server_port(self, _: HttpRequest) -> Answering:
+    def _server_port(self, _: HttpRequest) -> HttpHandling:
         yield log_line(self._shell, "GET /serverport")
         return text(self._flags.text("http-port"))
 
-    def _hostname(self, request: HttpRequest) -> Answering:
+    def _hostname(self, request: HttpRequest) -> HttpHandling:
         yield log_line(self._shell, f"GET {path_of(request)}")
         return text(self._shell.environment.hostname)
 
-    def _healthz(self, _: HttpRequest) -> Answering:
+    def _healthz(self, _: HttpRequest) -> HttpHandling:
         yield log_line(self._shell, "GET /healthz")
         return text("", 200 if self._has_datagrams() else 412)
 
-    def _readyz(self, _: HttpRequest) -> Answering:
+    def _readyz(self, _: HttpRequest) -> HttpHandling:
         yield log_line(self._shell, "GET /readyz")
         return text("ok") if self._has_datagrams() else text("", 412)
 
@@ -120,14 +120,14 @@ class Netexec:
         """Whether its UDP or SCTP server runs: without one it never becomes healthy."""
         return self._flags.number("udp-port") != -1 or self._flags.number("sctp-port") != -1
 
-    def _header(self, request: HttpRequest) -> Answering:
+    def _header(self, request: HttpRequest) -> HttpHandling:
         key = query_of(request).get("key", "")
         yield log_line(self._shell, f"GET /header?key={key}" if key else "GET /header")
         if key:
             return text(request.headers.get(key.lower(), ""))
         return text(compact({name.title(): [value] for name, value in request.headers.items()}))
 
-    def _echo(self, request: HttpRequest) -> Answering:
+    def _echo(self, request: HttpRequest) -> HttpHandling:
         query = query_of(request)
         message, code = query.get("msg", ""), query.get("code", "")
         yield log_line(self._shell, f"GET /echo?msg={message}&code={code}")
@@ -135,7 +135,7 @@ class Netexec:
             return text(f"argument 'code' must be an integer or empty, got \"{code}\"\n")
         return text(message, int(code or 200))
 
-    def _redirect(self, request: HttpRequest) -> Answering:
+    def _redirect(self, request: HttpRequest) -> HttpHandling:
         query = query_of(request)
         location, code = query.get("location", ""), query.get("code", "") or "302"
         yield log_line(self._shell, f"{request.method} /redirect?msg={location}&code={query.get('code', '')}")
@@ -143,7 +143,7 @@ class Netexec:
             return text(f"argument 'code' must be an integer or empty, got \"{code}\"\n")
         return HttpAnswer(int(code), {"Location": location, "Content-Type": "text/html; charset=utf-8"}, b"")
 
-    def _exit(self, request: HttpRequest) -> Answering:
+    def _exit(self, request: HttpRequest) -> HttpHandling:
         query = query_of(request)
         code = query.get("code", "") or "0"
         yield log_line(
@@ -158,12 +158,12 @@ class Netexec:
         yield Exit(int(code))
         return text("")
 
-    def _shutdown(self, _: HttpRequest) -> Answering:
+    def _shutdown(self, _: HttpRequest) -> HttpHandling:
         yield log_line(self._shell, "GET /shutdown")
         yield Exit(0)
         return text("")
 
-    def _run(self, request: HttpRequest) -> Answering:
+    def _run(self, request: HttpRequest) -> HttpHandling:
         query = query_of(request)
         command = query.get("shellCommand", "") or query.get("cmd", "")
         yield log_line(self._shell, f"GET /shell?cmd={command}")
@@ -173,7 +173,7 @@ class Netexec:
             output["error"] = f"exit status {code}"
         return text(compact(output))
 
-    def _dial(self, request: HttpRequest) -> Answering:
+    def _dial(self, request: HttpRequest) -> HttpHandling:
         """Asks another server so many times, and tells what came back."""
         query = query_of(request)
         names = ("host", "protocol", "port", "request", "tries")

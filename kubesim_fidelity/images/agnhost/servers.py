@@ -7,7 +7,7 @@ from collections.abc import Callable, Generator
 
 from kubesim.api.traffic import SCTP, TCP, UDP
 from kubesim.containers.http_message import HttpRequest
-from kubesim.containers.program import Answering, Effect, Program, ServeBytes, ServeHttp, Sleep
+from kubesim.containers.program import Effect, HttpHandling, Program, ServeBytes, ServeHttp, Sleep
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.web_servers import REASONS
 from kubesim.sim import NANOSECONDS_PER_SECOND
@@ -42,7 +42,7 @@ def serve_hostname(shell: Shell, flags: Flags) -> Program:
         yield log_line(shell, "Can't server TCP/UDP mode and HTTP mode at the same time")
         return 1
 
-    def answer(request: HttpRequest) -> Answering:
+    def answer(request: HttpRequest) -> HttpHandling:
         yield log_line(shell, f"HTTP request from {request.client}")
         return text(name)
 
@@ -59,8 +59,8 @@ def serve_hostname(shell: Shell, flags: Flags) -> Program:
 def porter(shell: Shell, flags: Flags) -> Program:
     """Serves the value of each variable like `SERVE_PORT_80` on that port."""
 
-    def page(value: str) -> Callable[[HttpRequest], Answering]:
-        def answer(request: HttpRequest) -> Answering:
+    def page(value: str) -> Callable[[HttpRequest], HttpHandling]:
+        def answer(request: HttpRequest) -> HttpHandling:
             yield from ()
             if flags.is_set("json-response"):
                 return text(compact({"Method": request.method, "Body": value}), content_type=JSON)
@@ -85,7 +85,7 @@ def liveness(shell: Shell, _: Flags) -> Program:
     """Reports healthy for ten seconds, and unhealthy from then on."""
     started_ns = shell.unix_ns()
 
-    def answer(request: HttpRequest) -> Answering:
+    def answer(request: HttpRequest) -> HttpHandling:
         yield from ()
         seconds = (shell.unix_ns() - started_ns) / NANOSECONDS_PER_SECOND
         if path_of(request) == "/started":
@@ -106,7 +106,7 @@ def liveness(shell: Shell, _: Flags) -> Program:
 def test_webserver(shell: Shell, flags: Flags) -> Program:
     """The files of its container."""
 
-    def answer(request: HttpRequest) -> Answering:
+    def answer(request: HttpRequest) -> HttpHandling:
         yield from ()
         path = path_of(request).rstrip("/") or "/"
         if shell.files.is_directory(path):
@@ -126,7 +126,7 @@ def test_webserver(shell: Shell, flags: Flags) -> Program:
 def fake_git_server(_shell: Shell, _flags: Flags) -> Program:
     """Responds that it is a fake git server."""
 
-    def answer(_: HttpRequest) -> Answering:
+    def answer(_: HttpRequest) -> HttpHandling:
         yield from ()
         return text("I am a fake git server")
 
@@ -140,7 +140,7 @@ def nettest(shell: Shell, flags: Flags) -> Program:
     received: dict[str, int] = {}
     hostname = shell.environment.hostname
 
-    def answer(request: HttpRequest) -> Answering:
+    def answer(request: HttpRequest) -> HttpHandling:
         yield from ()
         path = path_of(request)
         if path == "/write":

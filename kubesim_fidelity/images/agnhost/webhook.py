@@ -12,7 +12,7 @@ from typing import Any
 
 from kubesim.api.stored import Object
 from kubesim.containers.http_message import HttpRequest
-from kubesim.containers.program import Answering, Program, ServeHttp, Sleep
+from kubesim.containers.program import HttpHandling, Program, ServeHttp, Sleep
 from kubesim.containers.shell.shell import Shell
 from kubesim_fidelity.images.agnhost.flags import Flags
 from kubesim_fidelity.images.agnhost.serving import JSON, certificates_of, compact, klog, path_of, text
@@ -30,7 +30,7 @@ def webhook(shell: Shell, flags: Flags) -> Program:
         **REVIEWS, "/mutating-pods-sidecar": lambda wanted: add_sidecar(wanted, flags.text("sidecar-image")),
     }  # fmt: skip
 
-    def answer(request: HttpRequest) -> Answering:
+    def answer(request: HttpRequest) -> HttpHandling:
         path = path_of(request)
         if path == "/readyz":
             return text("ok")

@@ -102,7 +102,7 @@ async def test_what_cannot_be_run_keeps_running(cluster: SimCluster, code: str) 
     """Teaches: a loop without a pause goes on for ever; a program that the interpreter does not know only seems to."""
     assert "running" in await start(cluster, "web", code)
     log = await cluster.client.logs("web")
-    assert log.startswith("kubesim: this Python program is not run here") is ("yield" in code)
+    assert log.startswith("kubesim: this Python program cannot be simulated") is ("yield" in code)
 
 
 async def test_a_program_in_a_config_map_needs_what_pip_installs(cluster: SimCluster) -> None:
@@ -118,5 +118,5 @@ async def test_a_program_in_a_config_map_needs_what_pip_installs(cluster: SimClu
     await cluster.run_for(20)
     assert (await cluster.client.logs("web")).splitlines() == [
         "['..data', 'app.py', 'web.py']", "Collecting flask", "Successfully installed flask",
-        "kubesim: this Python program is not run here: it needs the module flask",
+        "kubesim: this Python program cannot be simulated: it needs the module flask",
     ]  # fmt: skip

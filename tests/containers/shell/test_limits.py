@@ -11,7 +11,7 @@ from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.containers.program import ERR, OUT, Interrupted, Program, Sleep, Use, Write, at_once
+from kubesim.containers.program import ERR, OUT, Interrupted, Program, ResourceUse, Sleep, Write, run_immediately
 from kubesim.containers.shell import Interpreter, processes, work
 from kubesim.containers.shell.files import Files
 from kubesim.containers.shell.patterns import Patterns
@@ -54,7 +54,7 @@ def run(script: str, files: Files | None = None) -> Ended:
         elif isinstance(effect, Sleep):
             assert effect.seconds is not None, "it waits for ever"
             seconds += effect.seconds
-        elif isinstance(effect, Use):
+        elif isinstance(effect, ResourceUse):
             cpu_seconds += effect.cpu_seconds
 
 
@@ -114,7 +114,7 @@ def test_a_search_finds_the_leftmost_longest_match(pattern: str, text: str) -> N
     regex = Patterns(Work(lambda: 0, has_oom_killer=False)).posix(pattern, extended=True)
     spans = ((start, end) for start in range(len(text) + 1) for end in range(len(text), start - 1, -1))
     expected = next((span for span in spans if re.fullmatch(pattern, text[span[0] : span[1]])), None)
-    found = at_once(regex.search(text))
+    found = run_immediately(regex.search(text))
     assert (found and (found.start, found.end)) == expected
 
 
@@ -124,7 +124,7 @@ def test_a_search_finds_the_leftmost_longest_match(pattern: str, text: str) -> N
 def test_a_glob_matches_as_fnmatch_does(pattern: str, text: str) -> None:
     """Teaches: `*`, `?` and brackets."""
     patterns = Patterns(Work(lambda: 0, has_oom_killer=False))
-    assert at_once(patterns.matches_glob(text, pattern)) == fnmatchcase(text, pattern)
+    assert run_immediately(patterns.matches_glob(text, pattern)) == fnmatchcase(text, pattern)
 
 
 @pytest.mark.usefixtures("slow_cpu")
@@ -141,7 +141,7 @@ def test_ctrl_c_ends_a_program_that_computes(script: str) -> None:
     """Teaches: SIGINT arrives between two time slices."""
     program = start(script)
     next(program)
-    assert at_once(interrupted(program)) == 130
+    assert run_immediately(interrupted(program)) == 130
 
 
 def test_a_container_has_a_limit_of_processes(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -19,7 +19,7 @@ from hypothesis import HealthCheck, Phase, example, given, seed, settings
 from hypothesis import strategies as st
 
 from kubesim.cluster import SimCluster
-from kubesim.containers.foresight import foresee
+from kubesim.containers.prediction import predict_exit
 from kubesim.containers.shell import work
 from kubesim.sim import run
 from kubesim.sim.loop import SimLoop
@@ -174,7 +174,7 @@ async def run_pod(script: str, patch: pytest.MonkeyPatch, *, is_probe: bool) -> 
     probed = {"command": ["sleep", "1d"], "readinessProbe": {"exec": {"command": command}}}
     container = {"name": "main", "image": "ubuntu:24.04", **(probed if is_probe else {"command": command})}
     spec = {"restartPolicy": "Never", "containers": [container]}
-    foresee(("sh", "-c", "true"))  # Imports the shell, which is not work of the script.
+    predict_exit(("sh", "-c", "true"))  # Imports the shell, which is not work of the script.
     async with SimCluster(nodes=1) as cluster:
         with limited_turns(patch) as turns:
             await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": spec})

@@ -1,4 +1,4 @@
-"""What a script ends with: its last commands, where a server is started, and loops that never end."""
+"""Static analysis of a script: its last commands, where a server is usually started, and its infinite loops."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ LEAVING = ("break", "exit", "return", "exec")
 TRUE = ("true", ":", "sleep", "[ 1 ]", "/bin/true")
 
 
-def tails_of(body: Body) -> tuple[Simple, ...]:
-    """The simple commands of which one is the last that a script runs; `exec` always is one."""
+def last_commands(body: Body) -> tuple[Simple, ...]:
+    """The simple commands that may run last in a script, including every `exec`."""
     found = [each for joined in body for each in joined.pipeline.commands if _replaces(each)]
     for joined in reversed(body):
         if not joined.background:
@@ -38,11 +38,11 @@ def _tails(command: Command) -> tuple[Simple, ...]:
         case Simple():
             return (command,)
         case If(branches, otherwise):
-            return tuple(each for body in (*(body for _, body in branches), otherwise) for each in tails_of(body))
+            return tuple(each for body in (*(body for _, body in branches), otherwise) for each in last_commands(body))
         case Case(_, branches):
-            return tuple(each for _, body in branches for each in tails_of(body))
+            return tuple(each for _, body in branches for each in last_commands(body))
         case Group(body, _):
-            return tails_of(body)
+            return last_commands(body)
         case Redirected(inner, _):
             return _tails(inner)
     return ()
@@ -53,8 +53,8 @@ def _replaces(command: Command) -> bool:
 
 
 @lru_cache(maxsize=1024)
-def is_eternal(loop: While) -> bool:
-    """Whether a loop never ends by itself: its condition is always so, and nothing in it leaves."""
+def is_infinite(loop: While) -> bool:
+    """Whether a loop's condition is constant and its body never leaves the loop."""
     if len(loop.condition) != 1 or len(loop.condition[0].pipeline.commands) != 1:
         return False
     test = loop.condition[0].pipeline.commands[0]

@@ -1,4 +1,4 @@
-"""One request to a web server in a container: answered or proxied (`proxy_pass` of nginx), counted, and logged."""
+"""Handles one HTTP request to a container: serves or proxies it (nginx's `proxy_pass`), counts it and logs it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ async def answer_http(
     clock: Clock, runtime: RuntimeService, container: Container, page: Page, request: HttpRequest, sockets: Sockets,
     *, probing: bool = False,
 ) -> HttpAnswer | None:  # fmt: skip
-    """The answer; None if the program ended before it had one. `probing`: the request is only a trial."""
+    """Returns the response; None if the program exited first. A probe (`probing`) is not counted."""
     sandbox = runtime.pod_status(container.pod_uid).sandbox()
     if page.program is not None:
         answer = await run_program(clock, runtime, container, page.program(request), sockets)
@@ -29,7 +29,7 @@ async def answer_http(
             return None
     else:
         answer = page.answer(request, sandbox.name if sandbox is not None else "")
-        answer = await passed_on(sockets, sandbox, request, answer)
+        answer = await follow_proxy(sockets, sandbox, request, answer)
     if probing:
         return answer
     page.answered()
@@ -38,8 +38,10 @@ async def answer_http(
     return answer
 
 
-async def passed_on(sockets: Sockets, sandbox: Sandbox | None, request: HttpRequest, answer: HttpAnswer) -> HttpAnswer:
-    """The answer itself, or that of the server which it names."""
+async def follow_proxy(
+    sockets: Sockets, sandbox: Sandbox | None, request: HttpRequest, answer: HttpAnswer
+) -> HttpAnswer:
+    """Returns the response itself, or that of the upstream server it names."""
     url = parse_url(answer.upstream) if answer.upstream else None
     if not answer.upstream or sandbox is None:
         return answer

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from kubesim.containers.foresight import LIVE, Around, Foresight, foresee
 from kubesim.containers.known_images import known_image
+from kubesim.containers.prediction import LIVE, Prediction, StartContext, predict_exit
 from kubesim.containers.program import ENDS, SERVES
 
 
@@ -36,7 +36,7 @@ from kubesim.containers.program import ENDS, SERVES
 )
 def test_commands_end_as_they_would_in_a_shell(command: tuple[str, ...], seconds: float | None, code: int) -> None:
     """Teaches: a container is its process; when the command ends, the container has ended."""
-    assert foresee(command) == Foresight(seconds, code)
+    assert predict_exit(command) == Prediction(seconds, code)
 
 
 @pytest.mark.parametrize(
@@ -53,25 +53,28 @@ def test_commands_end_as_they_would_in_a_shell(command: tuple[str, ...], seconds
 )
 def test_a_script_ends_with_its_exit_code(script: str, code: int) -> None:
     """Teaches: 127 is a command that is not there, 2 a script that is none."""
-    around = Around({"MODE": "test"})
-    assert foresee(("sh", "-c", script), known_image("busybox:1.36"), around) == Foresight(0.0, code)
+    around = StartContext({"MODE": "test"})
+    assert predict_exit(("sh", "-c", script), known_image("busybox:1.36"), around) == Prediction(0.0, code)
 
 
 def test_a_program_that_nobody_knows_ends_where_ends_are_expected() -> None:
     """Teaches: `manage.py migrate` in a Job is over after a moment, `manage.py runserver` in a Deployment is not."""
     for words in (("./manage.py", "migrate"), ("sh", "-c", "./prepare && ./manage.py migrate")):
-        assert foresee(words, None, Around(how=ENDS)).seconds in (1.0, 2.0)
-        assert foresee(words, None, Around(how=SERVES)) == Foresight(None)
-    assert foresee(("sh", "-c", "./prepare; echo done"), None) == Foresight(1.0)
+        assert predict_exit(words, None, StartContext(how=ENDS)).seconds in (1.0, 2.0)
+        assert predict_exit(words, None, StartContext(how=SERVES)) == Prediction(None)
+    assert predict_exit(("sh", "-c", "./prepare; echo done"), None) == Prediction(1.0)
 
 
 def test_a_script_asks_as_whom_it_runs() -> None:
     """Teaches: runAsUser decides what `id` says."""
     script = ("sh", "-c", "test $(id -u) -eq 1001")
-    assert [foresee(script, known_image("busybox:1.36"), Around(user=user)).code for user in (0, 1001)] == [1, 0]
+    assert [predict_exit(script, known_image("busybox:1.36"), StartContext(user=user)).code for user in (0, 1001)] == [
+        1,
+        0,
+    ]
 
 
 @pytest.mark.parametrize("script", ["cat /data/x", "until [ -f /tmp/go ]; do sleep 1; done", "wget -qO- http://web"])
 def test_what_depends_on_others_is_run_as_time_passes(script: str) -> None:
     """Teaches: nobody can tell ahead what a volume, another program or the network will say."""
-    assert foresee(("sh", "-c", script), known_image("busybox"), Around(mounts=("/data",))) == LIVE
+    assert predict_exit(("sh", "-c", script), known_image("busybox"), StartContext(mounts=("/data",))) == LIVE
