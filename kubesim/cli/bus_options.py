@@ -15,7 +15,7 @@ from kubesim.serve.bridge.address import AddressError, BrokerAddress, parse_addr
 
 
 def broker(url: str) -> BrokerAddress:
-    """The broker that `url` names; a ClickException says what is wrong with it, or with this installation."""
+    """Parses the broker URL. Raises ClickException if it is invalid or the `mqtt` extra is missing."""
     try:
         address = parse_address(url, os.environ)
         address.tls_context()
@@ -27,7 +27,7 @@ def broker(url: str) -> BrokerAddress:
 
 
 def classroom_settings(url: str | None, student: str | None) -> dict[str, str]:
-    """The settings with which a student joins a classroom, or with "" leaves it. Warns if no teacher is there."""
+    """The settings for joining a classroom, or leaving it with "". Warns if the teacher is unreachable."""
     if url is None:
         if student:
             raise click.UsageError("--student needs a classroom; add --classroom URL")

@@ -91,7 +91,7 @@ async def remove_offline_clusters(address: BrokerAddress, roster: Roster) -> Non
 
 
 async def gather(address: BrokerAddress, roster: Roster) -> None:
-    """Listens until what the broker holds has arrived; a ClickException if it is not reached."""
+    """Collects the broker's retained messages. Raises ClickException if it is unreachable."""
     from kubesim.serve.bridge.classroom_listener import listen
     from kubesim.serve.bridge.posting import POST_SECONDS
 
@@ -132,7 +132,7 @@ async def show_page(address: BrokerAddress, roster: Roster, port: int) -> None:
 
 
 def table_of(roster: Roster, caption: str) -> Table:
-    """The rows as a table for a terminal; what is wrong is red."""
+    """The rows as a terminal table, with problems in red."""
     from rich.table import Table
     from rich.text import Text
 
@@ -163,7 +163,7 @@ def cells(row: dict[str, Any]) -> tuple[str, ...]:
 
 
 def trouble_of(row: dict[str, Any]) -> str:
-    """What is wrong with a cluster, in a few words."""
+    """A short summary of a cluster's problems."""
     told = list(row["troubles"])
     if row["dropped"]:
         told.append(f"{row['dropped']} messages dropped")

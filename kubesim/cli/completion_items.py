@@ -40,7 +40,7 @@ def course_names(_context: Any, _parameter: Any, incomplete: str) -> list[str]:
 
 
 def profile_names(context: Any, _parameter: Any, incomplete: str) -> list[str]:
-    """The profiles in the data folder."""
+    """The profiles in the data directory."""
     from kubesim.serve.service.home import home_folder
     from kubesim.serve.service.profile import all_profiles
 
@@ -49,7 +49,7 @@ def profile_names(context: Any, _parameter: Any, incomplete: str) -> list[str]:
 
 
 def names_in(path: str) -> Callable[[Any, Any, str], list[str]]:
-    """The names of what a running cluster lists under a path of its control endpoint, or of the Kubernetes API."""
+    """The names in the list that a running cluster returns for a path of its control API or the Kubernetes API."""
 
     def names(context: Any, _parameter: Any, incomplete: str) -> list[str]:
         from kubesim.serve.service import ServiceError

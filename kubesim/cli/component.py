@@ -232,7 +232,7 @@ def check_writable(file: Path) -> None:
 
 
 def run(name: str, access: Access, install: Install, *, any_version: bool, look: Look | None = None) -> int:
-    """Runs a component until a signal ends it. `look` may refuse once it knows the cluster."""
+    """Runs a component until a signal stops it. `look` can reject the cluster after connecting."""
     from kubesim.serve.service.component import ComponentProcess
     from kubesim.sim.real_time import run_in_wall_time
 
@@ -242,7 +242,7 @@ def run(name: str, access: Access, install: Install, *, any_version: bool, look:
 
 
 def read_scheduler_configuration(config: Path) -> SchedulerConfiguration:
-    """The scheduler's configuration; what is wrong with it is said before anything starts."""
+    """Loads and validates the scheduler configuration before anything starts."""
     from kubesim.scheduler import ConfigurationError
     from kubesim.scheduler.config.file import read_configuration
 
@@ -253,7 +253,7 @@ def read_scheduler_configuration(config: Path) -> SchedulerConfiguration:
 
 
 def trust_of(key_file: Path | None, authority: bytes) -> Trust:
-    """What the controllers sign with."""
+    """The signing keys of the controllers."""
     from kubesim.interop.realcluster.components import trust_without_key
     from kubesim.serve.service.signing import key_pair_trust
 
@@ -267,7 +267,7 @@ def trust_of(key_file: Path | None, authority: bytes) -> Trust:
 
 
 def read_bytes(file: Path) -> bytes:
-    """What is in a file."""
+    """The contents of a file."""
     try:
         return read_file(file)
     except OSError as error:
@@ -275,7 +275,7 @@ def read_bytes(file: Path) -> bytes:
 
 
 def configuration_of(name: str, node: dict[str, str]) -> NodeConfig:
-    """What a machine of that name is."""
+    """The configuration of the node with that name."""
     from kubesim.interop.realcluster.components import taint_of
     from kubesim.kubelet import NodeConfig
 

@@ -28,7 +28,7 @@ Command = Callable[..., Any]
 
 
 def component_arguments(command: Command) -> Command:
-    """Adds NAME, and NODE for what every node has."""
+    """Adds the arguments NAME and, for node components, NODE."""
     node = click.argument("node", metavar="[NODE]", default="")
     return click.argument("name", metavar="|".join(NAMES), type=click.Choice(NAMES))(node(profile_options(command)))
 

@@ -88,7 +88,7 @@ def up(
 
 
 def convert_files(files: tuple[Path, ...], env_files: tuple[Path, ...], chosen: tuple[str, ...]) -> Conversion:
-    """The objects of the files, or of the Compose file in this folder."""
+    """Converts the given files, or the Compose file in the current directory, to objects."""
     from kubesim.interop.compose import ComposeError, convert, default_files, load_project
 
     try:

@@ -29,7 +29,7 @@ POLL_SECONDS = 0.5
 
 
 def run(profile: Profile, conversion: Conversion) -> int:
-    """Brings the objects up; the exit code says whether all became ready."""
+    """Applies the objects. The exit code is 0 if all of them became ready."""
 
     async def main(_: Simulation) -> int:
         transport = HttpTransport(access_of(load(own_kubeconfig(profile))))

@@ -24,7 +24,7 @@ class ShowsByDefault(click.Group):
     """A group whose command `show` may be left out."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Puts `show` before what is no command."""
+        """Inserts `show` if the first argument is not a command."""
         is_command = bool(args) and args[0] in (*self.commands, *ctx.help_option_names)
         return super().parse_args(ctx, args if is_command or ctx.resilient_parsing else ["show", *args])
 
@@ -141,7 +141,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
 
 
 def move_to_step(learned: CourseProgress, name: str, step: str = "") -> CourseProgress:
-    """The student at another step; ServiceError if there is no such course or step."""
+    """The progress after moving to another step. Raises ServiceError for an unknown course or step."""
     from kubesim.lessons.scenario import ScenarioError
 
     try:
@@ -151,7 +151,7 @@ def move_to_step(learned: CourseProgress, name: str, step: str = "") -> CoursePr
 
 
 def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **classroom: str) -> None:
-    """Plays a lesson, or starts the cluster of an exercise."""
+    """Runs a lesson, or starts the cluster of an exercise."""
     from kubesim.cli.exercise_texts import print_prose
     from kubesim.cli.run import run
     from kubesim.lessons.exercise.course import file_of, read_course
@@ -180,7 +180,7 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
 
 
 def finish(profile: Profile, seconds: float) -> bool:
-    """Judges the exercise of a profile. If it is solved, says why and asks its questions."""
+    """Checks a profile's exercise. If it is solved, prints the explanation and asks its questions."""
     from kubesim.cli.exercise_texts import print_prose
     from kubesim.cli.timeline import Quiz, Timeline
     from kubesim.lessons.exercise import load_exercise

@@ -140,7 +140,7 @@ SNAPSHOT_BYTES_MAX = 8 << 30  # The largest database that etcd advises.
 
 
 def content_of(file: Path) -> bytes:
-    """What is in a file."""
+    """The contents of a file."""
     try:
         return read_file(file, SNAPSHOT_BYTES_MAX)
     except OSError as error:
@@ -148,7 +148,7 @@ def content_of(file: Path) -> bytes:
 
 
 def no_snapshot(file: Path, error: Exception) -> click.ClickException:
-    """Says that a file is something else, or damaged."""
+    """The error for a file that is damaged or not a snapshot."""
     return click.ClickException(f"{file} is not an etcd snapshot: {error}")
 
 

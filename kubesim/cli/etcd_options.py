@@ -12,7 +12,7 @@ PACKAGES = ("grpclib", "google.protobuf")
 
 
 def check_packages() -> None:
-    """Says what to install if gRPC's packages are not there."""
+    """Raises ClickException with installation advice if the gRPC packages are missing."""
     try:
         missing = [name for name in PACKAGES if find_spec(name) is None]
     except ModuleNotFoundError:  # Not even the package around it.

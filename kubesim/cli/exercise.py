@@ -175,7 +175,7 @@ def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
 
 
 def print_goals(goals: list[dict[str, Any]]) -> None:
-    """What holds and what does not; with the points, where some goals count more than others."""
+    """Prints the status of each goal, with points if the goals have different weights."""
     for goal in goals:
         seen = f" (now {goal['seen']})" if goal["seen"] else ""
         if goal.get("temporary"):
@@ -189,7 +189,7 @@ def print_goals(goals: list[dict[str, Any]]) -> None:
 
 
 def check_goals(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]], bool]:
-    """The goals, and whether all hold; asks again for so many seconds while some could still come to hold."""
+    """The goals and whether all are reached. Polls until the timeout while the rest can still be reached."""
     from kubesim.serve.service.control.client import ask
 
     if seconds and exercise_settings(profile).exercise_scripts:  # They take a while, so they run once.
@@ -205,7 +205,7 @@ def check_goals(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]],
 
 
 def goals_now(profile: Profile) -> list[dict[str, Any]]:
-    """Every goal as it stands; where scripts judge, they run for that."""
+    """The current result of every goal. Runs the verification scripts, if there are any."""
     from kubesim.serve.service.control.client import ask
 
     settings = exercise_settings(profile)
@@ -314,7 +314,7 @@ def test_(name: str) -> int:
 
 
 def try_solutions(found: Exercise) -> bool:
-    """Plays the solution and every repair, and prints what comes of each."""
+    """Runs the solution, the alternatives and the mistakes, and prints each result."""
     from kubesim.lessons.exercise import Result
     from kubesim.lessons.exercise.progress import points_of
     from kubesim.lessons.exercise.trial import trial, try_repair
@@ -351,14 +351,14 @@ def exercise_settings(profile: Profile) -> Settings:
 
 
 def current_exercise(profile: Profile) -> Exercise | Task:
-    """The exercise of a profile; ServiceError if there is none."""
+    """A profile's exercise. Raises ServiceError if it has none."""
     from kubesim.serve.service.exercise import read_exercise
 
     return read_exercise(Path(exercise_settings(profile).exercise))
 
 
 def exercise_named(name: str) -> Exercise | Task:
-    """The exercise of that name or path; ServiceError if there is none."""
+    """The exercise with that name or path. Raises ServiceError if it does not exist."""
     from kubesim.cli.trust import consent_for
     from kubesim.lessons.exercise import find_exercise
     from kubesim.lessons.scenario import ScenarioError

@@ -51,7 +51,7 @@ def begin(profile: Profile, exercise: Exercise | Task, files: Path, **classroom:
 
 
 def confirm_scripts(told: str, scripts: list[str]) -> None:
-    """Asks whether the task's scripts may run; ServiceError if not, or if there is no terminal."""
+    """Asks whether the task's scripts may run. Raises ServiceError if declined or without a terminal."""
     if not scripts:
         return
     more = f" and {len(scripts) - SCRIPTS_SHOWN} more" if len(scripts) > SCRIPTS_SHOWN else ""
@@ -65,7 +65,7 @@ def confirm_scripts(told: str, scripts: list[str]) -> None:
 
 
 def ask_before_replacing(profile: Profile) -> None:
-    """Asks whether an exercise that is under way may end; ServiceError if not, or if there is no terminal."""
+    """Asks before replacing a running exercise. Raises ServiceError if declined or without a terminal."""
     if profile.pid() is None or all(goal["holds"] for goal in ask(profile, "GET", "exercise")["goals"]):
         return
     file = Path(profile.settings().exercise)

@@ -29,11 +29,11 @@ class Texts(NamedTuple):
     is_markdown: bool = False
 
     def print_question(self) -> None:
-        """What is wrong, or what is to be done."""
+        """Prints the problem or the task."""
         self._print(self.question)
 
     def print_hints(self, count: int) -> None:
-        """The first so many."""
+        """Prints the hints that the student has used."""
         for number, text in enumerate(self.hints[:count], 1):
             self._print(text, f"{number}. ")
 
@@ -60,7 +60,7 @@ class Texts(NamedTuple):
 
 
 def texts_of(found: Exercise | Task, step: int, profile: str) -> Texts:
-    """The texts for a student who has done so many steps."""
+    """The texts for the student's current step."""
     if isinstance(found, Exercise):
         spec = found.spec
         folder = [f"cd {found.start.folder}"] if any(" -f " in line for line in spec.solution) else []
@@ -75,7 +75,7 @@ def texts_of(found: Exercise | Task, step: int, profile: str) -> Texts:
 
 
 def location_notes(found: Exercise | Task, files: Path, folder: Path) -> Iterator[str]:
-    """Sentences on where the student's files, home and kubeconfig are. `folder` is that of the task's scripts."""
+    """Notes on where the student's files, home and kubeconfig are. `folder` is the scripts' directory."""
     if isinstance(found, Exercise):
         asks_for_files, contexts, has_files = any(goal.file for goal in found.spec.expect), [], False
         if found.spec.gives:

@@ -149,7 +149,7 @@ def path_of(exercise: Exercise | Task) -> Path:
 
 
 def agent_jobs(exercises: Sequence[Exercise | Task], agents: Sequence[str], times: int, limit: float) -> list[Job]:
-    """So many jobs for each agent and exercise."""
+    """One job per agent, exercise and attempt."""
     from kubesim.serve.service import grading
 
     tries = [
@@ -188,7 +188,7 @@ def ask_before_scripts(exercises: Sequence[Exercise | Task], jobs: Sequence[Job]
 
 
 def run(jobs: Sequence[Job], parallel: int, output: str) -> list[Grade]:
-    """Grades all tries, so many at a time; as JSON each is printed as soon as it and those before it are done."""
+    """Grades all attempts in parallel. JSON results are printed in order as they become available."""
     import orjson
 
     from kubesim.cli.start import hide_progress, show_progress

@@ -60,14 +60,14 @@ def ignored_remarks(ignored: Iterable[Mapping[str, str]]) -> list[str]:
 
 
 def missed_goals(found: Grade) -> list[tuple[str, str]]:
-    """The goals that a try has missed, each with what there was instead; none if it never had a cluster."""
+    """The goals that an attempt missed, each with the actual state. Empty if its cluster never started."""
     if found.problem and not any(goal["given"] or goal["holds"] for goal in found.goals) and not found.seconds:
         return []
     return [(goal["say"], why_missed(goal)) for goal in found.goals if not goal["holds"]]
 
 
 def why_missed(goal: Mapping[str, Any]) -> str:
-    """What there was instead of a goal."""
+    """The reason why a goal was missed."""
     seen: str = goal.get("found") or goal["seen"]
     if goal["lost"]:
         return f"violated during the attempt: {seen}" if seen else "violated during the attempt"
@@ -75,7 +75,7 @@ def why_missed(goal: Mapping[str, Any]) -> str:
 
 
 def print_csv(grades: Sequence[Grade]) -> None:
-    """A row for each student: the points of each exercise, their sum, and what was missed."""
+    """Prints a row per student: the points of each exercise, the total, and the missed goals."""
     exercises = list(dict.fromkeys(each.exercise for each in grades))
     writer = csv.writer(sys.stdout, lineterminator="\n")
     writer.writerow(("student", *map(cell, exercises), "points", "possible", "percent", "remarks"))

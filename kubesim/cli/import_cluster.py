@@ -86,7 +86,7 @@ def check(path: Path) -> None:
 
 
 def live_objects(kubeconfig: Path | None, context: str, namespace: str) -> list[Object]:
-    """What the cluster of a context holds."""
+    """The objects in the cluster of a context."""
     from kubesim.client.kubeconfig import KubeconfigError, access_of, load
 
     try:
@@ -96,7 +96,7 @@ def live_objects(kubeconfig: Path | None, context: str, namespace: str) -> list[
 
 
 def objects_of(access: Access, namespace: str = "") -> list[Object]:
-    """What a live cluster holds; it is only read."""
+    """Reads the objects of a live cluster."""
     from kubesim.cli.real_options import print_message, until_interrupted
     from kubesim.client.client import Client
     from kubesim.client.http import HttpTransport

@@ -45,7 +45,7 @@ class UnansweredError(Exception):
 def attempt(
     words: Sequence[str], answers: Sequence[Object], files: Mapping[str, str], folder: str, columns: int
 ) -> Attempt:
-    """Runs a command in `folder` among these files (both by absolute paths); its first requests get `answers`."""
+    """Runs a command in `folder` with the given files (absolute paths). Its first requests get `answers`."""
     line, listed = f"{' '.join(words)} ", f"Commands in the browser version: {', '.join(HERE)}. Each has --help.\n"
     if not words or words[0] in ("-h", "--help", "help"):
         return Attempt(out=listed)
@@ -73,7 +73,7 @@ def attempt(
 
 
 def invoke_command(words: Sequence[str], environment: Mapping[str, str]) -> Attempt:
-    """What a command prints, or what it asks."""
+    """Returns a command's output, or its first unanswered request."""
     out, err = (TextIOWrapper(BytesIO(), "utf-8") for _ in range(2))
     before = dict(os.environ)
     os.environ.update(environment)

@@ -66,7 +66,7 @@ def kubectl_environment(profile: Profile) -> dict[str, str]:
 
 
 def own_kubeconfig(profile: Profile, name: str = "kubeconfig") -> Path:
-    """A kubeconfig with nothing but a profile that runs, in its folder."""
+    """A kubeconfig in the profile's directory that contains only that profile."""
     from kubesim.cli.start import write_kubeconfig
 
     if profile.pid() is None:

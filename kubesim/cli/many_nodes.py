@@ -12,7 +12,7 @@ MANY = 200  # With fewer nodes the gain is not worth a line.
 
 
 def advise_numpy(nodes: int) -> None:
-    """Says what to install, if scheduling would be slow without it."""
+    """Recommends numpy if scheduling would be slow without it."""
     if nodes >= MANY and find_spec("numpy") is None:
         click.echo(
             f"Note: with {nodes} nodes, scheduling is several times faster with {install_advice('large')}",

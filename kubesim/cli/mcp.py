@@ -48,7 +48,7 @@ def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
 
 
 def with_tool_errors(tool: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:
-    """The SDK hides the words of every error but its own; ours say what to do."""
+    """Converts errors to the SDK's error type, because it hides the message of any other."""
     from mcp.server.mcpserver.exceptions import ToolError
 
     @wraps(tool)

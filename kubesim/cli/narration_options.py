@@ -24,7 +24,7 @@ def tell_option(command: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def line_printer(output: str, *, of_day: bool) -> Callable[[Fields], None]:
-    """Shows one line, given as data: as text, or as one JSON object. `of_day`: the time of day stands before it."""
+    """Prints one line as text or as a JSON object. With `of_day`, the time of day comes first."""
     if output == "json":
         import orjson
 

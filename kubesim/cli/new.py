@@ -139,7 +139,7 @@ def new() -> None:
 
 
 def folder_argument(command: Command) -> Command:
-    """Adds FOLDER, whose last part is the name. In the library a number stands before it: 71-mine."""
+    """Adds FOLDER, whose last component is the name. In the library it has a numeric prefix: 71-mine."""
     return click.argument("folder", metavar="FOLDER", type=click.Path(path_type=Path))(command)
 
 
@@ -173,7 +173,7 @@ def scenario(folder: Path) -> None:
 
 
 def name_of(folder: Path) -> str:
-    """The name for what is made in a folder. The folder must be empty, so that nothing that is there is touched."""
+    """The name of the new scenario or exercise. The directory must be empty, so that nothing is overwritten."""
     name = folder.resolve().name.lstrip("0123456789").removeprefix("-")
     if not NAME.fullmatch(name):
         raise click.UsageError(f'"{folder.name}" is not a valid name: use lowercase letters, digits and "-"')
@@ -183,7 +183,7 @@ def name_of(folder: Path) -> str:
 
 
 def narration(folder: Path) -> str:
-    """What the scenario tells. The tests of the library compare every run with this file."""
+    """The scenario's narration. The library's tests compare every run with this file."""
     from kubesim.cli.timeline import Timeline
     from kubesim.lessons.scenario import load_scenario, run_scenario
     from kubesim.sim import run

@@ -30,7 +30,7 @@ def minikube_output_option(command: Command) -> Command:
 
 
 def is_minikube() -> bool:
-    """Whether forms and exit codes are to be minikube's: the program was called by that name, or --output says so."""
+    """Whether to use minikube's output and exit codes: when invoked as minikube, or with --output minikube."""
     ctx = click.get_current_context()
     return MINIKUBE in (ctx.find_root().info_name, ctx.meta.get(FORM))
 

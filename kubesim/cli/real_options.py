@@ -21,7 +21,7 @@ Command = Callable[..., Any]
 
 
 def real_options(command: Command) -> Command:
-    """Adds what is allowed, and how nodes are driven, as one parameter `options`."""
+    """Adds the permission and driver options, passed as one parameter `options`."""
     import functools
 
     @functools.wraps(command)
@@ -85,7 +85,7 @@ def print_message(text: str) -> None:
 
 
 def show_plan(session: Session, plan: Plan, title: str) -> None:
-    """What would be done, step by step."""
+    """Prints the steps of a dry run."""
     import shlex
 
     click.echo(f"{title}, on context {session.access.context} ({session.access.server}, {session.version.text})")

@@ -30,7 +30,7 @@ class DurationType(click.ParamType[float]):
     name = "duration"
 
     def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> float:
-        """Refuses what is none."""
+        """Parses a duration."""
         from kubesim.lessons.scenario.values import parse_duration
 
         try:
@@ -119,5 +119,5 @@ def end(ending: asyncio.Future[None]) -> None:
 
 
 def scenario_name(namespace: str) -> str:
-    """What the draft is called."""
+    """The name of the draft scenario."""
     return namespace.strip("-") or "recorded"

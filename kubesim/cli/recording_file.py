@@ -22,7 +22,7 @@ def read(path: Path) -> list[dict[str, Any]]:
 
 
 def record_scenario(scenario: str, seed: int | None = None, overrides: tuple[str, ...] = ()) -> list[dict[str, Any]]:
-    """Plays a scenario without narration; returns the lines of its recording."""
+    """Runs a scenario without narration and returns the lines of its recording."""
     from kubesim.cli.trust import load_with_consent
     from kubesim.cluster import NotReachedError
     from kubesim.history.recording import decode_lines

@@ -55,7 +55,7 @@ def command_entries(command: click.Command, context: click.Context, indent: str)
 
 
 def help_of(command: click.Command) -> tuple[str, str]:
-    """What a command does, on one line, and its example."""
+    """A command's description on one line, and its example."""
     text, _, example = inspect.cleandoc(command.help or "").partition(EXAMPLE)
     return " ".join(text.split()), example
 

@@ -63,7 +63,7 @@ def replay(
 
 
 def load(scenario: str, *, force: bool) -> Loaded:
-    """The scenario; one that makes no sense on a real cluster is refused."""
+    """Loads the scenario, and rejects it if it cannot run on a real cluster."""
     try:
         loaded = load_with_consent(scenario)
     except ScenarioError as error:
@@ -91,7 +91,7 @@ async def play(
     sim: Simulation, loaded: Loaded, access: Access, options: Options, trace_file: Path | None, *,
     dry_run: bool, quiet: bool,
 ) -> int:  # fmt: skip
-    """Plays the scenario once."""
+    """Runs the scenario once."""
     from kubesim.interop.realcluster.errors import RealClusterError
     from kubesim.interop.realcluster.session import Session
 

@@ -76,7 +76,7 @@ def rows_of(run: Path) -> list[dict[str, Any]]:
 
 
 def figure_of(rows: list[dict[str, Any]], form: str, seconds: float | None, theme: str) -> tuple[str, str]:
-    """What it is, and the text of its file."""
+    """The description of the export, and the contents of its file."""
     from kubesim.history.web import data_of
     from kubesim.history.web.figures import FILM_SECONDS, film_frames, frame_at, markdown_of, minutes, svg_of
 
@@ -92,7 +92,7 @@ def figure_of(rows: list[dict[str, Any]], form: str, seconds: float | None, them
 
 
 def write_report(path: Path, rows: Iterable[dict[str, Any]]) -> None:
-    """Writes the page for the rows of a recording, and says where it is."""
+    """Writes the HTML page for a recording and prints its path."""
     from kubesim.history.web import ReportError, report_of
 
     try:
@@ -104,7 +104,7 @@ def write_report(path: Path, rows: Iterable[dict[str, Any]]) -> None:
 
 
 def write_page(path: Path, text: str) -> None:
-    """Writes the report, or says why not."""
+    """Writes the report, and turns an I/O error into a message."""
     try:
         path.write_text(text, encoding="utf-8")
     except OSError as error:

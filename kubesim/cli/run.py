@@ -47,7 +47,7 @@ class SpeedType(click.ParamType[float | None]):
     name = "max|N"
 
     def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> float | None:
-        """None stands for max."""
+        """Parses a speed; None means max."""
         if value is None or value == "max":
             return None
         try:
@@ -223,12 +223,12 @@ class RunPrinter:
             asyncio.get_running_loop().call_later(pause, self._chapters.advance, line.seconds + pause)
 
     def end(self) -> None:
-        """No more lines come."""
+        """Finishes the narration."""
         self._chapters.flush()
         self.timeline.end_progress()
 
     def sum_up(self, result: RunResult, *, has_report: bool) -> None:
-        """What else there is to see, and how it ended."""
+        """Prints the results and suggests further options."""
         notes = []
         if self._quiz is not None and self._quiz.judged:
             notes.append(f"Correct answers: {sum(self._quiz.judged)} of {len(self._quiz.judged)}.")
@@ -274,7 +274,7 @@ class OutputFiles(NamedTuple):
             write_page(self.report, "")
 
     def write(self, recording: io.BytesIO | None) -> None:
-        """The recording and the page, however the run ended: a run that failed is the one to look at."""
+        """Writes the recording and the report, also after a failure, when they are most useful."""
         if recording is None:
             return
         if self.trace is not None:
@@ -372,7 +372,7 @@ def write_trace(path: Path, content: bytes) -> None:
 
 
 def command_line(scenario: str, seed: int, overrides: tuple[str, ...]) -> str:
-    """The exact command that plays the same run again."""
+    """The exact command that reproduces the run."""
     parts = ["kubesim", "run", scenario, "--seed", str(seed)]
     for override in overrides:
         parts += ["--set", override]

@@ -46,7 +46,7 @@ def list_(topic: str, search: str, home: Path, output: str, *, real: bool) -> No
 
 
 def on_a_real_cluster(name: str) -> dict[str, object]:
-    """Whether `kubesim replay` plays a lesson."""
+    """Whether `kubesim replay` can run a lesson."""
     from kubesim.interop.realcluster.plan import why_not_replayable
 
     why = why_not_replayable(load_scenario(find_scenario(name), runs_code=False))

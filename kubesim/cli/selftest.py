@@ -26,7 +26,7 @@ VERSION = "kubesim.dev/selftest/v1"
 
 
 def selftest(wish: RealRuns, rules: Rules) -> int:
-    """Plays the lessons; 1 if one differs or cannot be played."""
+    """Runs the lessons. Returns 1 if one differs or cannot run."""
     file = Path(f"kubesim-selftest-{wish.context or 'current'}.zip".replace("/", "-"))
     try:
         with ZipFile(file, "w", ZIP_DEFLATED) as archive:
@@ -41,7 +41,7 @@ def selftest(wish: RealRuns, rules: Rules) -> int:
 
 
 def play(wish: RealRuns, rules: Rules, archive: ZipFile) -> dict[str, Any]:
-    """Plays one lesson: returns what differs, or why it was not played."""
+    """Runs one lesson. Returns the differences, or why it could not run."""
     from kubesim.history.compare.runs import as_object
 
     with tempfile.TemporaryDirectory(prefix="kubesim-selftest-") as folder:
@@ -56,7 +56,7 @@ def play(wish: RealRuns, rules: Rules, archive: ZipFile) -> dict[str, Any]:
 
 
 def machine(wish: RealRuns) -> dict[str, Any]:
-    """What was tried: versions, and what the cluster's machines are made with."""
+    """The test environment: versions, and the node driver."""
     from kubesim.interop.realcluster.drivers.minikube import machines_of
 
     return {

@@ -53,7 +53,7 @@ def service(name: str, namespace: str | None, profile_name: str, home: Path, out
 
 
 def services(items: list[dict[str, Any]], namespace: str | None) -> list[dict[str, Any]]:
-    """What the list shows of each Service."""
+    """The listed fields of each Service."""
     return [
         {
             "namespace": item["metadata"]["namespace"],

@@ -29,7 +29,7 @@ class Number(click.FloatRange):
     """A number within bounds. Unlike click's range type, it rejects "nan"."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        """Refuses what is no number, or beyond a bound."""
+        """Parses a number and checks its bounds."""
         number = super().convert(value, param, ctx)
         return self.fail(f'"{value}" is not a number', param, ctx) if math.isnan(number) else number
 

@@ -53,7 +53,7 @@ def shell(script: str | None, folder: Path | None, profile_name: str, home: Path
 
 
 async def run_shell(profile: Profile, script: str | None, folder: Path | None) -> int:
-    """Opens what was kept, serves the terminal, and keeps what has changed."""
+    """Loads the saved home directory, runs the shell, and saves the changes."""
     from kubesim.serve.service.desk import COMMANDS, ProfileShell
 
     is_terminal, path = sys.stdin.isatty() and sys.stdout.isatty(), profile.folder / SAVED
@@ -121,7 +121,7 @@ async def edit(usual_mode: list[Any], path: str, text: str) -> str | None:
 
 
 def files_in(folder: Path) -> Iterator[tuple[str, bytes]]:
-    """The plain files in a folder and below, by their path from there."""
+    """The regular files below a directory, by relative path."""
     total = 0
     for path in folder.rglob("*"):
         name = path.relative_to(folder).as_posix()
@@ -134,12 +134,12 @@ def files_in(folder: Path) -> Iterator[tuple[str, bytes]]:
 
 
 def load_saved_home(path: Path) -> Any:
-    """What earlier shells have left."""
+    """The files that earlier shells saved."""
     return json.loads(path.read_bytes()) if path.exists() else {"files": {}, "history": []}
 
 
 def merge_homes(before: dict[str, Any], after: dict[str, Any], meanwhile: dict[str, Any]) -> dict[str, Any]:
-    """What this shell has changed, over what a shell in another window has saved meanwhile."""
+    """Applies this shell's changes on top of what another shell has saved in the meantime."""
     old, new = before["files"], after["files"]
     theirs = {name: file for name, file in meanwhile["files"].items() if name in new or file != old.get(name)}
     ours = {name: file for name, file in new.items() if file != old.get(name)}

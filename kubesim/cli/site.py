@@ -19,7 +19,7 @@ ESCAPE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
 
 def web_address(_: click.Context, __: click.Parameter, text: str | None) -> str | None:
-    """The address of a folder or of its page."""
+    """The URL of a directory or of its index page."""
     if text and not re.fullmatch(r"https?://[^\s/?#]+[^\s?#]*", text):
         raise click.BadParameter(f'"{text}" is not a URL such as https://example.com/kubesim/')
     return text if not text or text.endswith(("/", ".html")) else f"{text}/"
@@ -120,7 +120,7 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
 
 
 def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:
-    """Plays a student's download: the terminal, the goals, and whether it ends as in the tab."""
+    """Replays a student's download: prints the terminal, the goals, and whether the final state matches."""
     from kubesim.cli.exercise import print_goals
     from kubesim.serve.browser.journal import OpeningError
     from kubesim.serve.browser.replay import read_journal, replay

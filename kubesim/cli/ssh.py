@@ -74,7 +74,7 @@ def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Pat
 
 
 async def relay_session(profile: Profile, address: str) -> int:
-    """Carries what is typed and printed until the shell ends; returns its exit code."""
+    """Relays input and output until the shell exits, and returns its exit code."""
     import aiohttp
 
     from kubesim.client.http.sessions import PROTOCOLS, receive_output, send_input
@@ -102,7 +102,7 @@ async def relay_session(profile: Profile, address: str) -> int:
 
 @contextmanager
 def forward_stdin(session: Session) -> Iterator[None]:
-    """Sends standard input as it comes. What a file has is sent at once: a loop cannot wait for it."""
+    """Forwards standard input. A regular file is sent at once, because an event loop cannot poll it."""
     loop, number = asyncio.get_running_loop(), sys.stdin.fileno()
 
     def read() -> None:

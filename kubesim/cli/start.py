@@ -52,7 +52,7 @@ class MemoryType(click.ParamType[str]):
     name = "memory"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        """Refuses what is no amount, or too little for a node."""
+        """Parses a memory size, and rejects one that is too small for a node."""
         found = AMOUNT.fullmatch(str(value))
         if found is None:
             self.fail(f'"{value}" is not a memory size; use 4096 (MB), 4g or 4Gi', param, ctx)
@@ -75,7 +75,7 @@ def addon_names(ctx: click.Context, param: click.Parameter, value: tuple[str, ..
 
 
 def ignored_option(name: str, why: str) -> Callable[[Command], Command]:
-    """An option that is taken, and says that it changes nothing. A switch may have a value too: `--force=true`."""
+    """An option that is accepted and ignored with a note. A flag can also have a value: `--force=true`."""
     option = f"--{name.removesuffix('=')}"
 
     def note(_ctx: click.Context, _param: click.Parameter, values: tuple[str, ...]) -> None:
@@ -87,7 +87,7 @@ def ignored_option(name: str, why: str) -> Callable[[Command], Command]:
 
 
 def note_version(_ctx: click.Context, _param: click.Parameter, value: str | None) -> None:
-    """Says that `--kubernetes-version` has no effect, unless it names the emulated one."""
+    """Notes that `--kubernetes-version` has no effect, unless it is the emulated version."""
     if value is not None and not f"v{value.removeprefix('v')}".startswith(OUR_VERSIONS) and value not in OUR_VERSIONS:
         click.echo(f"--kubernetes-version {value} has no effect: kubesim emulates {KUBERNETES_VERSION}.", err=True)
 
@@ -121,7 +121,7 @@ class ComponentsType(click.ParamType[tuple[str, ...]]):
     name = "components"
 
     def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> tuple[str, ...]:
-        """Refuses what is no component."""
+        """Parses and validates component names."""
         names = tuple(dict.fromkeys(name.strip() for name in str(value).split(",") if name.strip()))
         for name in names:
             if name not in COMPONENTS:
@@ -135,7 +135,7 @@ class SizeType(click.ParamType[int]):
     name = "size"
 
     def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> int:
-        """Refuses what is no size, or too small to work with."""
+        """Parses a size, and rejects one below the minimum."""
         from kubesim.serve.service.history_limit import parse_size
 
         try:
@@ -352,7 +352,7 @@ def checked_configuration(file: str) -> str:
 
 
 def chosen_settings(profile: Profile, changes: dict[str, Any]) -> Settings:
-    """What the profile was, changed by what was asked for."""
+    """The profile's saved settings, overridden by the given options."""
     settings = profile.settings()
     wanted, names = changes.pop("nodes"), changes.pop("names", None)
     if "kubelet" in (changes["without"] or ()):
@@ -408,7 +408,7 @@ def is_free(port: int) -> bool:
 
 
 def prepare(profile: Profile) -> None:
-    """What the service needs before it can serve."""
+    """Creates the files that the background process needs before it can serve."""
     from kubesim.serve.service.certificates import ensure
 
     ensure(profile.folder)
@@ -442,7 +442,7 @@ def warn_of_ignored_options(profile: Profile, changes: dict[str, Any]) -> None:
 
 
 def discard_damage(profile: Profile) -> None:
-    """Makes the state of a profile readable again, and says which files lost something."""
+    """Drops the unreadable part of a profile's state, and reports the affected files."""
     from kubesim.etcd.storage import discard_damaged
     from kubesim.etcd.wal import DamagedError
 
@@ -467,7 +467,7 @@ def write_kubeconfig(profile: Profile, port: int, path: Path) -> None:
 
 
 def report(profile: Profile, settings: Settings, path: Path, ready: dict[str, Any]) -> None:
-    """Says how to reach it."""
+    """Prints how to reach the cluster."""
     write_kubeconfig(profile, ready["port"], path)
     for found in ready["found"]:
         click.echo(found, err=True)

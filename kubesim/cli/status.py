@@ -51,7 +51,7 @@ def status(profile_name: str, home: Path, output: str, template: str | None) -> 
 
 
 def minikube_statuses(state: dict[str, Any], names: tuple[str, ...]) -> list[dict[str, Any]]:
-    """The state as minikube tells it: node by node, of which the first stands for the control plane."""
+    """The status in minikube's format: one entry per node, the first of which represents the control plane."""
     is_up = state["status"] == "Running"
     nodes = state.get("nodes") or [{"name": name} for name in names or (state["profile"],)]
     told = []
@@ -101,6 +101,6 @@ def show(state: dict[str, Any]) -> None:
 
 
 def show_nodes(nodes: list[dict[str, str]]) -> None:
-    """The table of nodes: the machine, and what the control plane believes."""
+    """Prints the nodes, with their power state and their status in the API."""
     rows = [(node["name"], node["machine"], node["ready"], node["address"]) for node in nodes]
     print_table(("NODE", "MACHINE", "READY", "ADDRESS"), rows)

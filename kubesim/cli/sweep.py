@@ -150,7 +150,7 @@ def is_newer(target: str, results: Path) -> bool:
 
 
 def run_all(target: str, runs: Sequence[Planned], jobs: int, dask: str | None) -> Iterator[Outcome]:
-    """Each run as it ends. What cannot be played at all is bad input."""
+    """Yields the outcome of each run as it finishes. A target that cannot run is a usage error."""
     from kubesim.lessons.scenario import ScenarioError
     from kubesim.testing.sweep import play
     from kubesim.testing.sweep_runs import chunks_of, in_processes, on_dask
@@ -168,7 +168,7 @@ def run_all(target: str, runs: Sequence[Planned], jobs: int, dask: str | None) -
 
 
 def summarise(target: str, outcomes: Sequence[Outcome], results: Path) -> None:
-    """What went wrong how often, and every figure."""
+    """Prints the failures by cause, and the metrics."""
     from kubesim.testing.sweep import is_test
     from kubesim.testing.sweep_results import causes_of, summaries_of
 
@@ -189,7 +189,7 @@ def summarise(target: str, outcomes: Sequence[Outcome], results: Path) -> None:
 
 
 def reproduce_command(target: str, outcome: Outcome) -> str:
-    """The command that plays one run again."""
+    """The command that reproduces one run."""
     from kubesim.testing.sweep import is_test
     from kubesim.testing.sweep_runs import SWEEP, as_environment
 

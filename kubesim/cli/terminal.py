@@ -15,7 +15,7 @@ class Terminal(Console):
     """Rich's console, except that `main` handles a closed pipe."""
 
     def on_broken_pipe(self) -> NoReturn:
-        """Called in the handler of the error, which goes on."""
+        """Re-raises the BrokenPipeError that is being handled."""
         raise
 
 
@@ -25,7 +25,7 @@ WIDTH_ELSEWHERE = 100  # In a file or a pipe, so that the same text is written e
 
 
 def prose_width(console: Console) -> int:
-    """How wide text is wrapped: as the terminal (or COLUMNS) says, within limits."""
+    """The width for wrapped text: that of the terminal (or COLUMNS), within limits."""
     if not console.file.isatty() and "COLUMNS" not in os.environ:
         return WIDTH_ELSEWHERE
     return min(max(console.width, WIDTH_MIN), WIDTH_MAX)

@@ -63,7 +63,7 @@ def trace_packet(
 
 
 def in_scenario(name: str, seconds: float | None, body: dict[str, object]) -> dict[str, Any]:
-    """Plays a scenario up to a moment, and traces there."""
+    """Runs a scenario up to the given time, and traces the packet then."""
     from kubesim.cli.trust import load_with_consent
     from kubesim.lessons.scenario import ScenarioError
     from kubesim.serve.service.trace_in_run import trace_in_run

@@ -74,7 +74,7 @@ def trusted_directories(list_file: Path) -> list[str]:
 
 
 def remember_trust(list_file: Path, folder: Path) -> None:
-    """Adds a folder; one that cannot be kept is asked about again."""
+    """Adds a trusted directory. If it cannot be saved, the user is asked again next time."""
     try:
         list_file.parent.mkdir(parents=True, exist_ok=True)
         with list_file.open("a", encoding="utf-8") as file:

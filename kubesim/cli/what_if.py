@@ -95,7 +95,7 @@ class ClusterCopy:
 def load_source_cluster(
     on: str | None, profile_name: str | None, context: str | None, kubeconfig: Path | None, data_dir: Path | None
 ) -> Iterator[Loaded]:
-    """The cluster that is meant, as a scenario that makes it."""
+    """Loads the selected cluster as a scenario that recreates it."""
     from kubesim.cli.trust import load_with_consent
     from kubesim.lessons.scenario import ScenarioError, load_scenario
 

@@ -70,7 +70,7 @@ def summary(answer: Answer) -> str:
 
 
 def print_capacity(found: Capacity) -> None:
-    """How many, where, and what stops the next one."""
+    """Prints how many replicas fit, on which nodes, and the limiting factor."""
     wanted = "" if found.wanted is None else f" of {found.wanted}"
     click.echo(f"{found.what}: {found.fitting}{wanted} instances fit")
     if found.by_node:

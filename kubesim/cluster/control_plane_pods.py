@@ -49,7 +49,7 @@ HOST_PATHS = {
 
 
 def manifests() -> dict[str, Object]:
-    """Component → its manifest, without what only a real machine needs."""
+    """Component → its manifest, without the parts that only a real host needs."""
     return {
         "etcd": _manifest("etcd", ETCD_VERSION, {"cpu": "100m", "memory": "100Mi"}, "--data-dir=/var/lib/etcd"),
         "apiserver": _manifest(
@@ -110,7 +110,7 @@ class ControlPlanePods:
         cluster.runtimes[self.node.name].subscribe(self._container_changed)
 
     def switch(self, component: str, *, is_on: bool) -> None:
-        """Lays the manifest of a component into the folder, or takes it away."""
+        """Adds or removes the static Pod manifest of a component."""
         manifest = self._manifests.get(component)
         if manifest is None or is_on == (manifest in self._folder):
             return

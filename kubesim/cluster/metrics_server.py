@@ -114,7 +114,7 @@ class MetricsServer:
     # -- answering ----------------------------------------------------------------------------------------
 
     async def handle(self, message: Request | str) -> object:
-        """What the apiserver passes on."""
+        """Serves a request that the API server has forwarded."""
         if message == DISCOVER:
             return (NODE_METRICS, POD_METRICS)
         assert isinstance(message, Request), "an apiserver sends requests"

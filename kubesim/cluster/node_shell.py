@@ -92,7 +92,7 @@ def environment_of(cluster: SimCluster, node: NodeConfig, tasks: Tasks) -> Conta
 
 
 def systemctl(cluster: SimCluster, node: NodeConfig, tasks: Tasks, shell: Shell, words: Sequence[str]) -> Program:
-    """Starts, stops and restarts the kubelet; what only looks is left to the machine's own."""
+    """Starts, stops and restarts the kubelet. Read-only commands go to the node's regular systemctl."""
     verb, *units = [word for word in words if not word.startswith("-")] or [""]
     process = f"kubelet/{node.name}"
     if verb == "daemon-reload":
@@ -110,7 +110,7 @@ def systemctl(cluster: SimCluster, node: NodeConfig, tasks: Tasks, shell: Shell,
 
 
 def etcd_tool(cluster: SimCluster, verbs: Sequence[str], shell: Shell, words: Sequence[str]) -> Result:
-    """`snapshot VERB FILE`. Since etcd 3.6 only etcdctl saves, and only etcdutl reads what was saved."""
+    """`snapshot VERB FILE`. Since etcd 3.6, only etcdctl saves snapshots and only etcdutl reads them."""
     try:
         options, rest = gnu_getopt(list(words), "w:", ETCD_FLAGS)
     except GetoptError as error:

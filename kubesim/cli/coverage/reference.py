@@ -92,7 +92,7 @@ def scheduler() -> Iterator[str]:
 
 
 def summary_table(items: Iterable[object]) -> Iterator[str]:
-    """A table of names and what the module of each says first."""
+    """A table of names, each with the first sentence of its module's docstring."""
     yield "| name | |"
     yield "|---|---|"
     for item in items:

@@ -99,7 +99,7 @@ def courses() -> dict[str, Path]:
 
 
 def read_course(name: str) -> Course:
-    """The course of that name; ScenarioError says which there are."""
+    """The course with that name. Raises ScenarioError with the available names if it does not exist."""
     known = courses()
     if name not in known:
         raise ScenarioError(unknown(f'course "{name}"', name, list(known)))
@@ -150,7 +150,7 @@ def matches_search(item: Mapping[str, Any], search: str) -> bool:
 
 
 def overview(learned: CourseProgress) -> dict[str, Any]:
-    """All courses and topics with what is done, the step that the student is at, and the next one."""
+    """All courses and topics with their completion, the current step, and the next step."""
     all_topics = [*topics(), OTHERS]
     items = dict[str, dict[str, Any]]()
     for step, path in files().items():

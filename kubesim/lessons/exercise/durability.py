@@ -128,7 +128,7 @@ async def evaluate(copy: SimCluster, exercise: Exercise, goals: Mapping[int, Goa
 
 
 def failure_message(result: Result, minutes: int) -> str:
-    """Tells the student what was done to the copy, and what was observed there."""
+    """Describes for the student how the copy was changed, and what was observed in it."""
     observed = f" ({result.seen})" if result.seen else ""
     return (
         "holds in your cluster, but not in a copy in which the Pods that have a controller were replaced "

@@ -41,14 +41,14 @@ def resolve_values(parts: list[str | Value], world: World) -> list[str]:
 
 
 def values_of(part: str | Value, world: World) -> list[str]:
-    """A text, or what all objects that are meant have in the field."""
+    """A literal string, or the field's values in all selected objects."""
     if isinstance(part, str):
         return [part]
     return [str(value_at(each.object, part.field)) for each in parse_check(check_of(part)).matching(world)]
 
 
 def judge(goal: File, files: Workspace, world: World) -> tuple[bool, str]:
-    """Whether the file is as it should be, and what is wrong if that gives nothing away."""
+    """Whether the file is correct, with a reason if that does not reveal the answer."""
     text = read(files, goal.path)
     if text is None:
         return False, f"there is no file {goal.path}" + (f" in {files}" if isinstance(files, Path) else "")
@@ -94,13 +94,13 @@ def decode_text(content: bytes) -> str:
 
 
 def contains_text(text: str, part: str, *, is_word: bool) -> bool:
-    """Whether a text has the part, whatever its spaces. As a word, node-1 does not stand in node-10."""
+    """Whether the text contains the part, ignoring whitespace. Words match whole: node-1 is not in node-10."""
     pattern = r"\s+".join(map(re.escape, part.split()))
     return re.search(rf"(?<![^\W_]){pattern}(?![^\W_])" if is_word else pattern, text) is not None
 
 
 def quoted(name: str, text: str) -> str:
-    """What a student wrote, in one short line."""
+    """The student's answer, shortened to one line."""
     line = " ".join(text.split())
     return f'{name} says "{line[:QUOTED_MAX]}{"…" * (len(line) > QUOTED_MAX)}"' if line else f"{name} is empty"
 

@@ -11,12 +11,12 @@ FILE = "exercise.yaml"
 
 
 def exercises() -> dict[str, Path]:
-    """Name → exercise.yaml of every exercise that comes with kubesim, in the order of their numbers."""
+    """Name → exercise.yaml of every built-in exercise, in numerical order."""
     return files_in(library_folder("exercises"), FILE)
 
 
 def find_exercise(file_or_name: str) -> Path:
-    """The file of an exercise behind a name, a file or a folder; ScenarioError says what there is."""
+    """Resolves a name, a file or a directory to an exercise file. Raises ScenarioError if there is none."""
     folder = Path(file_or_name)
     if file_or_name not in exercises() and not (folder / FILE).is_file():
         for name in READERS:

@@ -42,13 +42,13 @@ class Exercise(NamedTuple):
         return prepared + (ADDONS_SECONDS if self.spec.cluster.addons else 0)
 
     def manifests(self) -> dict[str, str]:
-        """Name → text of the YAML files in its folder."""
+        """Name → text of the YAML files in its directory."""
         paths = (path for path in sorted(self.start.folder.glob("*.yaml")) if path.is_file() and not path.is_symlink())
         return {path.name: path.read_text(encoding="utf-8", errors="replace") for path in paths}
 
 
 def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
-    """Reads and checks an exercise; ScenarioError says what is wrong with it."""
+    """Loads and validates an exercise. Raises ScenarioError if it is invalid."""
     document = written_out(read_document(path, "exercise"))
     file = validated(ExerciseFile, document.object, document)
     spec = file.spec
@@ -84,7 +84,7 @@ def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
 
 
 def check_where(loaded: Loaded, where: Mapping[str, Any], *path: str | int) -> None:
-    """ScenarioError if its tests make no sense."""
+    """Raises ScenarioError if the tests in `where` are invalid."""
     try:
         Where(where)
     except CheckError as error:
@@ -92,7 +92,7 @@ def check_where(loaded: Loaded, where: Mapping[str, Any], *path: str | int) -> N
 
 
 def check_resource(loaded: Loaded, name: str, *path: str | int) -> None:
-    """ScenarioError if there is no such kind."""
+    """Raises ScenarioError for an unknown kind."""
     try:
         resource_named(name.partition("/")[0])
     except KubectlError as error:

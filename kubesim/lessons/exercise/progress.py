@@ -65,7 +65,7 @@ class TrackedGoal:
         self._seen = self._found = ""
 
     def look(self, world: World) -> None:
-        """Judges the objects of this moment."""
+        """Evaluates the check against the current objects."""
         if self.keeps_failure and not self._holds:
             return
         if self.check is not None:
@@ -77,7 +77,7 @@ class TrackedGoal:
             self._has_failed |= not self._holds
 
     def result(self) -> Result:
-        """How it stands; a question is not answered yet."""
+        """The current result. Active checks have not run yet."""
         if self.goal.kind in ("always", "never"):
             lost = self._has_held if self.goal.kind == "never" else self._has_failed
             return self.found(not lost)._replace(lost=lost)
@@ -119,7 +119,7 @@ class Progress:
             watched.keeps_failure = watched.goal.kind == "now"
 
     async def results(self) -> list[Result]:
-        """Every goal as it stands now."""
+        """The current result of every goal."""
         self._cluster.observer.flush()
         self._look()
         results = [await self._result(watched) for watched in self._goals]

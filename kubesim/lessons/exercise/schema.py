@@ -70,7 +70,7 @@ class File(Model):
 
     @property
     def values(self) -> list[Value]:
-        """What it takes from the cluster."""
+        """The values that are read from the cluster."""
         return [part for part in (*self.contains, *self.lacks) if isinstance(part, Value)]
 
     @model_validator(mode="after")

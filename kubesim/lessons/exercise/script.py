@@ -38,7 +38,7 @@ class ScriptResult(NamedTuple):
 
     @property
     def last_line(self) -> str:
-        """What it said at last."""
+        """The last line of the output."""
         return next((line.strip() for line in reversed(self.output.splitlines()) if line.strip()), "nothing")
 
     def problem(self, name: str) -> str:
@@ -55,16 +55,16 @@ class ScriptEnvironment(NamedTuple):
 
     @property
     def home(self) -> Path:
-        """Their home folder."""
+        """The scripts' home directory."""
         return self.folder / "home"
 
     @property
     def kubeconfig(self) -> Path:
-        """Where kubectl would look for it in that home, too."""
+        """The kubeconfig, at kubectl's default path in that home directory."""
         return self.home / ".kube" / "config"
 
     def make(self, kubectl: str, control: str) -> None:
-        """Makes the folders and programs. `control` is the folder with the keys of the cluster's control endpoint."""
+        """Creates the directories and programs. `control` is the directory with the keys for the control API."""
         programs = self.folder / "bin"
         for folder in (programs, self.kubeconfig.parent):
             folder.mkdir(parents=True, exist_ok=True)
@@ -89,13 +89,13 @@ class ScriptEnvironment(NamedTuple):
             path.chmod(0o700)
 
     def run(self, script: Path, folder: Path, seconds: float) -> ScriptResult:
-        """Runs a script in `folder`, for at most so many real seconds."""
+        """Runs a script in `folder`, with a timeout in real seconds."""
         return self.run_command((*interpreter(script), str(script)), folder, seconds, self._environment())
 
     def run_command(
         self, command: Sequence[str], folder: Path, seconds: float, environment: Mapping[str, str], stdin: str = ""
     ) -> ScriptResult:
-        """Runs any program likewise, with an environment of its own and this on its standard input."""
+        """Runs any program in the same way, with the given environment and standard input."""
         log = self.folder / "output"
         with log.open("wb") as output, TemporaryFile() as question:
             question.write(stdin.encode())
@@ -125,7 +125,7 @@ class ScriptEnvironment(NamedTuple):
             return ScriptResult(code, output.read().decode(errors="replace"), seconds)
 
     def stop(self) -> None:
-        """Ends what runs here now, with everything that it has started."""
+        """Kills the running script and all its child processes."""
         with suppress(FileNotFoundError, ProcessLookupError):
             os.killpg(int(self._pid_file.read_text()), signal.SIGKILL)
         self._pid_file.unlink(missing_ok=True)
@@ -141,7 +141,7 @@ class ScriptEnvironment(NamedTuple):
 
 
 def interpreter(script: Path) -> tuple[str, ...]:
-    """What runs a script: its first line says so, else bash does. It need not be executable."""
+    """The interpreter from a script's shebang line, or bash. The script does not have to be executable."""
     with script.open("rb") as file:
         first = file.readline(256).decode(errors="replace")
     with suppress(ValueError):  # A quote is not closed.

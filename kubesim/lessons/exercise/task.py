@@ -67,7 +67,7 @@ class Task(NamedTuple):
         return list(dict.fromkeys(name for text in texts for name in CONTEXT.findall(text)))
 
     def question(self, number: int) -> str:
-        """What a student reads who has done so many steps, as Markdown."""
+        """The instructions for the student's current step, as Markdown."""
         steps = self.open_steps(number) or self.steps  # Who has done all may read all again.
         return "\n\n".join(f"## {step.title}\n\n{step.text}" if step.title else step.text for step in steps)
 

@@ -71,7 +71,7 @@ class Attempt:
         return [each for each in await self._durability.confirm(await self.progress.results()) if not each.holds]
 
     async def was_solved(self) -> bool:
-        """Whether a check at some moment so far would have said "Solved"."""
+        """Whether a check at any time so far would have reported "Solved"."""
         if not self._durability.is_enabled:
             return self.progress.was_solved
         for candidate in self._candidates:
@@ -117,7 +117,7 @@ async def attempt_at(exercise: Exercise, seed: int | None, files: Mapping[str, s
 
 
 async def trial(exercise: Exercise, *, seed: int | None = None, untouched: list[Result] | None = None) -> list[str]:
-    """What is wrong with its start or its solution, a sentence each. `untouched` gets the goals of an empty answer."""
+    """The problems with the initial state and the solution. `untouched` receives the results of an empty answer."""
     async with attempt_at(exercise, seed, {}) as attempt:
         for _ in range(PATIENCE_SECONDS // COMMAND_SECONDS):
             results = await attempt.progress.results()

@@ -31,7 +31,7 @@ def shell_on(cluster: SimCluster, files: Mapping[str, str] | None = None) -> Stu
 
 
 async def run_within(shell: StudentShell, script: str, seconds: float) -> Ended:
-    """Runs a script for at most so many seconds of the cluster."""
+    """Runs a script with a timeout in virtual seconds."""
     try:
         async with asyncio.timeout(seconds):
             return await shell.run(script)

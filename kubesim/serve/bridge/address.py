@@ -44,7 +44,7 @@ class BrokerAddress:
         return f"{scheme}://{host}:{self.port}/{self.prefix}".rstrip("/")
 
     def tls_context(self) -> ssl.SSLContext | None:
-        """What TLS trusts and shows; None without TLS. AddressError if a file is no good."""
+        """The TLS context, or None without TLS. Raises AddressError for an invalid certificate file."""
         if not self.tls:
             return None
         try:
@@ -58,7 +58,7 @@ class BrokerAddress:
 
 
 def parse_address(url: str, environment: Mapping[str, str]) -> BrokerAddress:
-    """The broker that `url` names; AddressError says what is wrong with it."""
+    """Parses a broker URL. Raises AddressError if it is invalid."""
     parts = urlsplit(url)
     if parts.scheme == "http" and not parts.path.strip("/"):
         advice = "use mqtt://HOST:1883/classroom, or mqtts:// for TLS; without a broker, http://TEACHER:8089/ROOM"
@@ -94,7 +94,7 @@ def parse_address(url: str, environment: Mapping[str, str]) -> BrokerAddress:
 
 
 def tls_options(url: str, query: str, scheme: str) -> dict[str, str]:
-    """What stands after the question mark: files for TLS."""
+    """The TLS files in the URL's query string."""
     options = dict(parse_qsl(query, keep_blank_values=True))
     for name in options:
         if name not in TLS_OPTIONS:

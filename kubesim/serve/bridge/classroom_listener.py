@@ -33,7 +33,7 @@ async def listen(address: BrokerAddress, roster: Roster, on_problem: OnProblem) 
 
 
 async def take_posts(address: BrokerAddress, roster: Roster, on_problem: OnProblem) -> None:
-    """Listens at the address. It gives nothing away: the page has a port of its own, on the loopback interface."""
+    """Accepts posts at the address. It serves no data: the page has a separate port on loopback."""
     runner = web.AppRunner(post_handler(address.prefix, roster), access_log=None, shutdown_timeout=1)
     await runner.setup()
     try:
@@ -92,7 +92,7 @@ async def subscribe(address: BrokerAddress, roster: Roster, on_problem: OnProble
 
 
 async def remove_gone(address: BrokerAddress | None, roster: Roster) -> str:
-    """Removes the clusters that are off, also from a broker, which would bring them back. Returns what went wrong."""
+    """Removes offline clusters, also from the broker, which would otherwise resend them. Returns any error."""
     topics = roster.forget_gone()
     if address is None or address.is_teacher or not topics:
         return ""

@@ -84,7 +84,7 @@ class Connection:
         self._thread.start()
 
     def close(self, drain_seconds: float) -> int:
-        """Sends what waits, for `drain_seconds` at most, says goodbye; the result is how many messages are left."""
+        """Flushes for at most `drain_seconds` and disconnects. Returns the number of unsent messages."""
         self._closing = True
         self._wake()
         self._thread.join(drain_seconds)

@@ -41,7 +41,7 @@ async def serve_page(address: BrokerAddress, roster: Roster, port: int, say: Cal
 
 
 def app_of(roster: Roster, failure: list[str], address: BrokerAddress | None = None) -> web.Application:
-    """The page, and what it reads: the rows as JSON, and as events whenever they change."""
+    """The web app: the page, and the rows as JSON and as server-sent events."""
     content = live_page("Classroom", "classroom.html", "classroom.js")
 
     def state() -> bytes:

@@ -46,7 +46,7 @@ class Poster:
         self._thread.start()
 
     def close(self, drain_seconds: float) -> None:
-        """Says goodbye, within `drain_seconds`."""
+        """Reports that the cluster is going offline, within `drain_seconds`."""
         self._closing.set()
         self._thread.join(drain_seconds)
 

@@ -40,7 +40,7 @@ class Publisher:
         self.tick()
 
     def tick(self) -> None:
-        """Publishes what makes no change in the API: the clock, and which processes run. Called periodically."""
+        """Periodically publishes the state that is not in the API: the clock and the running processes."""
         self._say_components()
         self._say_clock()
 
@@ -150,7 +150,7 @@ class Outbox:
             return list(self._known.values())
 
     def give_back(self, messages: list[Message]) -> None:
-        """What was taken and perhaps not delivered; it goes out again, in its old order."""
+        """Requeues messages that may not have been delivered, in their original order."""
         with self._lock:
             for message in messages:
                 if message.retain:

@@ -54,7 +54,7 @@ class ClusterSeen:
     posted_seconds: float | None = None  # In wall time; None on a broker, which has a last will for that.
 
     def troubles(self) -> list[str]:
-        """What is wrong, a few words for each cause: a machine that is off counts once, not with each process."""
+        """A short description of each problem. A powered-off node counts once, not once per process."""
         components = self.components.values()
         alive = [each.get("host") for each in components if each.get("state") == "running"]
         stopped = [each for each in components if each.get("state") != "running"]
@@ -114,12 +114,12 @@ class Roster:
 
     @property
     def topics(self) -> list[str]:
-        """What to subscribe to: no more than a screen needs."""
+        """The topics that the classroom table needs."""
         states = ["bridge", "clock", "nodes/+/status", "pods/+/+/status", "components/+/status", "trace/record"]
         return [f"{self._base}+/{state}" for state in (*states, "student")]
 
     def hear(self, topic: str, payload: bytes) -> None:
-        """One message; what is no message of ours is passed over."""
+        """Processes one message. Unrelated messages are ignored."""
         name, _, what = topic.removeprefix(self._base).partition("/")
         fields = decode_payload(payload)
         if not topic.startswith(self._base) or not what or fields is None:
@@ -132,7 +132,7 @@ class Roster:
         self._note(self._clusters.setdefault(name, ClusterSeen(name)), what, fields)
 
     def hear_all(self, name: str, states: Mapping[str, Mapping[str, Any]], now: float) -> str:
-        """All that there is to know of a cluster, in place of what was known. Returns why it is refused, or ""."""
+        """Replaces the whole state of a cluster. Returns the reason for a rejection, or ""."""
         seen = ClusterSeen(name, posted_seconds=now)
         before = self._clusters.get(name)
         for what, fields in states.items():
@@ -145,7 +145,7 @@ class Roster:
         return ""
 
     def miss_the_silent(self, now: float) -> None:
-        """A laptop that is shut says no goodbye."""
+        """Marks clusters that have stopped posting as offline, such as one on a closed laptop."""
         for seen in self._clusters.values():
             if seen.posted_seconds is not None and now - seen.posted_seconds > SILENT_SECONDS:
                 seen.online = False
@@ -214,7 +214,7 @@ def is_fault(record: Mapping[str, Any]) -> bool:
 
 
 def decode_payload(payload: bytes) -> dict[str, Any] | None:
-    """The fields of a message; none at all for an empty one, None for what is no JSON object."""
+    """The fields of a message: empty for an empty message, None if it is not a JSON object."""
     if not payload:
         return {}
     try:

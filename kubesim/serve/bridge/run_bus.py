@@ -34,7 +34,7 @@ class RunBus:
         return self._publisher.write(line)
 
     def close(self) -> str:
-        """Sends what waits, for half a minute at most; the result says what did not get through, "" if all did."""
+        """Flushes for at most 30 seconds. Returns a description of the lost messages, or ""."""
         if self._publisher is None:
             return ""
         left = self._connection.close(DRAIN_SECONDS)

@@ -80,13 +80,13 @@ class Topics:
         return Message(topic, encode_payload(fields), QOS_STATE, True)
 
     def answer(self, id_: str, fields: Fields) -> Message:
-        """What came of a command."""
+        """The result of a command."""
         return Message(
             f"{self.base}answers/{UNSAFE.sub('_', id_)[:64]}", encode_payload({"id": id_, **fields}), 1, False
         )
 
     def is_command(self, topic: str) -> bool:
-        """Whether a message there is for the cluster."""
+        """Whether the topic is a command topic of this cluster."""
         return topic.startswith(f"{self.base}cmd/")
 
     def command(self, topic: str) -> str:
@@ -95,7 +95,7 @@ class Topics:
 
 
 def heading(line: bytes) -> str:
-    """What a line of a recording is about: the kind of its object, or `step`, `record` …"""
+    """The subject of a recording's line: the kind of its object, or `step`, `record` …"""
     fields: Fields = orjson.loads(line)
     if "kind" in fields:
         return str(fields["kind"])
@@ -103,7 +103,7 @@ def heading(line: bytes) -> str:
 
 
 def node_state(obj: Fields) -> Fields:
-    """What a lamp or a screen wants to know of a Node."""
+    """The published summary of a Node."""
     spec = obj.get("spec") or {}
     status = obj.get("status") or {}
     ready = condition(obj, "Ready")
@@ -119,7 +119,7 @@ def node_state(obj: Fields) -> Fields:
 
 
 def pod_state(obj: Fields) -> Fields:
-    """What a screen wants to know of a Pod."""
+    """The published summary of a Pod."""
     spec = obj.get("spec") or {}
     status = obj.get("status") or {}
     owner = controller_of(obj)
@@ -141,7 +141,7 @@ def pod_state(obj: Fields) -> Fields:
 
 
 def trouble_of(pod: Object) -> str:
-    """Why a Pod does not run, as kubectl's STATUS or the scheduler says it; "" for one that runs or is on its way."""
+    """Why a Pod is not running, from kubectl's STATUS or the scheduler; "" if it is running or starting."""
     status = pod.get("status") or {}
     reasons = [status.get("reason", ""), condition(pod, "PodScheduled").get("reason", "")]
     for each in (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())):

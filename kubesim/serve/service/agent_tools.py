@@ -62,7 +62,7 @@ class AgentTools:
         return await self.bash(command if is_whole else f"kubectl {command}", timeout_seconds)
 
     async def bash(self, command: str, timeout_seconds: float = 60) -> dict[str, Any]:
-        """Run a script in a simulated bash with kubectl, grep, sed, awk and similar tools, but no jq or internet access.
+        """Run a script in a simulated bash with kubectl, grep, sed, awk and more, but no jq or internet access.
 
         Each call starts in the home directory, with the task's files. Files persist. A timeout exits with 124.
         `kubesim ssh NODE COMMAND` runs a command on a node.

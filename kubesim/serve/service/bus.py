@@ -100,7 +100,7 @@ class Bus:
         )
 
     def start(self) -> None:
-        """Begins to publish; whether the broker is there or not."""
+        """Starts publishing, whether or not the broker is reachable."""
         self._publisher.start()
         self._cluster.observer.listen(self._note_change)
         if self._has_trace:
@@ -121,7 +121,7 @@ class Bus:
         follow(self._cluster.observer, narrator.hear)
 
     async def stop(self) -> None:
-        """Publishes what is left, for a few seconds at most, and disconnects."""
+        """Flushes the remaining messages for at most a few seconds, and disconnects."""
         self._is_looking = True  # A tick may still be on its way.
         await self._tasks.stop()
         self._connection.close(DRAIN_SECONDS)
@@ -215,7 +215,7 @@ def is_same(given: str, token: str) -> bool:
 
 
 def body_of(payload: bytes) -> Body:
-    """What a command says; CommandError if it is no JSON object."""
+    """Parses a command. Raises CommandError if it is not a JSON object."""
     if len(payload) > COMMAND_BYTES_MAX:
         raise CommandError(f"a command can have at most {COMMAND_BYTES_MAX} bytes")
     try:

@@ -45,7 +45,7 @@ class Pair(NamedTuple):
 
 
 def ensure(folder: Path) -> Files:
-    """Makes the certificates that are missing or about to end."""
+    """Generates the certificates that are missing or about to expire."""
     files = files_of(folder)
     now = wall_now()
     authority = load(files.authority, files.authority_key)
@@ -120,7 +120,7 @@ def leaf(
 def base(
     subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey, now: datetime, days: int
 ) -> x509.CertificateBuilder:
-    """What every certificate says."""
+    """The fields that all certificates have."""
     return (
         x509.CertificateBuilder()
         .subject_name(subject)
@@ -134,7 +134,7 @@ def base(
 
 
 def usage(*, signs_certificates: bool) -> x509.KeyUsage:
-    """What a key is for: signing certificates, or proving who one is."""
+    """The key usage: certificate signing for a CA, otherwise authentication."""
     return x509.KeyUsage(
         digital_signature=True,
         content_commitment=False,
@@ -149,7 +149,7 @@ def usage(*, signs_certificates: bool) -> x509.KeyUsage:
 
 
 def needs_renewal(pair: Pair, now: datetime) -> bool:
-    """Whether it is time for a new one: it ends soon, or it was made while the machine's clock was ahead."""
+    """Whether a certificate expires soon, or was issued while the local clock was ahead."""
     last = pair.certificate.not_valid_after_utc - timedelta(days=RENEW_DAYS)
     return not pair.certificate.not_valid_before_utc <= now <= last
 

@@ -48,7 +48,7 @@ class ComponentProcess:
         self._look = look
 
     async def run(self, sim: Simulation) -> int:
-        """Works until a signal comes; the result is the signal."""
+        """Runs until a signal arrives, and returns the signal."""
         ending: asyncio.Future[int] = sim.loop.create_future()
         for number in (signal.SIGTERM, signal.SIGINT):
             sim.loop.add_signal_handler(number, end, ending, number)

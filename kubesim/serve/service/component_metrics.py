@@ -40,7 +40,7 @@ class ComponentMetrics(Collector):
         cluster.sim.trace.subscribe(self._note)
 
     def collect(self) -> Iterator[Metric]:
-        """What prometheus_client asks a collector for."""
+        """The collector interface of prometheus_client."""
         manager = self._cluster.running("controller-manager")
         scheduler = self._cluster.running("scheduler")
         if isinstance(manager, ControllerManager):

@@ -29,7 +29,7 @@ LESSON_SECONDS = 75  # Real ones, in which the page plays a lesson: as long as t
 
 
 def load_progress(home: Path) -> CourseProgress:
-    """What the student of this home has done, and where the student is."""
+    """Loads the student's completed steps and current position from the data directory."""
     at, course, *_ = (*words_in(home / "course.txt"), "", "")
     return CourseProgress(steps_done(home), course, at)
 
@@ -44,19 +44,19 @@ def save_position(home: Path, learned: CourseProgress) -> None:
 
 
 def loaded_step(profile: Profile) -> str:
-    """The step that the cluster of a profile was made for; "" if none."""
+    """The step that a profile's cluster was created for, or ""."""
     settings = profile.settings()
     return step_in(Path(settings.exercise or settings.scenario))
 
 
 def course_overview(profile: Profile, _: Object) -> Object:
-    """The overview for a page. Only a cluster that was made for exercises may be replaced."""
+    """The course overview for the dashboard. Only an exercise's cluster may be replaced."""
     found = overview(load_progress(profile.home))
     return {**found, "loaded": loaded_step(profile), "canGo": profile.exercise_file.exists()}
 
 
 def go_to_step(profile: Profile, body: Object) -> Object:
-    """Lets this service begin anew with another step, as soon as it has answered."""
+    """Restarts the cluster with another step, after the response has been sent."""
     if not profile.exercise_file.exists():
         raise ConflictError(
             "this cluster is not part of a course and is not replaced; `kubesim course start NAME` creates a "
@@ -76,7 +76,7 @@ def go_to_step(profile: Profile, body: Object) -> Object:
 
 
 def settings_for(step: str, before: Settings) -> Settings:
-    """What the cluster of a step is made of. The student's folder, kubeconfig and class stay."""
+    """The settings for a step's cluster. The student's directory, kubeconfig and classroom are kept."""
     path = file_of(step)
     if step.startswith("lesson/"):
         scenario = load_scenario(path).scenario

@@ -30,7 +30,7 @@ LARGE_BYTES = 1_000_000
 def launch(
     profile: Profile, lock: int, prepare: Callable[[], object], progress: Callable[[str], None]
 ) -> dict[str, Any]:
-    """Starts the service and waits until it serves; the result says where. `prepare` runs meanwhile."""
+    """Starts the background process and returns its address once it serves. `prepare` runs in parallel."""
     reports, report = os.pipe()
     with open(profile.log_file, "ab") as log, os.fdopen(reports) as reader:
         process = subprocess.Popen(

@@ -135,7 +135,7 @@ class Dashboard:
     # -- news -----------------------------------------------------------------------------------------
 
     async def news(self, after: str) -> Object:
-        """What has happened since the `place` of an earlier answer; everything if that is not known."""
+        """The updates since the `place` of an earlier response, or the full state if that is unknown."""
         return await self._news.since(after)
 
     async def _events(self, request: web.BaseRequest) -> web.StreamResponse:

@@ -80,11 +80,11 @@ class Feed:
         self._remembering = asyncio.get_running_loop().create_task(self._catch_up(past), name="dashboard's past")
 
     async def remember(self) -> None:
-        """Returns once what happened before is narrated, which is done beside the loop."""
+        """Waits until the existing history has been narrated, which happens off the event loop."""
         await asyncio.shield(self._remembering)
 
     def everything(self) -> Object:
-        """For a page that opens: what was, what has happened since, and where to go on."""
+        """For a new page: the initial state, the changes since, and the position to continue from."""
         place = self._place()
         changes = [row for row, _, _ in self._changes]
         return {
@@ -100,7 +100,7 @@ class Feed:
         }
 
     def after(self, place: FeedPosition) -> tuple[FeedPosition, Object] | None:
-        """What has happened since, and how far that goes; None if that is no longer known."""
+        """The updates after a position, and the new position; None if they are no longer buffered."""
         if self._meanwhile is not None:
             return None
         next_ = self._place()
@@ -209,12 +209,12 @@ class FeedUpdates:
         self._feed: Feed | None = None
 
     async def everything(self) -> Object:
-        """What a page begins with."""
+        """The initial data of a page."""
         await (feed := self.feed()).remember()
         return {"title": self._title, "earlier": self._earlier, **feed.everything(), "clock": self.clock()}
 
     async def since(self, after: str) -> Object:
-        """What has happened since the `place` of an earlier answer; everything if that is not known."""
+        """The updates since the `place` of an earlier response, or the full state if that is unknown."""
         place = FeedPosition.of(after)
         found = self.feed().after(place) if place is not None else None
         if found is None:
@@ -230,7 +230,7 @@ class FeedUpdates:
         return self._feed
 
     def clock(self) -> Object:
-        """What time it is, and how it passes."""
+        """The current time, mode and speed."""
         sim = self._cluster.sim
         return {"isPaused": sim.loop.mode is Mode.PAUSED, "speed": sim.loop.speed, "seconds": sim.clock.now()}
 
@@ -241,14 +241,14 @@ class FeedUpdates:
 
 
 def initial(key: Key, obj: Object) -> Object:
-    """A change that says what was there before."""
+    """A change that represents an object's initial state."""
     kind, namespace, name = key
     row = {"t": 0, "initial": True, "verb": "ADDED", "kind": kind, "namespace": namespace, "name": name}
     return row | {"rev": int(obj["metadata"]["resourceVersion"]), "patch": obj}
 
 
 def off_before(records: Iterable[Record], off: Iterable[str]) -> list[str]:
-    """What was off before some records, from what is off now and the faults among them."""
+    """The targets that were off before some records, derived from the current state and the recorded faults."""
     was_off: dict[str, bool] = {}
     for record in records:
         if record.event == FAULT and record.fields["verb"] in POWER:

@@ -55,7 +55,7 @@ class Guard:
 
     @property
     def sessions(self) -> list[str]:
-        """What the cookies of all known browsers hold."""
+        """The session cookies of all known browsers."""
         return list(self._sessions)
 
     def is_known(self, headers: Headers) -> bool:
@@ -65,7 +65,7 @@ class Guard:
         return any(name == self._cookie and value in self._sessions for name, _, value in pairs)
 
     def is_own(self, method: str, headers: Headers) -> bool:
-        """Whether a request comes to this machine by its name, and from no page but ours."""
+        """Whether a request has a local Host header and the dashboard's origin."""
         host = headers.get("Host", "")
         origin = headers.get("Origin")
         if host not in self.hosts or headers.get("Sec-Fetch-Site", "") not in OWN_SOURCES:

@@ -63,7 +63,7 @@ class PageTerminal:
         self._log_in()
 
     async def exchange(self, body: Object) -> Object:
-        """Takes keys, and returns what is new."""
+        """Sends keys, and returns the new output."""
         keys = body.get("keys", "")
         after = body.get("after") if body.get("shell") == self._name else 0
         if not isinstance(keys, str) or not isinstance(after, int):
@@ -128,7 +128,7 @@ class PageTerminal:
 
 
 def convert_compose_file(text: str, source: str) -> Conversion:
-    """The objects of a Compose file that stands alone: it sees neither files nor variables of this machine."""
+    """Converts a self-contained Compose file, without access to local files or environment variables."""
     project = next(iter(compose(text, source)[1]), None)
     services = project.get("services") if isinstance(project, dict) else None
     if not project or not isinstance(services, dict) or not all(isinstance(each, dict) for each in services.values()):

@@ -59,7 +59,7 @@ class Description:
         return cluster
 
     def made_of(self, now: Settings) -> tuple[Object, dict[str, str]]:
-        """What a saved scenario says of the cluster beside its nodes, and the files that this names."""
+        """The cluster section of a saved scenario, except the nodes, and the files that it refers to."""
         from kubesim.serve.service.saved_scenario import section_of
 
         return section_of(now, self.scenario)
@@ -88,7 +88,7 @@ def control_plane_pods(settings: Settings) -> ControlPlanePods | None:
 
 
 def loaded_scenario(name: str) -> Loaded | None:
-    """The scenario that a cluster is made for."""
+    """The scenario that a cluster was created for."""
     if not name:
         return None
     from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
@@ -100,7 +100,7 @@ def loaded_scenario(name: str) -> Loaded | None:
 
 
 def served_exercise(file: str, profile: Profile) -> ServedExercise | None:
-    """The exercise that a cluster is made for."""
+    """The exercise that a cluster was created for."""
     if not file:
         return None
     from kubesim.serve.service.exercise import ServedExercise

@@ -53,7 +53,7 @@ class ProfileShell:
         )
 
     def hand_in(self) -> None:
-        """Tells the cluster of the files that its exercise asks for, if they have changed."""
+        """Sends the answer files of the exercise to the cluster, if they have changed."""
         changed = {}
         for path, before in self._handed.items():
             with suppress(OSError):

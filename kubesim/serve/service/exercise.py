@@ -30,7 +30,7 @@ from kubesim.serve.service.task_run import TaskProgress
 
 
 def read_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise | Task:
-    """An exercise in any format; ServiceError says what is wrong with it."""
+    """Loads an exercise in any format. Raises ServiceError if it is invalid."""
     try:
         return read_task(path) or load_exercise(path, consent)
     except ScenarioError as error:
@@ -60,7 +60,7 @@ class ServedExercise:
         return timedelta(seconds=0 if isinstance(self._exercise, Task) else self._exercise.seconds)
 
     def given_files(self) -> dict[str, str]:
-        """What it lays into the student's folder."""
+        """The files that the exercise provides to the student."""
         return {} if isinstance(self._exercise, Task) else self._exercise.spec.gives
 
     def goals(self) -> Sequence[Goal]:
@@ -81,7 +81,7 @@ class ServedExercise:
             raise ServiceError(f"the exercise cannot be started: {error}") from None
 
     async def begin(self, cluster: SimCluster, files: Workspace | None = None) -> None:
-        """Judges the goals from now on; `files` are the student's, by default those in the profile's settings."""
+        """Starts evaluating the goals. `files` are the student's, by default those in the profile's settings."""
         self._began = cluster.sim.clock.timestamp()
         if isinstance(self._exercise, Exercise):
             files = files or Path(self._profile.settings().exercise_files)
@@ -91,7 +91,7 @@ class ServedExercise:
             await self._progress.begin()
 
     async def sheet(self) -> dict[str, Any]:
-        """What a student may see: the question, the hints so far, and every goal as it stands."""
+        """The student's view: the question, the hints so far, and the result of every goal."""
         exercise = self._exercise
         if isinstance(exercise, Task):
             standing = TaskProgress.of(self._profile)
@@ -155,7 +155,7 @@ class ServedExercise:
             self._progress.other_files = written
 
     def take_files(self, body: dict[str, Any]) -> dict[str, str | None]:
-        """Keeps {"files": {PATH: TEXT}} as answers. Returns the files it gives, and with None those it asks for."""
+        """Stores {"files": {PATH: TEXT}} as answers. Returns the provided files, and None for each expected one."""
         if isinstance(self._exercise, Task):
             return {}
         spec = self._exercise.spec

@@ -17,7 +17,7 @@ TASK_ADDONS = (*NEW_ADDONS, "dns", "metrics-server")  # Tasks in other formats e
 
 
 def settings_of(exercise: Exercise | Task, files: Path, seed: int = 0) -> Settings:
-    """What its cluster is made of. `files` is the folder in which the student works."""
+    """The settings for an exercise's cluster. `files` is the student's working directory."""
     nodes: tuple[str, ...]
     addons: tuple[str, ...]
     if isinstance(exercise, Task):

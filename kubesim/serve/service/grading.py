@@ -84,7 +84,7 @@ class Grade(NamedTuple):
 
 
 def grade(profile: Profile, each: GradingAttempt) -> Grade:
-    """Gives a profile the cluster of an exercise, lets the student or agent work there, and judges the result."""
+    """Starts an exercise's cluster in a profile, runs the student's or agent's work, and grades the result."""
     try:
         return grade_submission(profile, each)
     except (ServiceError, OSError) as error:
@@ -98,7 +98,7 @@ def not_graded(each: GradingAttempt, problem: str) -> Grade:
 
 
 def grade_submission(profile: Profile, each: GradingAttempt) -> Grade:
-    """The grade of a try for which there is something to judge."""
+    """Grades an attempt that has a submission."""
     with TemporaryDirectory(prefix="kubesim-") as name:
         files = Path(name) / each.exercise.name
         files.mkdir()
@@ -154,7 +154,7 @@ def cluster_seconds(profile: Profile) -> float:
 
 
 def work(profile: Profile, place: ScriptEnvironment, each: GradingAttempt, files: Path, step: int) -> list[str]:
-    """Lets the student or agent work on a step; what went wrong, a sentence each."""
+    """Runs the student's or agent's work on a step, and returns the errors."""
     if each.command:
         question = each.exercise.question(step) if isinstance(each.exercise, Task) else each.exercise.spec.question
         environment = {**os.environ, "KUBECONFIG": str(place.kubeconfig)}

@@ -26,7 +26,7 @@ def with_profile_flag(text: str, profile: str) -> str:
 
 
 def hints_given(profile: Profile) -> int:
-    """How many; what cannot be read counts as none."""
+    """The number of hints used; 0 if the file is unreadable."""
     try:
         return max(0, int((profile.folder / "hints").read_text()))
     except (OSError, ValueError):
@@ -34,7 +34,7 @@ def hints_given(profile: Profile) -> int:
 
 
 def give_hint(profile: Profile, known: int) -> int:
-    """Gives one more of the `known` hints; how many that makes."""
+    """Uses one more of the `known` hints, and returns the new count."""
     given = min(hints_given(profile) + 1, known)
     (profile.folder / "hints").write_text(f"{given}\n")
     return given

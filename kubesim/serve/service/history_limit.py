@@ -77,7 +77,7 @@ class History:
         self.size_bytes = 0
 
     def look(self) -> None:
-        """Counts what came since the last look."""
+        """Accounts for the history that was added since the last check."""
         self._cluster.observer.flush()  # It holds changes until the loop has nothing to do, which may be never.
         store = self._cluster.etcd.store
         records = len(self._trace.records)
@@ -176,7 +176,7 @@ def record_heartbeat(runs: list[tuple[int, int]], time_ns: int) -> None:
 
 
 async def enforce_history_limit(cluster: SimCluster, bytes_max: int) -> None:
-    """Looks every virtual minute, and whenever much has been written, until cancelled."""
+    """Checks the limit every virtual minute and after large writes, until cancelled."""
     history = History(cluster)
     is_due = asyncio.Event()
     etcd = cluster.etcd

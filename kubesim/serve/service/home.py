@@ -8,7 +8,7 @@ from pathlib import Path
 
 
 def home_folder(given: Path | None) -> Path:
-    """Where profiles live: as given, or the folder for state of the XDG specification."""
+    """The data directory: the given one, or the XDG state directory."""
     if given is not None:
         return given.expanduser().absolute()
     state = os.environ.get("XDG_STATE_HOME", "")
@@ -37,7 +37,7 @@ def mark_step_done(home: Path, step: str) -> None:
 
 
 def words_in(path: Path) -> tuple[str, ...]:
-    """What a small file says; nothing if it cannot be read."""
+    """The words in a small file; empty if it is unreadable."""
     try:
         return tuple(path.read_text(encoding="utf-8", errors="replace").split())
     except OSError:

@@ -93,7 +93,7 @@ class HttpsServer:
         self._moving: asyncio.Task[None] | None = None
 
     async def start(self, port: int) -> int:
-        """Listens; returns the port (0 asks for any). OSError if that is not possible."""
+        """Listens and returns the port (0 picks a free one). Raises OSError on failure."""
         server = self._cluster.apiserver
         assert server is not None, "the cluster has booted"
         front = self._new_front(server)
@@ -232,7 +232,7 @@ def with_ages(request: web.BaseRequest, answer: HttpResponse, ahead_seconds: flo
 
 
 def shift_timestamps(dates: re.Pattern[bytes], body: bytes, seconds: int) -> bytes:
-    """JSON with these dates so many seconds earlier."""
+    """The JSON with the selected timestamps moved back by an offset."""
     earlier = timedelta(seconds=seconds)
 
     def move(found: re.Match[bytes]) -> bytes:

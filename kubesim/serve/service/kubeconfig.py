@@ -84,7 +84,7 @@ def check(path: Path, name: str) -> None:
 
 
 def merge(path: Path, access: Access) -> None:
-    """Adds our entries, or replaces those of an earlier start, and makes our context current."""
+    """Adds or replaces kubesim's entries, and makes its context current."""
     with locked(path):
         check(path, access.name)
         root = read(path)
@@ -162,7 +162,7 @@ def is_selected_elsewhere(path: Path) -> bool:
 
 
 def contents(access: Access, former: str = "") -> dict[str, dict[str, object]]:
-    """What stands in each section."""
+    """The entry for each section."""
     ours = {"provider": MARK, "profile": access.owner}
     mark = {"extensions": [{"name": MARK, "extension": ours}]}
     with_former = {"extensions": [{"name": MARK, "extension": {**ours, FORMER: former}}]} if former else mark
@@ -183,7 +183,7 @@ def encoded(content: bytes) -> str:
 
 
 def owner_of(item: yaml.Node, section: str) -> str | None:
-    """The profile folder that an entry of ours belongs to; None for an entry that is not ours."""
+    """The profile directory that an entry belongs to; None if kubesim did not write it."""
     mark = mark_of(item, section)
     return None if mark is None else text_of(mark, "profile")
 
@@ -288,7 +288,7 @@ def sequences(node: yaml.Node | None, key: str) -> list[yaml.SequenceNode]:
 
 
 def items(node: yaml.Node | None, key: str) -> list[yaml.Node]:
-    """What is in the list under a key."""
+    """The items of the list under a key."""
     return [item for sequence in sequences(node, key) for item in sequence.value]
 
 

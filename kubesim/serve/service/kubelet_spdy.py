@@ -33,7 +33,7 @@ class SpdyStreams:
         self._unanswered: set[int] = set()
 
     async def open(self, host: str, target: str, options: Mapping[str, object]) -> None:
-        """Leaves HTTP and opens the streams that `options` ask for; KubeletError if the kubelet refuses."""
+        """Upgrades from HTTP and opens the streams in `options`. Raises KubeletError if the kubelet refuses."""
         self._writer.write(
             f"POST {target} HTTP/1.1\r\nHost: {host}\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\n"
             f"{PROTOCOL_HEADER}: v4.channel.k8s.io\r\nContent-Length: 0\r\n\r\n".encode()

@@ -67,7 +67,7 @@ class LoopbackServer:
             settle(future)
 
     async def news(self, seconds: float) -> bool:
-        """Waits for `wake`, at most so many real seconds; whether it came."""
+        """Waits for `wake`, with a timeout in real seconds. Returns whether it was called."""
         future = self._loop.create_future()
         self._waiting[future] = None
         timer = self._timers.call_later(seconds, settle, future)

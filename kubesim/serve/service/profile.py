@@ -86,7 +86,7 @@ class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
     memory: str = ""  # Of each node, as a quantity; "" for the default.
 
     def size(self) -> dict[str, str]:
-        """What was chosen of a node's capacity."""
+        """The configured part of a node's capacity."""
         return {name: amount for name, amount in (("cpu", str(self.cpus or "")), ("memory", self.memory)) if amount}
 
 
@@ -117,7 +117,7 @@ class Profile:
         return self.settings_file.is_file()
 
     def has_state(self) -> bool:
-        """Whether it ever had a cluster, so that a start goes on with that."""
+        """Whether the profile has a stored cluster that a start would restore."""
         return self.state_file.exists() or any(self.etcd_folder.glob("*"))
 
     def settings(self) -> Settings:
@@ -159,7 +159,7 @@ class Profile:
         self.save(msgspec.structs.replace(first, port=self.settings().port))
 
     def make_folder(self) -> None:
-        """Makes the folder; it holds keys, so it is for its owner only."""
+        """Creates the directory, accessible only to its owner because it contains keys."""
         try:
             self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         except OSError as error:
@@ -168,11 +168,11 @@ class Profile:
             ) from None
 
     def remove(self) -> None:
-        """Removes the folder and all that is in it."""
+        """Removes the directory and its contents."""
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def pid(self) -> int | None:
-        """The process id of the running service; None if none runs. Removes what a dead one left."""
+        """The PID of the running background process, or None. Cleans up after one that crashed."""
         try:
             descriptor = os.open(self.pid_file, os.O_RDWR)
         except OSError:
@@ -231,7 +231,7 @@ class Profile:
 
 
 def all_profiles(home: Path) -> list[Profile]:
-    """The profiles of a home folder, by name."""
+    """The profiles in a data directory, by name."""
     names = sorted(path.parent.name for path in home.glob("*/profile.json"))
     return [Profile(home, name) for name in names if NAME.fullmatch(name)]
 

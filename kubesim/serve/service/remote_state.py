@@ -49,7 +49,7 @@ class RemoteState:
         self.found: list[str] = []
 
     async def reach(self) -> None:
-        """Looks whether there is a cluster; ServiceError if there is no answer, or if it is not a kubesim cluster."""
+        """Checks for a stored cluster. Raises ServiceError if etcd does not respond or has a real cluster's data."""
         loop = asyncio.get_running_loop()
         assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
         loop.pace(1.0)
@@ -86,12 +86,12 @@ class RemoteState:
         )
 
     def close(self) -> None:
-        """Hangs up, if no cluster was made that does."""
+        """Closes the connection, unless a cluster has taken it over."""
         for client in self._clients:
             client.close()
 
     def make_etcd(self, sim: Simulation, source: str) -> Etcd:
-        """What the apiservers of the cluster talk to, from the endpoint `source`."""
+        """The etcd client for the cluster's API servers, at the endpoint `source`."""
         return RemoteMember(sim, self._clients, source)
 
     async def install(self, etcd: Etcd, **_: object) -> None:
@@ -108,7 +108,7 @@ class RemoteState:
 
 
 def renewed_ns(lease: bytes) -> int:
-    """When a Lease was renewed; 0 if that is not said."""
+    """When a Lease was renewed; 0 if it is not set."""
     renewed = msgspec.json.decode(lease, type=Lease).spec.renew_time
     return 0 if renewed is None else int(renewed.timestamp()) * NANOSECONDS_PER_SECOND
 

@@ -17,7 +17,7 @@ CHANGES_AT_ONCE = 200
 
 
 async def body_of(request: web.BaseRequest, bytes_max: int) -> object:
-    """What the body says; None if there is none."""
+    """The parsed body; None if it is empty."""
     content = await read_body(request)
     if len(content) > bytes_max:
         raise BadRequestError("the body is too long")

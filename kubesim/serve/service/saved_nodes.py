@@ -45,7 +45,7 @@ def machines_of(settings: Settings, described: Described) -> list[NodeConfig]:
 
 
 def save_nodes_on_change(cluster: SimCluster, described: Described, keep: Callable[..., None]) -> None:
-    """Calls `keep` with the changed fields of `Settings` whenever a machine comes, goes, or is switched on or off."""
+    """Calls `keep` with the changed `Settings` fields whenever a node is added, removed, or powered on or off."""
 
     def note() -> None:
         hosts = cluster.faults.hosts
@@ -59,7 +59,7 @@ def save_nodes_on_change(cluster: SimCluster, described: Described, keep: Callab
 
 
 def node_overrides(node: NodeConfig, described: Described) -> dict[str, Any]:
-    """What of a node its name or the scenario does not say."""
+    """The fields of a node that differ from the defaults for its name or scenario."""
     if node == described.get(node.name):
         return {}
     plain = fields(NodeConfig(name=node.name, runtime=node.runtime))

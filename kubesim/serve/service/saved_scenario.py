@@ -73,7 +73,7 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
 def read_user_actions(
     past: StoredHistory, writer: ScenarioWriter, cluster: SimCluster, components: set[str]
 ) -> list[Object]:
-    """Hands the writer what users did; the result are the machines that they have removed."""
+    """Passes the users' actions to the writer, and returns the nodes that they removed."""
     machines = {node.name for node in cluster.nodes}
     gone = {}
     own = {*MADE_ANEW, *((obj["kind"], obj["metadata"]["name"]) for addon in ADDONS.values() for obj in addon.objects)}
@@ -109,7 +109,7 @@ def step_of(record: Record) -> Object:
 
 
 def is_made_by_a_user(stored: Stored) -> bool:
-    """Whether kubectl or Helm made the object, by its managedFields."""
+    """Whether kubectl or Helm created the object, by its managedFields."""
     entries = stored.object["metadata"].get("managedFields") or ()
     is_first = stored.object["kind"] in ("Node",) or stored.name in FIRST_NAMESPACES
     return not is_first and not controller_of(stored.object) and any(
@@ -118,7 +118,7 @@ def is_made_by_a_user(stored: Stored) -> bool:
 
 
 def section_of(settings: Settings, loaded: Loaded | None) -> tuple[Object, Files]:
-    """What a profile's cluster is made of beside its nodes, and the files that this names."""
+    """The cluster section of a saved scenario, except the nodes, and the files that it refers to."""
     section: Object = {"addons": sorted(settings.addons)} if settings.addons else {}
     if settings.rate_limits:
         section["rateLimits"] = True
@@ -142,7 +142,7 @@ def section_of(settings: Settings, loaded: Loaded | None) -> tuple[Object, Files
 
 
 def zipped(files: Files, folder: str) -> bytes:
-    """The files in a folder, as one file."""
+    """The files as a zip archive with one directory."""
     packed = BytesIO()
     with ZipFile(packed, "w", ZIP_DEFLATED) as archive:
         for name, text in files.items():

@@ -41,7 +41,7 @@ class Player:
         return self._sheet
 
     async def play(self, loaded: Loaded) -> dict[str, Any]:
-        """Plays a scenario; the result has the verdict of each expectation. ConflictError while another one plays."""
+        """Runs a scenario and returns each expectation's result. Raises ConflictError while another is running."""
         name = loaded.scenario.metadata.name
         if self._playing:
             raise ConflictError(f'the scenario "{self._playing}" is still running; only one can run at a time')

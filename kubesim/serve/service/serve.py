@@ -84,7 +84,7 @@ class Service:
         self._control_plane = self._described.control_plane
 
     async def run(self) -> int:
-        """Boots, serves until a signal comes, and ends; the result is the signal."""
+        """Boots, serves until a signal arrives, shuts down, and returns the signal."""
         loop = asyncio.get_running_loop()
         assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
         self._ending = loop.create_future()

@@ -151,7 +151,7 @@ class Authority:
 
 
 def served_trust(folder: Path) -> Trust:
-    """What the cluster of a profile signs with."""
+    """The signing keys of a profile's cluster."""
     try:
         authority = files_of(folder).authority.read_text()
     except OSError:
@@ -160,7 +160,7 @@ def served_trust(folder: Path) -> Trust:
 
 
 def key_pair_trust(key_file: Path, authority: str) -> Trust:
-    """What a controller manager signs with that was given a service account key; it signs no certificates."""
+    """The signing keys of a controller manager with a ServiceAccount key. It cannot sign certificates."""
     signer = RsaSigner(key_file)
     if signer.load() is None:
         raise ServiceError(f"{key_file} does not contain a PEM-encoded RSA private key")

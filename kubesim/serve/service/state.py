@@ -62,7 +62,7 @@ class State:
         )
 
     async def end(self, cluster: SimCluster) -> None:
-        """Leaves a snapshot, so that the next start is quick. If there is no room for it, the log says the same."""
+        """Writes a snapshot to speed up the next start. If the disk is full, the log still has the same data."""
         try:
             await cluster.etcd.save()
         except EtcdError as error:
@@ -83,7 +83,7 @@ def recovery_notes(storage: Storage) -> list[str]:
 
 
 def read_first_release(profile: Profile) -> Snapshot | None:
-    """What `stop` of the first release kept."""
+    """Reads the state file of version 0.1.0."""
     try:
         return load(profile.state_file.read_bytes())
     except FileNotFoundError:

@@ -72,7 +72,7 @@ class TaskRun:
         self._place = ScriptEnvironment(profile.folder / PLACE)
 
     def begin(self) -> list[str]:
-        """Prepares a new cluster; what went wrong in the scripts, a sentence each."""
+        """Sets up a new cluster, and returns the errors of the scripts."""
         make_place(self._profile, PLACE, self._task.contexts() or [self._profile.name])
         for name, source in self._task.home_files.items():
             target = self._place.home / name
@@ -104,7 +104,7 @@ class TaskRun:
         return problems
 
     def clean_up(self) -> None:
-        """Runs what the task wants to be run at its end."""
+        """Runs the task's cleanup script."""
         if self._task.cleanup is not None and self._place.kubeconfig.exists():
             with speed_up_clock(self._profile):
                 self._run(self._task.cleanup)
@@ -136,7 +136,7 @@ class TaskRun:
 
 
 def task_run(profile: Profile) -> TaskRun:
-    """The task that the cluster of a profile was made for; ServiceError if it can no longer be read."""
+    """The task that a profile's cluster was created for. Raises ServiceError if it can no longer be read."""
     settings = profile.settings()
     try:
         task = read_task(Path(settings.exercise))

@@ -20,7 +20,7 @@ class Files(NamedTuple):
 
 
 def files_of(folder: Path) -> Files:
-    """The files in a profile's folder."""
+    """The files in a profile's directory."""
     return Files(*(folder / f"{name}.{end}" for name in ("ca", "apiserver", "admin") for end in ("crt", "key")))
 
 

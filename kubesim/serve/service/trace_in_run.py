@@ -12,7 +12,7 @@ from kubesim.sim import run
 
 
 def trace_in_run(loaded: Loaded, seconds: float, body: dict[str, object]) -> dict[str, Any]:
-    """Plays a scenario for `seconds` and traces a packet then; what is asked for and answered is as over HTTP."""
+    """Runs a scenario for `seconds`, then traces a packet. The request and response are as in the control API."""
     return run(lambda: _play(loaded, seconds, body))
 
 

@@ -18,7 +18,7 @@ Edit = tuple[int, int, str]  # What stands from here to there is replaced by thi
 
 
 def apply_edits(text: str, wanted: yaml.MappingNode) -> str:
-    """The text, changed so that it says what the tree says; written anew if that fails, as it may with aliases."""
+    """Edits the text to match the tree. It is fully rewritten if that fails, as it may with aliases."""
     with suppress(yaml.YAMLError, ValueError):
         content = plain(wanted)
         newline = "\r\n" if "\r\n" in text else "\n"

@@ -15,5 +15,5 @@ READERS = {
 
 
 def read_task(path: Path) -> Task | None:
-    """The task of a file with one of the names above, else None; ScenarioError says what is wrong with it."""
+    """Loads a task if the file has a supported name, else returns None. Raises ScenarioError if it is invalid."""
     return READERS[path.name](path) if path.name in READERS else None

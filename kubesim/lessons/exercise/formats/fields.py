@@ -26,7 +26,7 @@ class Fields:
         self._place = f"{place}." if place else ""
 
     def text(self, *names: str) -> str:
-        """The first of these fields that is there, as text; numbers and booleans count as text."""
+        """The first of these fields that is set, as a string. Numbers and booleans are converted."""
         for name in names:
             value = self._content.get(name)
             if isinstance(value, str | int | float):
@@ -89,7 +89,7 @@ class Fields:
 
 
 def kind_of(value: object) -> str:
-    """What a value is, in a word of JSON and YAML."""
+    """The name of a value's JSON type."""
     if value is None:
         return "nothing"
     if isinstance(value, list | dict):
@@ -108,10 +108,10 @@ def json_file(path: Path) -> Fields:
 
 
 def name_of(path: Path) -> str:
-    """A task is named after its folder."""
+    """A task is named after its directory."""
     return plain_name(path.resolve().parent.name) or "task"
 
 
 def plain_name(text: str) -> str:
-    """The text as a name that can also be that of a folder."""
+    """The text as a name that is also valid for a directory."""
     return OTHER_THAN_NAMES.sub("-", text.lower()).strip("-")

@@ -74,7 +74,7 @@ def step(fields: Fields, number: int) -> Step:
 
 
 def home_files(path: Path, assets: Fields) -> tuple[dict[str, Path], tuple[str, ...]]:
-    """Where in the home folder each asset goes that belongs there, and those that `chmod` lets their owner run."""
+    """The target paths of the assets in the home directory, and which of them `chmod` makes executable."""
     root = path.resolve().parent / "assets"
     found = {}
     programs = []
@@ -98,5 +98,5 @@ def home_files(path: Path, assets: Fields) -> tuple[dict[str, Path], tuple[str, 
 
 
 def plain(markdown: str) -> str:
-    """Markdown without what only a browser or Killercoda understands."""
+    """Markdown without HTML and Killercoda's extensions."""
     return TAGS.sub("", CLICKS.sub("", markdown)).strip()

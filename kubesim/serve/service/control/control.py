@@ -154,7 +154,7 @@ class Control:
 
     @cached_property
     def player(self) -> Player:
-        """What plays scenarios on the cluster."""
+        """The scenario runner of the cluster."""
         from kubesim.serve.service.scenario_player import Player
 
         return Player(self._cluster, lambda: self._time.pause({}), self._log)

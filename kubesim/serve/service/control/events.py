@@ -25,13 +25,13 @@ def events_about(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]
 
 
 def regarding(event: Object) -> tuple[str, ...]:
-    """Kind, namespace and name of what an event is about. Events about nodes name no namespace."""
+    """The kind, namespace and name of an Event's object. Nodes have no namespace."""
     about = event.get("involvedObject") or {}
     return tuple(str(about.get(field) or "") for field in ("kind", "namespace", "name"))
 
 
 def event_in_short(event: Object) -> Object:
-    """When it happened last, how often, and what it says."""
+    """An Event's last time, count and message."""
     series = event.get("series") or {}
     date = series.get("lastObservedTime") or event.get("lastTimestamp") or event.get("eventTime")
     by = (event.get("source") or {}).get("component") or event.get("reportingComponent") or ""

@@ -29,7 +29,7 @@ def list_images(cluster: SimCluster) -> dict[str, Any]:
 
 
 def load_image(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
-    """Puts an image on every node, as `ctr images import` does: what was published, or what the library knows."""
+    """Loads a published or well-known image onto every node, like `ctr images import`."""
     name = str(body.get("name") or "")
     if not is_valid_image(name):
         raise BadRequestError(f'"{name}" is not a valid image name')

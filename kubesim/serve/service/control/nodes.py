@@ -22,7 +22,7 @@ NODES_MAX = 5000
 
 
 def list_nodes(cluster: SimCluster) -> Object:
-    """Every node, with the state of its machine and what the control plane believes of it."""
+    """Every node, with its power state and its status in the API."""
     return {"nodes": [_row(cluster, node) for node in cluster.nodes]}
 
 

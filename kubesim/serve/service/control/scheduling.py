@@ -16,7 +16,7 @@ FORGOTTEN = "the history no longer has the cluster's state at that time; `kubesi
 
 
 def list_attempts(cluster: SimCluster) -> list[Object]:
-    """Every Pod that was tried, with how often and what came of it."""
+    """Every Pod with scheduling attempts, their number and the result."""
     return latest_scheduling_results(record.fields for record in _attempts(cluster))
 
 

@@ -34,7 +34,7 @@ class TimeControl:
         self._goes_on = False  # Whether time passes as before once they are over.
 
     async def clock(self, _: Object) -> Object:
-        """What time it is, and how it passes."""
+        """The current time, mode and speed."""
         clock = self._cluster.sim.clock
         return {
             "mode": "paused" if self._is_paused() and not self._goes_on else "running",
@@ -44,7 +44,7 @@ class TimeControl:
         }
 
     async def pause(self, body: Object) -> Object:
-        """Time stands still, and components wait."""
+        """Pauses the clock and blocks the components."""
         self._goes_on = False
         self._loop.pause()
         self._cluster.gate.close()
@@ -52,12 +52,12 @@ class TimeControl:
         return await self.clock(body)
 
     async def resume(self, body: Object) -> Object:
-        """Time passes again, and components go on."""
+        """Resumes the clock and unblocks the components."""
         self._go_on()
         return await self.clock(body)
 
     async def speed(self, body: Object) -> Object:
-        """So many virtual seconds per second; while paused, from `resume` on."""
+        """Sets the virtual seconds per real second. While paused, it takes effect on `resume`."""
         speed = number(body, "speed", SPEED_MAX, SPEED_MIN)
         if self._is_paused():
             self._loop.speed = speed
@@ -66,7 +66,7 @@ class TimeControl:
         return await self.clock(body)
 
     async def step(self, body: Object) -> Object:
-        """Lets a paused cluster go on for some virtual seconds, or with {"event": true} until the next write."""
+        """Advances a paused cluster by some virtual seconds, or with {"event": true} until the next write."""
         if not self._is_paused():
             raise ConflictError("the clock is running; run `kubesim pause` before you step")
         if body.get("event"):
@@ -164,7 +164,7 @@ class TimeControl:
 
 
 def describe_write(request: Request, changes: list[Change]) -> str:
-    """What a component has written: `replicaset-controller: Pod web-5b8c is created`."""
+    """Describes a component's write: `replicaset-controller: Pod web-5b8c is created`."""
     from kubesim.history.narration.meaning import facts_of_change
     from kubesim.history.narration.words import text_of
 

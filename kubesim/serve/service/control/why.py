@@ -56,7 +56,7 @@ def what_is_due(cluster: SimCluster, _: Body | None = None) -> Fields:
 
 
 def answer_as_data(past: History, wanted: str, namespace: str) -> Fields:
-    """The answer as data; NotFoundError names what there is."""
+    """The explanation as JSON data. Raises NotFoundError with the available names."""
     kind, _, user = wanted.partition("/")
     if kind == REFUSAL and (user or past.last_state(PODS.kind, f"{namespace}/{REFUSAL}") is None):
         refused = why_refused(past, user)
@@ -82,7 +82,7 @@ def answer_as_data(past: History, wanted: str, namespace: str) -> Fields:
 
 
 def youngest_of(past: History, prefix: str) -> str:
-    """The name of the Pod that was made last, of those whose keys begin so."""
+    """The name of the newest Pod whose key has this prefix."""
     found = [pod for pod in past.living(PODS.kind, naming=prefix.partition("/")[2]) if pod.key.startswith(prefix)]
     return max(found, key=lambda pod: (pod.object["metadata"]["creationTimestamp"], pod.name)).name if found else ""
 
@@ -102,7 +102,7 @@ def resource_and_name(past: History, wanted: str) -> tuple[Resource, str]:
 
 
 def some_of(names: list[str]) -> str:
-    """`there is a, b …`."""
+    """Lists the first few names for an error message."""
     return f"available: {', '.join(names[:NAMES_SHOWN_MAX]) or 'none'}{' …' if len(names) > NAMES_SHOWN_MAX else ''}"
 
 
