@@ -1,7 +1,9 @@
-"""The table of addons, and how they are switched on and off, as with minikube.
+"""The table of addons, and how they are enabled and disabled, as in minikube.
 
-An addon is objects, which users can see and change, and a component that does its work. A profile remembers which are
-on; a stopped cluster starts with them again. Upstream: minikube's pkg/addons, deploy/addons.
+An addon consists of API objects, which users can see and change, and a component that does its work. A profile stores
+the enabled addons, so they return when a stopped cluster is started again.
+
+Upstream: minikube's pkg/addons, deploy/addons.
 """
 
 from __future__ import annotations
@@ -37,7 +39,7 @@ from kubesim.sim import Simulation
 
 
 class Addon(msgspec.Struct, frozen=True):
-    """One addon: what it is good for, its objects in the order of creation, and how its component is made."""
+    """One addon: its description, its objects in creation order, and the factory of its component."""
 
     name: str
     purpose: str
@@ -148,7 +150,7 @@ ADDONS = {addon.name: addon for addon in _TABLE}
 
 
 class Addons:
-    """The addons of one cluster. `keep` hears the names of those that are on whenever they change."""
+    """The addons of one cluster. `keep` is called with the names of the enabled addons whenever they change."""
 
     def __init__(self, cluster: SimCluster, keep: Callable[[tuple[str, ...]], None] = lambda _: None) -> None:
         self._cluster = cluster

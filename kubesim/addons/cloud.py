@@ -1,6 +1,6 @@
-"""A cloud for one cluster: machines that boot when they are asked for, and go when they are given back.
+"""A simulated cloud provider that boots and deletes machines on request.
 
-The cloud's own controller deletes the Node of a machine that is gone, as a cloud-controller-manager does.
+Like a cloud-controller-manager, it deletes the Node object of a deleted machine.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ class SimCloud:
         self._client = cluster.client_for(NAME, ClientCertificate(NAME, ("system:masters",)))
 
     def machines(self) -> Sequence[str]:
-        """The names of those that were asked for and not given back."""
+        """The names of the machines that were requested and not yet deleted."""
         return list(self._machines)
 
     def template(self, group: NodeGroup) -> Stored:

@@ -1,10 +1,11 @@
-"""Balancers of a cloud for Services of type LoadBalancer: the service controller of a cloud-controller-manager.
+"""Cloud load balancers for Services of type LoadBalancer: the service controller of a cloud-controller-manager.
 
-A Service that wants one gets a finalizer, some seconds later an address in its status, and loses both when it is
-deleted or gets another type. The balancer's nodes are updated when nodes come or go; a NotReady one stays,
-since the balancer has health checks of its own. The addresses are of 203.0.113.0/24, which is reserved for
+Such a Service gets a finalizer and, a few seconds later, an address in its status. Both are removed when it is deleted
+or changes its type. The load balancer's backends are updated when nodes are added or removed; a NotReady node stays,
+because the load balancer has its own health checks. Addresses come from 203.0.113.0/24, which is reserved for
 documentation (RFC 5737).
-Upstream: k8s.io/cloud-provider/controllers/service. Left out: classes of balancers, health checks, quotas of the cloud.
+
+Upstream: k8s.io/cloud-provider/controllers/service. Left out: load balancer classes, health checks, cloud quotas.
 """
 
 from __future__ import annotations
@@ -41,7 +42,7 @@ def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
 
 
 class ServiceController(Controller):
-    """The queue holds keys of Services."""
+    """Reconciles the load balancers of Services. The queue contains Service keys."""
 
     name = "service-lb-controller"
 
@@ -59,7 +60,7 @@ class ServiceController(Controller):
         if service is None:
             return
         service = await self.client.get(SERVICES, service.name, service.namespace)  # The cache may be behind.
-        if wants_balancer(service.object):
+        if wants_load_balancer(service.object):
             await self._ensure(service)
         elif FINALIZER in finalizers_of(service.object):
             await self._remove(service)
@@ -116,7 +117,7 @@ class ServiceController(Controller):
     # -- what the caches tell -------------------------------------------------------------------------
 
     def _seen(self, service: Stored) -> None:
-        if wants_balancer(service.object) or FINALIZER in finalizers_of(service.object):
+        if wants_load_balancer(service.object) or FINALIZER in finalizers_of(service.object):
             self.enqueue(service)
 
     def _updated(self, old: Stored, service: Stored) -> None:
@@ -137,8 +138,8 @@ class ServiceController(Controller):
             self.queue.add(key)
 
 
-def wants_balancer(service: Object) -> bool:
-    """Whether it is of the type, and not on its way out."""
+def wants_load_balancer(service: Object) -> bool:
+    """Whether a Service has type LoadBalancer and is not being deleted."""
     return service["spec"].get("type") == "LoadBalancer" and "deletionTimestamp" not in service["metadata"]
 
 
@@ -148,16 +149,16 @@ def finalizers_of(service: Object) -> list[str]:
 
 
 def host_of(node: Object) -> Host:
-    """A node as a balancer knows it."""
+    """A node as a load balancer backend."""
     return node["metadata"]["name"], node["spec"].get("providerID", "")
 
 
 def is_included(node: Object) -> bool:
-    """Whether it does not ask to be left out."""
+    """Whether a node lacks the label that excludes it from load balancers."""
     return (node["metadata"].get("labels") or {}).get(EXCLUDED, "false").lower() in FALSE
 
 
 def is_usable(node: Object) -> bool:
-    """Whether a balancer may send to it: it is not left out, and not on its way out."""
+    """Whether a node can be a backend: it is neither excluded nor about to be deleted."""
     is_leaving = any(taint["key"] == TO_BE_DELETED for taint in node["spec"].get("taints") or ())
     return is_included(node) and not is_leaving and "deletionTimestamp" not in node["metadata"]

@@ -1,10 +1,12 @@
-"""Adds machines when Pods find no room, and takes them away when they are hardly used: cluster-autoscaler.
+"""cluster-autoscaler: adds nodes for unschedulable Pods, and removes underused nodes.
 
-Every 10 s it looks at the Pods that the scheduler could not place and at the nodes of its group. Machines come from a
-`Cloud`, which takes its time. A node that is not needed bears the taint DeletionCandidateOfClusterAutoscaler; after
-10 minutes (and 10 minutes after the last scale-up) it is tainted ToBeDeletedByClusterAutoscaler, its Pods are evicted,
-and the machine is given back. Its node group is described in the ConfigMap kube-system/cluster-autoscaler-node-group.
-Upstream: kubernetes/autoscaler, cluster-autoscaler. Left out: several groups, price and GPU, machines that never come.
+Every 10 s it checks the unschedulable Pods and the nodes of its group. Machines come from a `Cloud` and take time to
+boot. An unneeded node gets the taint DeletionCandidateOfClusterAutoscaler. After 10 minutes (and 10 minutes after the
+last scale-up) it gets the taint ToBeDeletedByClusterAutoscaler, its Pods are evicted, and the machine is deleted. The
+ConfigMap kube-system/cluster-autoscaler-node-group configures the node group.
+
+Upstream: kubernetes/autoscaler, cluster-autoscaler. Left out: multiple node groups, pricing, GPUs, machines that fail
+to boot.
 """
 
 from __future__ import annotations
@@ -47,15 +49,15 @@ OWN_TAINTS = ("ToBeDeletedByClusterAutoscaler", "DeletionCandidateOfClusterAutos
 
 
 class ScaleUp(msgspec.Struct, frozen=True):
-    """How many machines more, which Pods asked for them, and why the others did not."""
+    """A scale-up decision: how many nodes to add, which Pods triggered it, and why the other Pods did not."""
 
     machines: int
     helped: Sequence[Stored]
     refused: Sequence[tuple[Stored, str]]
 
 
-class Room:
-    """What is left on a node, real or imagined."""
+class FreeCapacity:
+    """The unrequested resources of an existing or planned node."""
 
     def __init__(self, node: Stored, pods: Sequence[Stored] = ()) -> None:
         self.node = node
@@ -84,9 +86,9 @@ class Room:
 
 
 def plan_scale_up(pending: Sequence[Stored], template: Stored, upcoming: int, size: int, size_max: int) -> ScaleUp:
-    """What to ask for; `upcoming` machines were asked for and are not there yet, `size` counts them, too."""
-    rooms = [Room(template) for _ in range(upcoming)]
-    fresh: list[Room] = []
+    """Decides how many nodes to add. `upcoming` nodes were requested but have not joined; `size` includes them."""
+    rooms = [FreeCapacity(template) for _ in range(upcoming)]
+    fresh: list[FreeCapacity] = []
     helped: list[Stored] = []
     refused: list[tuple[Stored, str]] = []
     for pod in pending:
@@ -96,7 +98,7 @@ def plan_scale_up(pending: Sequence[Stored], template: Stored, upcoming: int, si
             continue
         room = next((each for each in fresh if not each.why_not(pod)), None)
         if room is None:
-            room = Room(template)
+            room = FreeCapacity(template)
             if why := room.why_not(pod):
                 refused.append((pod, why))
                 continue
@@ -121,7 +123,7 @@ def utilization(node: Stored, pods: Sequence[Stored]) -> dict[str, float]:
 
 
 def pods_to_move(pods: Sequence[Stored]) -> list[Stored] | None:
-    """The Pods that would have to go elsewhere; None if one of them may not be moved."""
+    """The Pods that would have to be rescheduled; None if one of them must not be moved."""
     moving = []
     for pod in pods:
         owner = controller_of(pod.object)
@@ -138,8 +140,8 @@ def pods_to_move(pods: Sequence[Stored]) -> list[Stored] | None:
     return moving
 
 
-def can_go_elsewhere(moving: Sequence[Stored], rooms: Sequence[Room]) -> bool:
-    """Whether the Pods fit on other nodes; they are put there."""
+def can_reschedule(moving: Sequence[Stored], rooms: Sequence[FreeCapacity]) -> bool:
+    """Whether the Pods fit on other nodes. Their requests are reserved there."""
     for pod in moving:
         room = next((each for each in rooms if not each.why_not(pod)), None)
         if room is None:
@@ -149,7 +151,7 @@ def can_go_elsewhere(moving: Sequence[Stored], rooms: Sequence[Room]) -> bool:
 
 
 def requests_of(pod: Stored) -> dict[str, int]:
-    """What a Pod asks for, and one place."""
+    """The requests of a Pod, including one Pod slot."""
     return {**pod_requests(pod.view(Pod).spec), "pods": 1}
 
 
@@ -188,7 +190,7 @@ class Cloud(Protocol):
     """The cloud that has the machines of the group."""
 
     def machines(self) -> Sequence[str]:
-        """The names of those that were asked for and not given back, booted or not."""
+        """The names of the machines that were requested and not yet deleted, including those that are still booting."""
         ...
 
     def template(self, group: NodeGroup) -> Stored:
@@ -205,7 +207,7 @@ class Cloud(Protocol):
 
 
 class NodeGroup(NamedTuple):
-    """What the ConfigMap says."""
+    """The configuration of the node group."""
 
     name: str
     size_min: int
@@ -219,7 +221,7 @@ class NodeGroup(NamedTuple):
 
 
 def node_group(data: Object) -> NodeGroup:
-    """Reads it; what is missing or cannot be read is as in `DEFAULTS`."""
+    """Reads the node group's ConfigMap. Missing or invalid values fall back to `DEFAULTS`."""
     found = {**DEFAULTS, **{name: str(value) for name, value in data.items()}}
 
     def whole(name: str) -> int:
@@ -238,7 +240,7 @@ def node_group(data: Object) -> NodeGroup:
 
 
 class ClusterAutoscaler:
-    """Works through `client`; its machines come from `cloud`."""
+    """The autoscaler's control loop. It uses the API through `client`, and gets machines from `cloud`."""
 
     def __init__(self, sim: Simulation, client: Client, cloud: Cloud) -> None:
         self._sim = sim
@@ -313,7 +315,7 @@ class ClusterAutoscaler:
         machines = self._cloud.machines()
         now = self._sim.clock.now()
         rooms = {
-            node.name: Room(node, self._pods_of(node.name))
+            node.name: FreeCapacity(node, self._pods_of(node.name))
             for node in self._nodes.list()
             if is_ready(node) and not node.object["spec"].get("unschedulable") and node.name not in self._removing
         }
@@ -336,15 +338,15 @@ class ClusterAutoscaler:
                 if pods_to_move(self._pods_of(name)) or len(self._removing) == REMOVALS_MAX:
                     return  # Pods that move take room on the others, which has to be looked at again.
 
-    def _is_unneeded(self, node: Stored, rooms: dict[str, Room]) -> bool:
+    def _is_unneeded(self, node: Stored, rooms: dict[str, FreeCapacity]) -> bool:
         if node.name not in rooms:
             return False
         pods = self._pods_of(node.name)
         moving = pods_to_move(pods)
         if moving is None or max(utilization(node, pods).values()) >= UTILIZATION_MAX:
             return False
-        others = [Room(rooms[name].node, self._pods_of(name)) for name in sorted(rooms) if name != node.name]
-        return can_go_elsewhere(moving, others)
+        others = [FreeCapacity(rooms[name].node, self._pods_of(name)) for name in sorted(rooms) if name != node.name]
+        return can_reschedule(moving, others)
 
     def _pods_of(self, node: str) -> list[Stored]:
         alive = [
@@ -443,12 +445,12 @@ class ClusterAutoscaler:
 
 
 def is_unschedulable(pod: Object) -> bool:
-    """Whether the scheduler has said that there is no room."""
+    """Whether the scheduler has marked a Pod as unschedulable."""
     found = condition(pod, "PodScheduled")
     is_leaving = "deletionTimestamp" in pod["metadata"]
     return not is_leaving and (found.get("status"), found.get("reason")) == ("False", "Unschedulable")
 
 
 def is_ready(node: Stored) -> bool:
-    """Whether it takes Pods."""
+    """Whether a node can accept Pods."""
     return condition(node.object, "Ready").get("status") == "True"

@@ -1,9 +1,10 @@
-"""An adapter for custom and external metrics: what a Prometheus adapter is on a real cluster.
+"""An adapter for custom and external metrics, like the Prometheus adapter in a real cluster.
 
-Its figures come from what any user can write: the annotation `metrics.kubesim.dev/NAME` of a Pod or other object is
-that object's metric NAME; an entry NAME of the ConfigMap `external-metrics` in a namespace is an external one there.
-Upstream: sigs.k8s.io/custom-metrics-apiserver. Left out: series over time, labels of external metrics;
-discovery names one resource for all.
+Users set the values directly. The annotation `metrics.kubesim.dev/NAME` of an object is its custom metric NAME. The key
+NAME of the ConfigMap `external-metrics` is an external metric in that namespace.
+
+Upstream: sigs.k8s.io/custom-metrics-apiserver. Left out: time series, labels of external metrics. Discovery lists a
+single resource for all metrics.
 """
 
 from __future__ import annotations
@@ -81,7 +82,7 @@ OBJECTS: tuple[Object, ...] = (
 
 
 class CustomMetricsAdapter:
-    """Works through `client`; its endpoint stands on the machine `host`."""
+    """Serves the metrics APIs from an endpoint on the machine `host`, and reads objects through `client`."""
 
     def __init__(self, sim: Simulation, client: Client, host: str) -> None:
         self._sim = sim
@@ -103,7 +104,7 @@ class CustomMetricsAdapter:
             await self._tasks.stop()
 
     async def handle(self, message: Request | str) -> object:
-        """What the apiserver passes on."""
+        """Handles a request that the API server has forwarded."""
         if message == DISCOVER:
             return (custom_metric_of(PODS), external_metric("externalmetrics"))
         assert isinstance(message, Request), "the API server only proxies HTTP requests"
@@ -164,7 +165,7 @@ class CustomMetricsAdapter:
 
 
 def reference(stored: Stored) -> Object:
-    """What a metric is about."""
+    """A reference to the object that a metric describes."""
     obj = stored.object
     return {
         "kind": obj.get("kind", ""), "namespace": stored.namespace, "name": stored.name,

@@ -1,13 +1,14 @@
-"""minikube's default storage: the StorageClass `standard`, and a provisioner that makes a folder of the node a volume.
+"""minikube's default storage: the StorageClass `standard`, and a provisioner of hostPath volumes.
 
-Upstream: minikube's deploy/addons/{storageclass,storage-provisioner} and pkg/storage. As there, a folder is on the
-machine where the Pod runs, and nothing ties the Pod to that machine.
+As in minikube, the directory is on the node where the Pod runs, and nothing ties the Pod to that node.
+
+Upstream: minikube's deploy/addons/{storageclass,storage-provisioner} and pkg/storage.
 """
 
 from __future__ import annotations
 
 from kubesim.addons.program import Program
-from kubesim.addons.provisioner import Kind, Provisioner
+from kubesim.addons.provisioner import Provisioner, VolumeType
 from kubesim.api.stored import Object
 from kubesim.api.tokens import Trust
 from kubesim.client.client import Client
@@ -76,14 +77,14 @@ PROVISIONER_OBJECTS: tuple[Object, ...] = (
 
 
 def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
-    """The provisioner, with an identity of its own."""
+    """Creates the provisioner, with its own identity."""
     identity = sim.chance.uid()
-    kind = Kind(PROVISIONER, SECONDS, folder_of, lambda _claim: {"hostPathProvisionerIdentity": identity})
+    kind = VolumeType(PROVISIONER, SECONDS, folder_of, lambda _claim: {"hostPathProvisionerIdentity": identity})
     source = f"{PROVISIONER}_minikube_{identity}"
     return Program(sim, client, trust, [(lambda context: Provisioner(context, kind), source)])
 
 
 def folder_of(claim: Object) -> Object:
-    """The folder of a claim."""
+    """The host directory for a PersistentVolumeClaim."""
     metadata = claim["metadata"]
     return {"hostPath": {"path": f"{FOLDER}/{metadata['namespace']}/{metadata['name']}", "type": ""}}

@@ -1,19 +1,20 @@
-"""An ingress controller: requests that reach its Pod go on to the Service that an Ingress names.
+"""An Ingress controller: proxies requests that reach its Pod to the Service that an Ingress specifies.
 
-As ingress-nginx it goes straight to the endpoints, one after another, and answers 404 itself where no rule fits and 503
-where no endpoint is ready. If an endpoint refuses the connection, or does not take it within 5 seconds, the next one is
-tried, three in all. It writes the address of its node into the Ingress's status.
+Like ingress-nginx, it sends requests directly to the endpoints, round-robin. It returns 404 if no rule matches and 503
+if no endpoint is ready. If an endpoint refuses the connection or does not accept it within 5 seconds, the next one is
+tried, up to three in total. The controller writes its node's address to the Ingress status.
 
-TLS ends here, with the certificate of the Secret that an Ingress names for the host, or the controller's own if there
-is none or it is for other names. A request for such a host that came without TLS is sent back with 308.
+TLS terminates here, with the certificate from the Secret that an Ingress specifies for the host. If that is missing or
+is for other names, the default certificate is used. A plain HTTP request for such a host is redirected with 308.
 
-Which Service a request belongs to: every host with a rule is a server of its own; the very host wins over a wildcard,
-and that over rules without a host, which get nothing of what a host's own rules leave over. Among the paths of a host
-an exact one wins, then the longest prefix; a prefix counts whole segments, so /shop is no prefix of /shopping. What no
-path takes goes to the `defaultBackend` of the Ingress that was the first with this host. One without rules is for all
-other hosts. With `rewrite-target` or `use-regex` all paths of the host are regular expressions.
-The specification is networking.k8s.io/v1 (k8s.io/api/networking/v1/types.go); upstream: github.com/kubernetes/
-ingress-nginx; minikube's deploy/addons/ingress. Left out: most annotations, the admission webhook.
+Routing: every host with a rule is a separate virtual server. An exact host wins over a wildcard, and a wildcard over
+rules without a host; a request never falls through to a less specific host. Within a host, an exact path wins, then the
+longest prefix. Prefixes match whole segments, so /shop does not match /shopping. A request that matches no path goes to
+the `defaultBackend` of the first Ingress with this host. An Ingress without rules handles all other hosts. With
+`rewrite-target` or `use-regex`, all paths of the host are regular expressions.
+
+Upstream: k8s.io/api/networking/v1/types.go, github.com/kubernetes/ingress-nginx, minikube's deploy/addons/ingress. Left
+out: most annotations, the admission webhook.
 """
 
 from __future__ import annotations
@@ -130,7 +131,7 @@ OBJECTS: tuple[Object, ...] = (
 
 
 class IngressController(Controller):
-    """Keys are those of Ingresses: their status. Requests are answered beside the queue."""
+    """Reconciles the status of Ingresses through its queue, and proxies requests independently of it."""
 
     name = "ingress-controller"
 
@@ -159,7 +160,7 @@ class IngressController(Controller):
         """Tells in an Ingress's status where it can be reached."""
         stored = self._ingresses.get(key)
         address = self._address()
-        if stored is None or not address or not is_ours(stored.object, CLASS, by_default=self._is_default()):
+        if stored is None or not address or not matches_class(stored.object, CLASS, by_default=self._is_default()):
             return
         wanted = {"loadBalancer": {"ingress": [{"ip": address}]}}
         if (stored.object.get("status") or {}) != wanted:
@@ -168,7 +169,7 @@ class IngressController(Controller):
     # -- requests -------------------------------------------------------------------------------------
 
     async def answer(self, pod: Stored, connection: Connection) -> Reply:
-        """What becomes of one request that has reached the Pod."""
+        """Handles one request that has reached the controller's Pod."""
         call = connection.data
         assert isinstance(call, HttpCall), "programs only receive connections"
         certificates = ""
@@ -191,7 +192,7 @@ class IngressController(Controller):
     async def _handle(self, pod: Stored, connection: Connection, call: HttpCall) -> Reply:
         host = call.headers.get("host", "")
         try:
-            route = choose(self._current_routes(), host, call.path)
+            route = match_route(self._current_routes(), host, call.path)
             path = route.path_inside(call.path) if route is not None else ""
         except TooComplexError as error:
             return self._page(pod, connection, 500, f"the path of an Ingress: {error}")
@@ -254,7 +255,9 @@ class IngressController(Controller):
     def _current_routes(self) -> list[Route]:
         if self._routes is None:
             default = self._is_default()
-            mine = [each.object for each in self._ingresses.list() if is_ours(each.object, CLASS, by_default=default)]
+            mine = [
+                each.object for each in self._ingresses.list() if matches_class(each.object, CLASS, by_default=default)
+            ]
             self._routes = routes_of(mine)
         return self._routes
 
@@ -284,7 +287,7 @@ class IngressController(Controller):
     def _certificate_for(self, host: str) -> str | None:
         """The certificate of a host; "" if it is the controller's own, None if no Ingress has TLS for it."""
         mine = [each.object for each in self._ingresses.list()
-                if is_ours(each.object, CLASS, by_default=self._is_default())]  # fmt: skip
+                if matches_class(each.object, CLASS, by_default=self._is_default())]  # fmt: skip
         servers = ((rule.get("host", ""), obj) for obj in sorted(mine, key=_age) if obj["spec"].get("tls")
                    for rule in obj["spec"].get("rules") or ())  # fmt: skip
         fitting = [(name, obj) for name, obj in servers if name and _is_host(name, host)]
@@ -370,7 +373,7 @@ def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
 
 
 class Route(msgspec.Struct, frozen=True):
-    """Where requests for a host and a path go. `host` "" and `path` "" stand for everything."""
+    """The backend for a host and a path. An empty `host` or `path` matches everything."""
 
     host: str
     path: str
@@ -396,7 +399,7 @@ class Route(msgspec.Struct, frozen=True):
 
 
 def routes_of(ingresses: Iterable[Object]) -> list[Route]:
-    """All routes of some Ingresses, the most specific first; of equals the older Ingress's."""
+    """The routes of some Ingresses, the most specific first. On a tie, the older Ingress wins."""
     ordered = sorted(ingresses, key=_age)
     found = [route for obj in ordered for route in _routes(obj)]
     hosts: dict[str, None] = {}
@@ -405,8 +408,8 @@ def routes_of(ingresses: Iterable[Object]) -> list[Route]:
     return sorted(found, key=lambda route: (-_host_rank(route.host), not route.exact, -len(route.path)))
 
 
-def choose(routes: Sequence[Route], host: str, path: str) -> Route | None:
-    """The route of a request; None if no rule fits."""
+def match_route(routes: Sequence[Route], host: str, path: str) -> Route | None:
+    """The route for a request; None if no rule matches."""
     host = host.partition(":")[0].lower()
     path = path.partition("?")[0]
     server = next((route.host for route in routes if _is_host(route.host, host)), None)
@@ -418,8 +421,8 @@ def choose(routes: Sequence[Route], host: str, path: str) -> Route | None:
     return next((route for route in locations if _is_path(route, path)), None)
 
 
-def is_ours(obj: Object, class_name: str, *, by_default: bool) -> bool:
-    """Whether an Ingress is for the controller of this class; those without a class are, if it is the default."""
+def matches_class(obj: Object, class_name: str, *, by_default: bool) -> bool:
+    """Whether an Ingress belongs to this IngressClass. One without a class belongs to the default class."""
     annotations = obj["metadata"].get("annotations") or {}
     wanted = (obj.get("spec") or {}).get("ingressClassName") or annotations.get(INGRESS_CLASS_ANNOTATION, "")
     return bool(wanted == class_name) if wanted else by_default

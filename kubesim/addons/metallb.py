@@ -1,8 +1,9 @@
-"""MetalLB: addresses for Services of type LoadBalancer, where there is no cloud that gives any.
+"""MetalLB: external IPs for Services of type LoadBalancer in clusters without a cloud provider.
 
-Its controller gives every such Service an address of the pool in its ConfigMap; one node announces it (layer 2; see
-`kubesim.proxy.network`). Without it such a Service waits for ever with `<pending>`, as on a bare cluster.
-Upstream: metallb v0.9, as minikube's addon has it. Left out: BGP, several pools, shared addresses, the speakers' Pods.
+The controller assigns each such Service an address from the pool in its ConfigMap, and one node announces it (layer 2;
+see `kubesim.proxy.network`). Without it, the Service stays `<pending>`, as in a bare-metal cluster.
+
+Upstream: metallb v0.9, as in minikube's addon. Left out: BGP, multiple pools, shared addresses, the speaker Pods.
 """
 
 from __future__ import annotations
@@ -42,12 +43,12 @@ OBJECTS: tuple[Object, ...] = (
 
 
 def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
-    """The controller, with an identity of its own."""
+    """Creates the controller, with its own identity."""
     return Program(sim, client, trust, [(Allocator, "metallb-controller")])
 
 
 class Allocator(Controller):
-    """Gives addresses; the queue holds keys of Services."""
+    """Allocates addresses. The queue contains Service keys."""
 
     name = "metallb"
 
@@ -94,7 +95,7 @@ class Allocator(Controller):
 
 
 def needs_address(service: Object) -> bool:
-    """Whether a Service waits for an address of ours."""
+    """Whether a Service is waiting for an address from MetalLB."""
     spec = service["spec"]
     is_ours = spec.get("type") == LOAD_BALANCER and not spec.get("loadBalancerClass")
     return is_ours and "deletionTimestamp" not in service["metadata"] and not balancer_addresses(service)

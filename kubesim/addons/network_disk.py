@@ -1,10 +1,11 @@
-"""Disks in the network: what a cloud has, and minikube has not. One node at a time can attach a disk; it can grow.
+"""Network block storage, as in a cloud: a disk attaches to one node at a time, and can be expanded.
 
-A simulated CSI driver with the sidecars of a real one: it provisions, attaches, detaches and resizes, each in about the
-time that a cloud takes. Its volumes go wherever their Pod goes, but only after they have left the node where they were:
-what Multi-Attach errors are about.
+This is a simulated CSI driver with the sidecars of a real one. It provisions, attaches, detaches and resizes volumes
+with realistic delays. A volume follows its Pod to another node only after it is detached from the old one, which is the
+cause of Multi-Attach errors.
+
 Upstream: github.com/kubernetes-csi/{external-provisioner,external-attacher,external-resizer,node-driver-registrar}.
-Left out: the driver's Pods, zones, snapshots; the file system grows with the disk, so nothing is left to the node.
+Left out: the driver's Pods, zones, snapshots, and node expansion (the file system grows with the disk).
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from __future__ import annotations
 import asyncio
 
 from kubesim.addons.program import Program
-from kubesim.addons.provisioner import Kind, Provisioner
+from kubesim.addons.provisioner import Provisioner, VolumeType
 from kubesim.api.errors import AlreadyExistsError, NotFoundError
 from kubesim.api.meta import owner_reference, with_fields
 from kubesim.api.resources import (
@@ -56,8 +57,8 @@ OBJECTS: tuple[Object, ...] = (
 
 
 def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
-    """The driver's controllers, with an identity of their own."""
-    kind = Kind(DRIVER, PROVISION_SECONDS, disk_of, has_finalizer=True)
+    """Creates the driver's controllers, with their own identity."""
+    kind = VolumeType(DRIVER, PROVISION_SECONDS, disk_of, has_finalizer=True)
     source = f"{DRIVER}_disk-csi-controller_{sim.chance.uid()}"
     return Program(
         sim, client, trust,
@@ -77,7 +78,7 @@ def disk_of(claim: Object) -> Object:
 
 
 class Attacher(Controller):
-    """Carries out VolumeAttachments: `status.attached`, and a finalizer until the disk has left its node."""
+    """Reconciles VolumeAttachments: sets `status.attached`, and keeps a finalizer until the disk is detached."""
 
     name = "attacher"
     workers = 10
@@ -115,7 +116,7 @@ class Attacher(Controller):
 
 
 class Resizer(Controller):
-    """Makes the disk of a claim grow, when the claim asks for more."""
+    """Expands a disk when its PersistentVolumeClaim requests more storage."""
 
     name = "resizer"
     workers = 4
@@ -161,7 +162,7 @@ class Resizer(Controller):
 
 
 class NodeRegistrar(Controller):
-    """Stands for the driver's Pod on every node: it makes the driver known in the node's CSINode."""
+    """Registers the driver in each node's CSINode, as the driver's node Pod would."""
 
     name = "registrar"
 

@@ -1,7 +1,7 @@
-"""A program of an addon: controllers of its own, with caches and events of their own, outside kube-controller-manager.
+"""The program of an addon: controllers with their own informers and events, outside kube-controller-manager.
 
-What runs as a Deployment or a sidecar on a real cluster (a provisioner, a resizer, an autoscaler) is here a component
-on the control plane's machine: it has a name that can be crashed and cut off, and works through its client only.
+In a real cluster a provisioner, a resizer or an autoscaler runs as a Deployment or a sidecar. Here it is a named
+component on the control plane machine, which can be crashed or partitioned and uses only its client.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ MakeController = Callable[[ControllerContext], Controller]
 
 
 class Program:
-    """Runs controllers; each comes with the component that its events name."""
+    """Runs controllers, each with the component name that its events report."""
 
     def __init__(
         self, sim: Simulation, client: Client, trust: Trust, controllers: Sequence[tuple[MakeController, str]]

@@ -1,8 +1,9 @@
-"""Makes volumes for claims, and takes them away again: an external provisioner.
+"""An external provisioner: creates PersistentVolumes for claims, and deletes them when they are released.
 
-The volume binder in kube-controller-manager only asks: it writes the provisioner's name into an annotation of the claim
-(`volume.kubernetes.io/storage-provisioner`) and waits. The provisioner makes a PersistentVolume that names the claim,
-and the binder binds the two. When the claim is gone and the volume is Released with the policy Delete, it deletes it.
+The volume binder in kube-controller-manager only writes the provisioner's name to the claim's annotation
+`volume.kubernetes.io/storage-provisioner`, and waits. The provisioner creates a PersistentVolume that refers to the
+claim, and the binder binds the two. When the claim is deleted and the volume is Released with the reclaim policy
+Delete, the provisioner deletes the volume.
 
 Upstream: sigs.k8s.io/sig-storage-lib-external-provisioner, used by minikube's storage-provisioner and every CSI driver.
 Left out: leader election, capacity tracking, cloning and snapshots, a threshold of failed attempts.
@@ -28,8 +29,8 @@ ASKED = ("volume.kubernetes.io/storage-provisioner", "volume.beta.kubernetes.io/
 FINALIZER = "external-provisioner.volume.kubernetes.io/finalizer"
 
 
-class Kind(msgspec.Struct, frozen=True):
-    """What a provisioner makes: its name, how long that takes, and the fields of the volume's spec."""
+class VolumeType(msgspec.Struct, frozen=True):
+    """What a provisioner creates: its name, the provisioning delay, and the fields of the volume's spec."""
 
     provisioner: str
     seconds: float
@@ -44,7 +45,7 @@ class Provisioner(Controller):
     name = "provisioner"
     workers = 4
 
-    def __init__(self, context: ControllerContext, kind: Kind) -> None:
+    def __init__(self, context: ControllerContext, kind: VolumeType) -> None:
         super().__init__(context)
         self._kind = kind
         self._claims = self.informers.of(PERSISTENT_VOLUME_CLAIMS)

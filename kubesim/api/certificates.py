@@ -1,10 +1,12 @@
-"""Certificates on the simulated wire: which are trusted, in the words of OpenSSL and of Go, and how new ones are made.
+"""TLS certificates in the simulation: creates them, and verifies them with the errors of OpenSSL and Go.
 
-A connection with TLS has no handshake here. The server's end shows a chain of certificates (PEM), as its files have it;
-the client's check reads them before the request is handled, so a server never sees what a real client would not send.
-Certificates are real ones, `openssl x509` reads them. Those that are made here have Ed25519 keys from a seed, so that a
-run with the same seed makes the same. Upstream: crypto/x509/x509_vfy.c of OpenSSL, crypto/x509/verify.go of Go.
-Left out: certificates that are not yet valid (the clock of a paused cluster is behind), revocation, name constraints.
+A simulated TLS connection has no handshake. The server presents its certificate chain as PEM, and the client verifies
+it before the request is handled, so a server never sees a request that a real client would not send. The certificates
+are real, and `openssl x509` can read them. Those created here have Ed25519 keys derived from a seed, so that runs are
+reproducible.
+
+Upstream: crypto/x509/x509_vfy.c of OpenSSL, crypto/x509/verify.go of Go. Left out: certificates that are not yet valid
+(the clock of a paused cluster is behind), revocation, name constraints.
 """
 
 from __future__ import annotations
@@ -33,7 +35,7 @@ DAYS = 365
 
 
 class Names(NamedTuple):
-    """Whom a certificate is for."""
+    """The names that a certificate is valid for."""
 
     common_name: str
     dns: tuple[str, ...] = ()
@@ -47,7 +49,7 @@ class Names(NamedTuple):
 
 
 def is_ip(host: str) -> bool:
-    """Whether it is an address."""
+    """Whether a host is an IP address."""
     try:
         ip_address(host)
     except ValueError:
@@ -56,7 +58,7 @@ def is_ip(host: str) -> bool:
 
 
 def matches(pattern: str, host: str) -> bool:
-    """Whether a name, which may begin with `*.`, is that of a host."""
+    """Whether a certificate name, which may start with `*.`, matches a host."""
     pattern = pattern.lower().rstrip(".")
     host = host.lower().rstrip(".")
     first, dot, rest = host.partition(".")
@@ -65,7 +67,7 @@ def matches(pattern: str, host: str) -> bool:
 
 @lru_cache(maxsize=256)
 def loaded(pem: str) -> tuple[x509.Certificate, ...]:
-    """The certificates of a PEM file; none if it is no such file."""
+    """The certificates in a PEM file; none if it is invalid."""
     if "-----BEGIN" not in pem:
         return ()  # Known without the package, which a browser lacks.
     from cryptography import x509
@@ -77,7 +79,7 @@ def loaded(pem: str) -> tuple[x509.Certificate, ...]:
 
 
 def bundle_of(text: str) -> str:
-    """The PEM of a `caBundle`, which is in base64; "" if it is none."""
+    """Decodes a base64 `caBundle` to PEM; "" if it is invalid."""
     try:
         return b64decode(text).decode()
     except (binascii.Error, UnicodeDecodeError):
@@ -85,7 +87,7 @@ def bundle_of(text: str) -> str:
 
 
 def names_of(certificate: x509.Certificate) -> Names:
-    """Whom it is for."""
+    """The names in a certificate."""
     from cryptography import x509
 
     common = [str(each.value) for each in certificate.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)]
@@ -132,7 +134,7 @@ def _has_signed(issuer: x509.Certificate, certificate: x509.Certificate) -> bool
 
 
 def curl_name_problem(chain: str, host: str) -> str:
-    """Why curl does not take a certificate for `host`, which may also be its common name; "" if it does."""
+    """Why curl rejects a certificate for `host`; "" if it does not. curl also accepts the common name."""
     if not (presented := loaded(chain)):
         return ""
     names = names_of(presented[0])
@@ -196,7 +198,7 @@ def make_certificate(
     seed: str, common_name: str, names: Sequence[str] = (), *, now: datetime, issuer: Pair | None = None,
     organization: str = "", is_authority: bool = False, days: int = DAYS,
 ) -> Pair:  # fmt: skip
-    """A certificate of which everything follows from the arguments; without `issuer` it signs itself."""
+    """Creates a certificate deterministically from the arguments. Without `issuer` it is self-signed."""
     from cryptography import x509
     from cryptography.hazmat.primitives import serialization
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -226,9 +228,9 @@ def make_certificate(
 
 
 def copy_of(chain: str, host: str, now: datetime) -> str:
-    """A certificate for the same names (or for `host`) that real clients are shown, and its key, as one PEM file.
+    """A certificate with the same names (or `host`) to present to real clients, with its key, as one PEM file.
 
-    It has an elliptic curve, since browsers do not take Ed25519, and signs itself.
+    It is self-signed and uses ECDSA, because browsers do not accept Ed25519.
     """
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes, serialization
@@ -253,7 +255,7 @@ def copy_of(chain: str, host: str, now: datetime) -> str:
 
 
 def make_request(common_name: str, names: Sequence[str]) -> str:
-    """A request for a certificate, as PEM, by who keeps no key."""
+    """Creates a certificate signing request as PEM, and discards its private key."""
     from cryptography import x509
     from cryptography.hazmat.primitives import serialization
 

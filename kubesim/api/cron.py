@@ -1,10 +1,11 @@
-"""Schedules of CronJobs: five fields, `@hourly` and its kin, `@every 90s`, in a time zone, and when they next fall due.
+"""Parses CronJob schedules and computes their next run: five fields, `@hourly` and similar, or `@every 90s`.
 
-Field by field: `*`, `5`, `1-5`, `*/10`, `5/15` (from 5 on), `mon-fri`, and lists of these. When both the day of the
-month and the day of the week are restricted, either suffices. An hour that a clock change skips is skipped, one that
-it repeats comes twice. Seconds and `L`, `W`, `#` do not exist in this dialect.
+A field is `*`, `5`, `1-5`, `*/10`, `5/15` (starting at 5), `mon-fri`, or a list of these. If both the day of the month
+and the day of the week are restricted, either may match. An hour that daylight saving time skips does not run, and one
+that it repeats runs twice. Seconds, `L`, `W` and `#` are not supported.
 
-Time zones come from the package `tzdata`, so that every machine knows the same ones.
+Time zones come from the package `tzdata`, so that they are the same on every machine.
+
 Upstream: github.com/robfig/cron/v3 (ParseStandard, SpecSchedule.Next), Go's time.LoadLocation.
 """
 
@@ -69,7 +70,7 @@ class Schedule(Protocol):
 
 
 class Field(NamedTuple):
-    """The numbers that one field allows; `is_star`: it says nothing about days."""
+    """The values that one field allows. `is_star` means that the field does not restrict the day."""
 
     allowed: frozenset[int]
     is_star: bool
@@ -158,7 +159,7 @@ def parse_schedule(text: str, zone: str = "") -> Schedule:
 
 
 def duration_seconds(text: str) -> Fraction:
-    """Reads Go's "1h30m"; CronError in the words of time.ParseDuration."""
+    """Parses a Go duration such as "1h30m". Raises CronError with the message of time.ParseDuration."""
     quoted = f'"{text}"'
     rest = text[1:] if text[:1] in ("-", "+") else text
     if rest == "0":
@@ -253,7 +254,7 @@ def _leading(text: str, signs: str) -> str:
 
 @lru_cache(maxsize=256)
 def time_zone(name: str) -> tzinfo:
-    """The zone called `name`; ValueError with Go's words if there is none."""
+    """The time zone called `name`. Raises ValueError with Go's message if it is unknown."""
     if name in ("", "UTC"):
         return UTC
     parts = name.split("/")

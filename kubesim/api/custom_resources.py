@@ -1,8 +1,9 @@
-"""Reads CustomResourceDefinitions: their conditions and versions, and their rows for the table of kinds.
+"""Reads CustomResourceDefinitions: their conditions, their versions, and the resources that they define.
 
-The apiserver serves these rows; controllers that must know every kind (garbage collection, namespace deletion)
-make the same rows from the definitions that they watch. Upstream: apihelpers in k8s.io/apiextensions-apiserver,
-version priorities in k8s.io/apimachinery/pkg/version.
+The API server serves these resources. Controllers that must know every kind (garbage collection, namespace deletion)
+derive the same `Resource` rows from the definitions that they watch.
+
+Upstream: apihelpers in k8s.io/apiextensions-apiserver, version priorities in k8s.io/apimachinery/pkg/version.
 """
 
 from __future__ import annotations
@@ -86,7 +87,7 @@ def storage_row(definition: Object) -> Resource:
 
 
 def priority_of(version: str) -> tuple[Any, ...]:
-    """What versions are sorted by, the highest preferred: v2 over v1 over v1beta1 over v1alpha1 over anything else."""
+    """The sort key of a version, highest preferred: v2 over v1 over v1beta1 over v1alpha1 over anything else."""
     match = re.fullmatch(r"v([0-9]+)(?:(alpha|beta)([0-9]+))?", version)
     if match is None:
         return (0, tuple(-ord(letter) for letter in version))

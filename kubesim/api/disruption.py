@@ -14,14 +14,14 @@ SYNC_FAILED = "SyncFailed"
 
 
 def with_allowed_condition(status: Object, timestamp: str) -> Object:
-    """The status with a condition that fits its number of disruptions."""
+    """The status with a DisruptionAllowed condition that matches `disruptionsAllowed`."""
     is_allowed = status.get("disruptionsAllowed", 0) > 0
     reason = SUFFICIENT_PODS if is_allowed else INSUFFICIENT_PODS
     return with_condition(status, "True" if is_allowed else "False", reason, "", timestamp)
 
 
 def with_condition(status: Object, value: str, reason: str, message: str, timestamp: str) -> Object:
-    """The status with this condition; the date moves only when the value does."""
+    """The status with this condition. lastTransitionTime changes only if the value does."""
     conditions = list(status.get("conditions") or ())
     place = next((i for i, each in enumerate(conditions) if each.get("type") == ALLOWED), len(conditions))
     before = conditions[place] if place < len(conditions) else {}

@@ -1,4 +1,4 @@
-"""Ages in words, as the server's tables and kubectl's descriptions have them: `45s`, `5m3s`, `2d4h`.
+"""Formats ages as in the server's tables and kubectl's descriptions: `45s`, `5m3s`, `2d4h`.
 
 Upstream: k8s.io/apimachinery/pkg/util/duration.
 """
@@ -22,7 +22,7 @@ def since(timestamp: str | None, now_ns: int) -> str:
 
 
 def duration(nanoseconds: int) -> str:
-    """About how long: two units where the larger one is small."""
+    """An approximate duration, with a second unit if the count of the first is small."""
     if nanoseconds < -SECOND:
         return "<invalid>"
     seconds = int(nanoseconds / SECOND)

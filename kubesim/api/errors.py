@@ -1,4 +1,4 @@
-"""The errors of the Kubernetes API, each with upstream's reason, code and words.
+"""The errors of the Kubernetes API, with upstream's reasons, codes and messages.
 
 ApiError                      everything below is one, and becomes a `Status` on the wire
 ├── BadRequestError 400       ├── MethodNotSupportedError 405   ├── ExpiredError 410
@@ -31,7 +31,7 @@ class FieldError(NamedTuple):
 
 
 class ApiError(Exception):
-    """A request was refused. `definite`: nothing was written; only a timeout cannot promise that."""
+    """A request was rejected. `definite` means that nothing was written, which is unknown only after a timeout."""
 
     reason: ClassVar[str] = ""
     code: ClassVar[int] = 500
@@ -91,14 +91,14 @@ class MethodNotSupportedError(ApiError):
 
 
 class NotAcceptableError(ApiError):
-    """The server cannot answer in any of the formats asked for."""
+    """The server cannot respond in any of the requested formats."""
 
     reason = "NotAcceptable"
     code = 406
 
 
 class AlreadyExistsError(ApiError):
-    """An object of this name is there already."""
+    """An object with this name already exists."""
 
     reason = "AlreadyExists"
     code = 409
@@ -112,9 +112,9 @@ class ConflictError(ApiError):
 
 
 class ExpiredError(ApiError):
-    """The revision asked for is compacted away. List again and watch from there.
+    """The requested revision has been compacted. List again and watch from there.
 
-    `continue_` is a token for the rest of a list, not consistent with what came before.
+    `continue_` is a token for the rest of a list, which is not consistent with the earlier pages.
     """
 
     reason = "Expired"
@@ -151,7 +151,7 @@ class InvalidError(ApiError):
 
 
 class TooManyRequestsError(ApiError):
-    """Refused for now by a disruption budget or flow control; `details.retryAfterSeconds` says when to retry."""
+    """Rejected for now by a PodDisruptionBudget or flow control; `details.retryAfterSeconds` says when to retry."""
 
     reason = "TooManyRequests"
     code = 429

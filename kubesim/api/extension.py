@@ -1,11 +1,11 @@
-"""Extension API servers: what an apiserver forwards to them, and what they answer.
+"""Extension API servers: the requests that the API server forwards to them, and their responses.
 
-An APIService says that requests for a group and version go to a Service; behind it stands a server of its own
-(metrics-server is the usual one). On a real cluster that is HTTPS to one of the Service's Pods, and here, too, if a
-program in the Pod listens. The servers of addons are the endpoint `service/NAMESPACE/NAME` of the simulated network: it
-is sent a `Request` and answers with a `Response`, or it is sent `DISCOVER` and answers with the kinds that it serves.
-What it refuses is an ApiError. A Pod that runs the image of metrics-server is metrics-server, whatever its Service is
-called: there is one, at `METRICS_SERVER_ENDPOINT`.
+An APIService routes a group and version to a Service with a separate server behind it, such as metrics-server. In a
+real cluster the request goes over HTTPS to one of the Service's Pods, and so it does here if a program in the Pod
+listens. The server of an addon is instead the endpoint `service/NAMESPACE/NAME` of the simulated network. It answers a
+`Request` with a `Response` or an ApiError, and `DISCOVER` with the kinds that it serves. Any Pod that runs the
+metrics-server image is served by the single `METRICS_SERVER_ENDPOINT`, whatever its Service is called.
+
 Upstream: k8s.io/kube-aggregator, k8s.io/metrics.
 """
 

@@ -1,6 +1,6 @@
-"""Reads the files that users name, which may be anything: /dev/zero, a disk image, a folder.
+"""Safely reads files that users specify, which may be anything: /dev/zero, a disk image, a directory.
 
-Every refusal is an OSError, so a caller words it as it words a file that is missing.
+Every failure is an OSError, so callers report it in the same way as a missing file.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ def read_file(path: Path, bytes_max: int = FILE_BYTES_MAX) -> bytes:
 
 
 def read_stream(file: BinaryIO, bytes_max: int = FILE_BYTES_MAX) -> bytes:
-    """All that comes from an open file, whose size is known only at its end."""
+    """Reads an open file of unknown size to its end, up to a limit."""
     pieces = [file.read(PIECE_BYTES)]
     while len(pieces[-1]) == PIECE_BYTES:
         if len(pieces) * PIECE_BYTES > bytes_max:

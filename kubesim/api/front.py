@@ -1,6 +1,6 @@
-"""An apiserver as kubectl needs it: a transport, and beside it tables, discovery, OpenAPI and every other path.
+"""kubectl's interface to an API server: a transport, plus tables, discovery, OpenAPI and raw paths.
 
-`kubesim.apiserver.http.local` is a front in this process, `kubesim.kubectl.remote` one behind HTTPS.
+`kubesim.apiserver.http.local` implements it in process, and `kubesim.kubectl.remote` over HTTPS.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ OWN_CERTIFICATE = "a3ViZXNpbQ=="  # In a kubeconfig it stands for the credential
 
 
 class Login(NamedTuple):
-    """A cluster and a user as a kubeconfig has them, with data instead of the names of files."""
+    """A cluster and a user from a kubeconfig, with file contents instead of paths."""
 
     cluster: Object
     user: Object
@@ -27,7 +27,7 @@ class Login(NamedTuple):
 
 
 class Reply(NamedTuple):
-    """An answer that is no refusal. `read` waits for the next piece of the body, and returns none at its end."""
+    """A successful response. `read` waits for the next chunk of the body, and returns no bytes at its end."""
 
     read: Callable[[], Awaitable[bytes]]
     close: Callable[[], None]
@@ -46,7 +46,7 @@ class Reply(NamedTuple):
 
 
 class Front(Transport, Protocol):
-    """The way to an apiserver for one login, whatever credential a request names."""
+    """The connection to an API server for one login. The credential in a request is ignored."""
 
     async def open(self, http: HttpRequest) -> Reply:
         """Asks for any path, in any form. Raises as `request` does."""

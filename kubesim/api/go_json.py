@@ -1,4 +1,4 @@
-"""What is wrong with JSON, in the words of Go's scanner: an unexpected character, or too many levels.
+"""Reports JSON syntax errors with the messages of Go's scanner: an unexpected character, or too much nesting.
 
 Upstream: encoding/json/scanner.go, and the limit of 10,000 levels in sigs.k8s.io/json.
 """
@@ -28,7 +28,7 @@ class _SyntaxError(Exception):
 
 
 def syntax_error(text: str) -> str:
-    """Go's words for what is wrong with the text; "" if it is JSON."""
+    """Go's error message for a text; "" if it is valid JSON."""
     try:
         end = _skip(text, _value(text, _skip(text, 0)))
     except _SyntaxError as error:
@@ -141,7 +141,7 @@ def _unexpected(text: str, at: int, where: str) -> str:
 
 
 def nests_too_deep(value: Any) -> bool:
-    """Whether lists and dicts lie in each other deeper than `NESTING_MAX`."""
+    """Whether lists and dicts are nested deeper than `NESTING_MAX`."""
     level = [value] if isinstance(value, dict | list) else []
     for _ in range(NESTING_MAX):
         level = [

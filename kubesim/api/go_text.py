@@ -1,4 +1,4 @@
-"""How Go prints a plain value with %v: error messages and kubectl's templates show objects that way."""
+"""Formats values like Go's %v, as error messages and kubectl's templates do."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""YAML as Kubernetes reads it: what Go's yaml.v2 makes of a text, as far as it can become JSON.
+"""Loads YAML as Kubernetes does: with the rules of Go's yaml.v2, restricted to what JSON can represent.
 
-Bare `y`, `no` and `on` are booleans; `12e4`, `010` and `0x1F` are numbers; dates and `12:30` are text. Every key
-becomes text, a number without a fraction is whole, and what an unknown tag such as `!Ref` marks is taken without it.
-A text whose aliases multiply, or that nests without end, is refused before it can take time or memory.
+Unquoted `y`, `no` and `on` are booleans; `12e4`, `010` and `0x1F` are numbers; dates and `12:30` are strings. Every key
+becomes a string, a number without a fraction becomes an integer, and unknown tags such as `!Ref` are ignored. Excessive
+aliasing or nesting is rejected before it can consume time or memory.
 
 Upstream: go.yaml.in/yaml/v2/resolve.go and sigs.k8s.io/yaml.
 """
@@ -43,7 +43,7 @@ LETTERS_PER_VALUE = 100  # A long text counts as many values.
 
 
 def resolvers(scalars: dict[str, str]) -> dict[str | None, list[tuple[str, re.Pattern[str]]]]:
-    """What a bare word is, as PyYAML wants it."""
+    """The rules that give plain scalars their types, in PyYAML's format."""
     return {None: [(TAG + name, re.compile(f"(?:{pattern})$")) for name, pattern in scalars.items()]}
 
 
@@ -130,7 +130,7 @@ class StrictLoader(Loader):
 
 
 class Dumper(yaml.SafeDumper):
-    """Quotes every text that `Loader` would not read as text."""
+    """Quotes every string that `Loader` would not read as a string."""
 
     yaml_implicit_resolvers = yaml.SafeDumper.yaml_implicit_resolvers | resolvers(SCALARS)
 
@@ -149,7 +149,7 @@ def load_all(stream: str | bytes, loader: type[Loader] = Loader) -> Iterator[Any
 
 
 def check_aliases(root: yaml.Node) -> None:
-    """Refuses a document that is nearly all aliases. Loading it is quick, since they share; every reader would hang."""
+    """Rejects excessive aliasing. Such a document loads quickly, but any code that traverses it would hang."""
     sizes: dict[yaml.Node, int] = {}  # With aliases written out; 0 while a node's own children are counted.
     written = 0
 

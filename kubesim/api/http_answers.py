@@ -1,7 +1,9 @@
-"""From HTTP to what a client understands: objects, lists, errors, the events of a watch.
+"""Converts HTTP responses to objects, lists, errors and watch events.
 
-A real apiserver leaves kind and apiVersion out of a list's items; here they get them back, so that an object is the
-same however it came. What is no Status (a proxy's page, a load balancer's complaint) becomes an error by its code.
+A real API server omits kind and apiVersion from list items. They are restored here, so that an object looks the same
+however it was read. An error body that is not a Status, such as a proxy's error page, becomes an error based on the
+status code.
+
 Upstream: k8s.io/client-go/rest/request.go (transformResponse, newUnstructuredResponseError).
 """
 
@@ -58,7 +60,7 @@ WARNING = re.compile(r'299 \S+ "((?:[^"\\]|\\.)*)"')
 
 
 def response_of(request: Request, code: int, body: bytes, warnings: tuple[str, ...] = ()) -> Response:
-    """What a request that succeeded has brought."""
+    """The `Response` for a successful request."""
     obj = decode(body)
     metadata: Object = obj.get("metadata") or {}
     kind = obj.get("kind", "")
@@ -79,7 +81,7 @@ def response_of(request: Request, code: int, body: bytes, warnings: tuple[str, .
 
 
 def stored_of(obj: Object, resource: Resource) -> Stored:
-    """An object of a list or a watch, with what a list leaves out."""
+    """An object from a list or a watch, with kind and apiVersion restored."""
     if "kind" not in obj:
         obj = {"kind": resource.kind, "apiVersion": resource.api_version, **obj}
     return Stored(number(obj["metadata"].get("resourceVersion")), obj)
@@ -92,7 +94,7 @@ def number(version: object) -> int:
 
 
 def decode(body: bytes) -> Object:
-    """A JSON object; TransportError for anything else: whatever answered is no apiserver."""
+    """Decodes a JSON object. Raises TransportError for anything else, which cannot come from an API server."""
     try:
         obj: Any = orjson.loads(body)
     except orjson.JSONDecodeError:
@@ -103,7 +105,7 @@ def decode(body: bytes) -> Object:
 
 
 def error_of(code: int, body: bytes) -> ApiError:
-    """What a refusal means."""
+    """The error for a failed HTTP response."""
     try:
         obj: Any = orjson.loads(body)
     except orjson.JSONDecodeError:
@@ -116,7 +118,7 @@ def error_of(code: int, body: bytes) -> ApiError:
 
 
 def error_of_status(status: Object, code: int = 0) -> ApiError:
-    """The error that a Status tells of."""
+    """The error that a Status describes."""
     reason = status.get("reason") or ""
     code = status.get("code") or code
     kind = ERRORS_BY_REASON.get(reason) or OTHER_REASONS.get(reason) or BY_CODE.get(code, (InternalError, ""))[0]
@@ -124,7 +126,7 @@ def error_of_status(status: Object, code: int = 0) -> ApiError:
 
 
 def event_of(line: bytes, resource: Resource) -> WatchEvent:
-    """One line of a watch; raises what an ERROR event says."""
+    """Parses one line of a watch. Raises the error of an ERROR event."""
     event = decode(line)
     obj = event.get("object")
     if not isinstance(obj, dict):

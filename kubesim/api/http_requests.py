@@ -25,7 +25,7 @@ Query = list[tuple[str, str]]
 
 
 class HttpRequest(NamedTuple):
-    """One request, credentials aside. `path` begins behind the server's URL."""
+    """An HTTP request without credentials. `path` is relative to the server's URL."""
 
     method: str
     path: str
@@ -35,7 +35,7 @@ class HttpRequest(NamedTuple):
 
 
 def http_request(request: Request) -> HttpRequest:
-    """Any verb."""
+    """The HTTP request for a `Request` with any verb."""
     headers = {"Accept": JSON_TYPE, "User-Agent": request.user_agent or "kubesim"}
     if request.causes:
         headers["Kubesim-Cause"] = ",".join(map(str, request.causes))  # A real apiserver does not read it.
@@ -73,7 +73,7 @@ def query_of(request: Request) -> Query:
 
 
 def body_of(request: Request) -> tuple[bytes | None, str]:
-    """What is sent along, and its type."""
+    """The request body and its content type."""
     body = request.body
     if request.verb in ("delete", "deletecollection"):
         body = body or {"kind": "DeleteOptions", "apiVersion": "v1"}

@@ -25,7 +25,7 @@ def is_valid_image(image: str) -> bool:
 
 
 def why_invalid(image: str) -> str:
-    """The words of the library for a reference that is not valid."""
+    """Upstream's error message for an invalid reference."""
     name, (_, repository, tag) = image.partition("@")[0], split_image(image)
     if (first := repository.partition(":")[0]) != first.lower():
         return f"invalid reference format: repository name ({first}) must be lowercase"
@@ -81,5 +81,5 @@ def default_pull_policy(image: str) -> str:
 
 
 def covers(name: str, repository: str) -> bool:
-    """Whether a registry, a folder of repositories or a repository contains `repository` (all of it, in full)."""
+    """Whether a registry, a repository prefix or a repository contains the fully qualified `repository`."""
     return repository == name or repository.startswith(f"{name.rstrip('/')}/") or repository == repository_of(name)

@@ -1,7 +1,9 @@
 """Kubernetes' JSONPath: `kubectl -o jsonpath`, `--sort-by`, `wait --for`, and the columns of custom resources.
 
-A template is text with actions in braces. An action is a row of steps, each from a list of values to another.
-Upstream: k8s.io/client-go/util/jsonpath. The values of a map come sorted by key; upstream's come in any order.
+A template is text with actions in braces. An action is a sequence of steps, each of which maps a list of values to
+another list.
+
+Upstream: k8s.io/client-go/util/jsonpath. Map values are sorted by key here; upstream's order is random.
 """
 
 from __future__ import annotations
@@ -31,7 +33,7 @@ VALUES_PER_STEP = 4  # Values are passed on or serialized in bulk, which is chea
 
 
 class JsonPathError(ValueError):
-    """A template cannot be read, or does not fit the object."""
+    """A template cannot be parsed or evaluated."""
 
 
 class Step(NamedTuple):

@@ -1,9 +1,8 @@
-"""The manifest of an object: what a person would write to create it again.
+"""Derives a manifest from a live object: what a user would write to create it again.
 
-Gone is what a control plane, a kubelet or a deploying tool has added: status, uids, revisions, dates, managed fields,
-owners, cluster addresses, the volumes with tokens that admission adds to every Pod.
-`manifest_of` keeps what places an object: a Pod's node, a claim's volume. `short_manifest_of` leaves that out, and the
-defaults.
+It removes what the control plane, a kubelet or a deployment tool added: status, UIDs, revisions, timestamps, managed
+fields, owners, cluster IPs and the ServiceAccount token volume. `manifest_of` keeps the placement of an object (a Pod's
+node, a claim's volume). `short_manifest_of` also removes the placement and default values.
 """
 
 from __future__ import annotations
@@ -42,7 +41,7 @@ TOLERATED = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")  
 
 
 def manifest_of(obj: Object) -> Object:
-    """The manifest that makes the same object in the same place."""
+    """The manifest that recreates an object with the same placement."""
     metadata = {key: obj["metadata"][key] for key in KEPT_METADATA if obj["metadata"].get(key)}
     if annotations := {key: value for key, value in metadata.get("annotations", {}).items() if is_own(key)}:
         metadata["annotations"] = annotations
@@ -60,7 +59,7 @@ def is_own(annotation: str) -> bool:
 
 
 def pod(obj: Object) -> Object:
-    """A Pod keeps its node. What the server has added to its selectors goes: it refuses to find that there."""
+    """A Pod keeps its node. Selector terms added by the server are removed, because it would reject them."""
     spec = pod_spec(obj.get("spec") or {})
     if constraints := spec.get("topologySpreadConstraints"):
         spec["topologySpreadConstraints"] = [without_label_keys(each) for each in constraints]
@@ -104,7 +103,7 @@ def without_token(container: dict[str, Any]) -> dict[str, Any]:
 
 
 def service(obj: Object) -> Object:
-    """Without its address, which is allocated again; a headless Service stays one."""
+    """A Service without its cluster IP, which is allocated again. A headless Service stays headless."""
     spec = without(obj.get("spec") or {}, SERVICE_FIELDS)
     if spec.get("clusterIP") != "None":
         spec.pop("clusterIP", None)

@@ -57,7 +57,7 @@ def controller_of(obj: Object) -> Object | None:
 
 
 def owner_reference(owner: Object) -> Object:
-    """The controlling reference that a controller puts into what it makes for `owner`."""
+    """The controller reference that a controller sets on the objects that it creates for `owner`."""
     metadata = owner["metadata"]
     return {
         "apiVersion": owner["apiVersion"],

@@ -1,9 +1,10 @@
-"""Quantities: how much cpu, memory, storage or anything else, as the API writes it: `250m`, `1.5Gi`, `2e3`, `4`.
+"""Resource quantities in the API's notation: `250m`, `1.5Gi`, `2e3`, `4`.
 
-On the wire a quantity is a string, or a bare number. `milli` and `value` turn one into an integer to count
-with, rounded away from zero; `canonical` writes it as the real server stores it: no fraction, the largest unit
-that loses nothing, in the family of units it came in. Everything is exact (integers of nano units) and cached.
-Left out: upstream keeps odd spellings such as `+5` or `1.500` as they are; here they become canonical too.
+On the wire a quantity is a string or a number. `milli` and `value` convert it to an integer, rounded away from zero.
+`canonical` formats it as the real server stores it: without a fraction, in the largest exact unit of its original
+format (binary, decimal or exponent). All arithmetic is exact, in integer nano units, and cached. Upstream preserves
+unusual spellings such as `+5` or `1.500`; here they become canonical too.
+
 Upstream: k8s.io/apimachinery/pkg/api/resource/quantity.go.
 """
 
@@ -57,7 +58,7 @@ def value(quantity: WireQuantity) -> int:
 
 @lru_cache(CACHE_SIZE)
 def parse(quantity: WireQuantity) -> Amount:
-    """The exact amount. ValueError, with upstream's words, if it is no quantity."""
+    """The exact amount. Raises ValueError with upstream's message if the quantity is invalid."""
     match = _PATTERN.fullmatch(str(quantity))  # Python spells floats in a way that the pattern knows.
     if match is None:
         raise ValueError(FORMAT_WRONG)
@@ -82,7 +83,7 @@ def canonical(quantity: WireQuantity) -> str:
 
 @lru_cache(CACHE_SIZE)
 def canonical_resource(quantity: WireQuantity) -> str:
-    """`canonical` for the maps of resources (requests, limits, capacity …), which know nothing finer than 1m."""
+    """`canonical` for resource lists (requests, limits, capacity …), whose precision is 1m."""
     nano, format_ = parse(quantity)
     unit = NANO // 1000
     return format_amount(Amount(_divide_away(nano, unit) * unit, format_))

@@ -1,9 +1,8 @@
-"""The table of kinds: what the schema does not say. One row a kind, for clients and the server alike.
+"""The table of built-in resources, with one row per kind, shared by clients and the server.
 
-Field types and descriptions come from the OpenAPI definitions (`kubesim.api.schema`). A row has the plural, the scope,
-short names, categories, subresources, and the fields that a selector may use. What the server does with a kind is in
-its file in `kubesim.apiserver.kinds`.
-Kubernetes v1.36's stable groups; beta and alpha versions are left out.
+A row has what the schema (`kubesim.api.schema`) does not: the plural, scope, short names, categories, subresources and
+selectable fields. The server's behavior for each kind is in `kubesim.apiserver.kinds`. The table covers the stable
+groups of Kubernetes v1.36; beta and alpha versions are left out.
 """
 
 from __future__ import annotations

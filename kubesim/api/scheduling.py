@@ -1,4 +1,4 @@
-"""What schedulers, kubelets and controllers compute alike: the requests of a Pod, node selectors, and tolerations.
+"""Scheduling helpers shared by the scheduler, kubelet and controllers: Pod requests, node selectors, tolerations.
 
 Requests are exact integers: cpu in thousandths, everything else in whole units. A Pod's request is the larger of what
 its containers (and sidecars) need together and what its init containers need at any moment; pod-level resources replace

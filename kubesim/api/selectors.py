@@ -1,9 +1,10 @@
-"""Selectors: which objects are meant, by their labels.
+"""Label selectors.
 
-Three spellings lead here: the text of a query (`app=web,tier in (a,b),!legacy`), a metav1.LabelSelector
-(`matchLabels`, `matchExpressions`) and the plain map of a Service or ReplicationController. Node affinity adds
-Gt and Lt. A selector without requirements selects everything; NOTHING, which is what no selector at all means,
-selects nothing. Field selectors are in `kubesim.apiserver.selection`.
+There are three notations: query text (`app=web,tier in (a,b),!legacy`), a metav1.LabelSelector (`matchLabels`,
+`matchExpressions`), and the plain map of a Service or ReplicationController. Node affinity adds Gt and Lt. A selector
+without requirements selects everything; an absent selector is NOTHING and selects nothing. Field selectors are in
+`kubesim.apiserver.selection`.
+
 Upstream: k8s.io/apimachinery/pkg/labels/selector.go.
 """
 

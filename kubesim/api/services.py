@@ -1,4 +1,4 @@
-"""What several components read in Services and in the slices behind them."""
+"""Helpers for reading Services and their EndpointSlices."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from kubesim.api.stored import Object, Stored
 
 
 def service_of_slice(endpoint_slice: Stored) -> tuple[str, ...]:
-    """The key of the Service that an EndpointSlice belongs to, for an index; nothing if it says none."""
+    """The index key of the Service that an EndpointSlice belongs to; none if the slice has no such label."""
     name = (endpoint_slice.object["metadata"].get("labels") or {}).get(SERVICE_NAME)
     return (f"{endpoint_slice.namespace}/{name}",) if name else ()
 

@@ -1,9 +1,8 @@
-"""A connection with numbered channels: what `exec`, `attach`, `port-forward` and logs go over.
+"""A stream with numbered channels, used by `exec`, `attach`, `port-forward` and logs.
 
-One end is the client's, the other that of a process in a container. Each end sends frames (a channel and bytes)
-and receives those of the other; closing one direction tells the other end that nothing more comes.
-The channels are those of the WebSocket sub-protocol: 0 stdin, 1 stdout, 2 stderr, 3 error, 4 resize. On channel 3
-a Status says how it ended.
+One end belongs to the client, the other to a process in a container. Each end sends frames (a channel and bytes), and
+can close its direction to signal the end of its data. The channels are those of the WebSocket subprotocol: 0 stdin, 1
+stdout, 2 stderr, 3 error, 4 resize. Channel 3 carries the final Status.
 
 Upstream: k8s.io/apimachinery/pkg/util/remotecommand/constants.go.
 """

@@ -1,10 +1,10 @@
-"""One revision of one object: the handle that travels store → watch cache → transport → informer.
+"""One revision of one object, as passed from the store through the watch cache and transport to informers.
 
-It is passed by reference and never changes. The object is a plain dict that must not be changed (change a
-copy, see `kubesim.api.meta`); its JSON is made once; typed views are made once per type.
+It is immutable and passed by reference. The object is a plain dict that must not be modified (change a copy, see
+`kubesim.api.meta`). Its JSON and its typed views are computed once and cached.
 
-Components read an object through its views, `stored.metadata.labels` and `stored.view(Job).spec.completions`: there
-mypy finds a misspelt field. `stored.object` is for what is written, a changed copy of the object or a part of it.
+Components read an object through views, such as `stored.metadata.labels` and `stored.view(Job).spec.completions`, so
+that mypy catches misspelled fields. `stored.object` is for building the object to write.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ class Stored:
         return typed
 
     def derived(self, make: Callable[[Stored], View]) -> View:
-        """What a function of this revision alone makes of it, made at the first call."""
+        """The result of a function that depends only on this revision, computed once and cached."""
         derived = self._derived
         if derived is None:
             derived = self._derived = {}

@@ -1,8 +1,9 @@
-"""Signed tokens (JWT): anyone can read their claims, only the holder of the key can issue them.
+"""Signed tokens (JWT): anyone can read their claims, but only the holder of the key can issue them.
 
-Three parts in base64 without padding, joined by dots: header, claims, and the signature of the first two. Who signs is
-a `TokenSigner`: a served cluster has an RSA key (kubesim.serve.service), a virtual run a keyed hash that needs no other
-program and gives the same token for the same seed.
+A token is three unpadded base64 parts joined by dots: header, claims and signature. A `TokenSigner` signs it. A served
+cluster uses an RSA key (kubesim.serve.service). A simulation uses an HMAC, which needs no external program and gives
+the same token for the same seed.
+
 Upstream: pkg/serviceaccount/jwt.go, with go-jose.
 """
 
@@ -51,7 +52,7 @@ class TokenSigner(Protocol):
 
 
 class KeyedSigner:
-    """HS256: a hash with a secret. There is nothing to publish."""
+    """Signs with HS256, an HMAC. It has no public key to publish."""
 
     algorithm = "HS256"
 
@@ -158,7 +159,7 @@ def legacy_claims(namespace: str, secret: str, account: str, uid: str) -> Object
 
 
 def issuer_page(path: str, signer: TokenSigner, address: str) -> Object | None:
-    """What others need to verify tokens (OpenID Connect discovery): who issues them, or the keys; else None."""
+    """An OpenID Connect discovery page: the issuer's configuration or its keys; None for any other path."""
     if path == KEYS:
         return {"keys": signer.public_keys()}
     if path != DISCOVERY:

@@ -1,11 +1,11 @@
-"""Traffic between Pods: a connection with at most one request, and its outcome.
+"""The messages of Pod networking: a connection with at most one request, and its outcome.
 
-Every machine has two endpoints in `sim.network`: `net/NODE` is its kernel, which takes a `Connection` from a process
-or from another machine and finds where it has to go; `podnet/NODE` are the containers on it, which answer at the
-addresses of their Pods. A `Name` asks the kernel of a node for the addresses behind a name.
+Every node has two endpoints in `sim.network`. `net/NODE` is its kernel, which routes a `Connection` from a local
+process or another node. `podnet/NODE` represents its containers, which respond at their Pods' IPs. A `Name` asks a
+node's kernel to resolve a DNS name.
 
-Latency, loss and partitions are those of the links between machines. A message that is lost is never answered: who
-waits brings a deadline, as with every endpoint.
+Latency, loss and partitions come from the links between nodes. A lost message gets no reply, so callers need a
+deadline.
 """
 
 from __future__ import annotations
@@ -49,10 +49,11 @@ def program_of(namespace: str, pod: str) -> str:
 
 
 class HttpCall(msgspec.Struct, frozen=True):
-    """A request of HTTP; names of headers are in lower case.
+    """An HTTP request, with header names in lower case.
 
-    With `tls` the server's end calls `check` before it handles the request, with its certificates (PEM; "" if it has
-    made one that nobody knows). A reason ends the connection. None: the client trusts everybody, as curl does with -k.
+    With `tls`, the server calls `check` with its certificates before it handles the request (PEM; "" for an unknown
+    self-generated one). If `check` returns a reason, the connection fails. Without `check` the client does not verify
+    certificates, like `curl -k`.
     """
 
     method: str = "GET"
@@ -69,9 +70,9 @@ class HttpCall(msgspec.Struct, frozen=True):
 
 
 class Connection(msgspec.Struct, frozen=True):
-    """A new connection. `source` is the sender's address: a Pod's, a node's, or one of outside.
+    """A new connection. `source` is the sender's address: a Pod, a node or an external client.
 
-    `data` is what is sent on it: an HttpCall, bytes (UDP: one datagram), or nothing: it is only opened.
+    `data` is the payload: an HttpCall, bytes (for UDP, one datagram), or nothing if the connection is only opened.
     """
 
     source: str
@@ -86,7 +87,7 @@ class Connection(msgspec.Struct, frozen=True):
 
 
 class Hop(msgspec.Struct, frozen=True):
-    """One station of a connection. `at` is a node, "outside" or the like; `details` are rules or the like."""
+    """One hop of a connection. `at` is a location such as a node or "outside"; `details` are, for example, rules."""
 
     kind: str  # "dns", "rules", "node", "container", "answer", "lost".
     at: str
@@ -115,9 +116,9 @@ class Reply(msgspec.Struct, frozen=True):
 
 
 class Name(msgspec.Struct, frozen=True):
-    """A question of a process in a Pod (or on a node) for the addresses of a name, or for other records of it.
+    """A DNS query from a process in a Pod or on a node, for addresses or other records.
 
-    A name with a last dot is full; any other is tried with the search path, which is by default that of a Pod.
+    A name with a trailing dot is fully qualified. Any other is tried with the search path, by default that of a Pod.
     """
 
     name: str
@@ -141,7 +142,7 @@ class Record(msgspec.Struct, frozen=True):
 
 
 class Addresses(msgspec.Struct, frozen=True):
-    """The answer: addresses in order; none and a `reason` if there are none."""
+    """The result of a lookup: the addresses in order, or a `reason` if there are none."""
 
     addresses: tuple[str, ...] = ()
     full_name: str = ""

@@ -1,7 +1,8 @@
-"""Which volume suits a claim: for the volume controller, and for the scheduler where a claim waits for a Pod.
+"""Matches PersistentVolumes to claims, for the volume controller and for the scheduler's delayed binding.
 
-The smallest one that is large enough, of the claim's class and mode, with all its access modes, and with the labels
-that it selects. If a volume names the claim already, no other is considered.
+The best match is the smallest volume that is large enough and has the claim's class, volume mode, access modes and
+selected labels. If a volume is pre-bound to the claim, no other is considered.
+
 Upstream: pkg/controller/volume/persistentvolume/index.go and volume.FindMatchingVolume in component-helpers.
 """
 
@@ -33,12 +34,12 @@ def size(quantities: Object | None) -> int:
 
 
 def wanted_size(claim: Object) -> int:
-    """How much the claim asks for."""
+    """The storage that a claim requests."""
     return size((claim["spec"].get("resources") or {}).get("requests"))
 
 
 def is_for(volume: Object, claim: Object) -> bool:
-    """Whether the volume names this claim."""
+    """Whether a volume's claimRef refers to this claim."""
     reference = volume["spec"].get("claimRef")
     if not reference:
         return False
@@ -49,7 +50,7 @@ def is_for(volume: Object, claim: Object) -> bool:
 
 
 def mismatch(volume: Object, claim: Object) -> str:
-    """Why a volume that a claim names does not suit it; "" if it does."""
+    """Why the volume that a claim names does not satisfy it; "" if it does."""
     if size(volume["spec"].get("capacity")) < wanted_size(claim):
         return "requested PV is too small"
     if class_of(volume) != class_of(claim):

@@ -1,8 +1,7 @@
-"""What crosses between a client and an apiserver: requests, responses, watch events, and the seam itself.
+"""The interface between clients and the API server: requests, responses, watch events and `Transport`.
 
-Everything that talks to an apiserver does it through `Transport`: in process without copying, over HTTP, or
-through a wrapper that injects trouble. Requests are structured rather than paths and query strings; the
-HTTP adapters translate.
+All API traffic goes through a `Transport`: in process without copying, over HTTP, or through a wrapper that injects
+faults. Requests are structured values, which the HTTP adapters translate to and from paths and query strings.
 """
 
 from __future__ import annotations
@@ -101,7 +100,7 @@ class Request(msgspec.Struct, frozen=True):
 
 
 class Response(msgspec.Struct, frozen=True):
-    """What came of a request that succeeded; a refused one raises `kubesim.api.errors.ApiError`.
+    """The result of a successful request; a rejected one raises `kubesim.api.errors.ApiError`.
 
     `stored` is the object of get, create, update, patch and delete; None where the answer is a Status
     (then `status` holds it). `items`, `revision`, `continue_` and `remaining_item_count` belong to a list.
@@ -128,7 +127,7 @@ class WatchStream(Protocol):
     """The receiving end of a watch."""
 
     async def next(self) -> Sequence[WatchEvent]:
-        """Waits for events and returns all that are there, in order; empty when the server ended the watch.
+        """Waits for events and returns all pending ones in order; empty when the server has ended the watch.
 
         Raises ApiError as the server's ERROR event says (ExpiredError: list again).
         """
@@ -146,9 +145,9 @@ class PushingStream(WatchStream, Protocol):
     """A stream that can also hand its events over by itself, without waking a task for each batch."""
 
     async def push_to(self, receive: Receive, may_push: Callable[[], bool]) -> None:
-        """Calls `receive` with all that comes, for as long as nothing unusual happens and `may_push()`.
+        """Calls `receive` with incoming events while `may_push()` holds and nothing unusual happens.
 
-        When it returns, `next` goes on where it stopped, and tells what the matter is.
+        When it returns, `next` continues from the same point and reports any error.
         """
         ...
 
@@ -159,7 +158,7 @@ def as_pushing(stream: WatchStream) -> PushingStream | None:
 
 
 class Transport(Protocol):
-    """The way to an apiserver."""
+    """A connection to an API server."""
 
     async def request(self, request: Request) -> Response:
         """Any verb but watch. Raises ApiError when refused, `TransportError` when unreachable."""
@@ -170,7 +169,7 @@ class Transport(Protocol):
         ...
 
     async def connect(self, request: Request) -> Session:
-        """Connects to a process behind the apiserver: log, exec, attach, portforward, proxy. Raises as `request`."""
+        """Opens a stream through the API server: log, exec, attach, portforward or proxy. Raises like `request`."""
         ...
 
 
@@ -198,7 +197,7 @@ class KubeletCall(msgspec.Struct, frozen=True):
 
 
 class KubeletError(Exception):
-    """The kubelet refused."""
+    """The kubelet rejected a call."""
 
     def __init__(self, code: int, message: str) -> None:
         super().__init__(message)

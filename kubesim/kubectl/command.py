@@ -39,7 +39,7 @@ class Command(msgspec.Struct, frozen=True):
 
     @property
     def arguments(self) -> tuple[str, ...]:
-        """The words behind the verb, up to `--`."""
+        """The words after the verb, up to `--`."""
         return self.words[len(self.verb.path) :]
 
     def flag(self, name: str, default: str = "") -> str:

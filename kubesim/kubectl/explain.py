@@ -61,7 +61,7 @@ class Explainer:
         self._is_recursive = is_recursive
 
     def text(self, schema: Object, path: Sequence[str]) -> str:
-        """What the field at `path` is for, and the fields in it."""
+        """The documentation of the field at `path` and of its subfields."""
         for name in path:
             inside = self._holder(schema).get("properties", {})
             if name not in inside:

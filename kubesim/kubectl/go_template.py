@@ -85,7 +85,7 @@ class Template:
             raise self._unreadable(f"unexpected {{{{{last[0].text}}}}}")
 
     def execute(self, value: Any, write: Callable[[str], object]) -> None:
-        """Writes what the template makes of a value."""
+        """Executes the template on a value and writes the output."""
         self._work = WorkLimit(value)
 
         def write_within_limit(text: str) -> None:

@@ -102,7 +102,7 @@ class Kubectl:
         return output
 
     async def main(self, words: Sequence[str], terminal: Terminal, objects: list[Object] | None = None) -> int:
-        """Runs the words behind `kubectl`, prints errors, and returns the exit code. Fills `objects`, if given."""
+        """Runs the words after `kubectl`, prints errors, and returns the exit code. Fills `objects`, if given."""
         if words and words[0] == "__complete":  # Its words are half typed: they cannot be parsed as a command.
             from kubesim.kubectl.completion import for_scripts
 
@@ -125,10 +125,10 @@ class Kubectl:
         return code or int(bool(errors))
 
     async def run(self, line: str, tell: Callable[[str], object] | None = None) -> list[str]:
-        """Carries out one command line as a step, and returns the lines that it printed; `tell` gets each of them.
+        """Runs one command line as a step, and returns the printed lines; `tell` is called with each of them.
 
-        Time in a scenario belongs to the scenario: `delete` does not wait, and `rollout status` only with --watch or
-        --timeout. The first error is raised: an ApiError, or a KubectlError that names file and line.
+        The scenario controls time, so `delete` does not wait, and `rollout status` waits only with --watch or
+        --timeout. The first error is raised: an ApiError, or a KubectlError with the file and line.
         """
         return await self.execute(parse_command(line), tell)
 

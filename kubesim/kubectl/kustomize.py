@@ -87,7 +87,7 @@ class Item:
 
     @property
     def name(self) -> str:
-        """Its name now."""
+        """The current name of the object."""
         return str(self.object["metadata"]["name"])
 
     @property

@@ -69,7 +69,7 @@ class RemoteFront:
         return RemoteWatch(await self.open(http_request(request)), request.resource)
 
     async def connect(self, request: Request) -> Session:
-        """Connects to a process behind the apiserver."""
+        """Opens a stream to a process through the API server."""
         return await self._full().connect(request)
 
     async def open(self, http: HttpRequest) -> Reply:

@@ -89,7 +89,7 @@ class Session:
         self.err(f"{level}{date_of(self.now_ns()):%m%d %H:%M:%S.%f}       1 {where}] {words}\n")
 
     def fail(self, error: Exception, place: int = 0) -> None:
-        """Notes an error and goes on. Errors are printed at the end, in order of `place`; a step ends at once."""
+        """Records an error and continues. Errors are printed at the end, ordered by `place`; a step fails at once."""
         if self.is_step:
             raise error
         self.failures.append((place, error))
@@ -99,7 +99,7 @@ class Session:
         return await Reply(self.terminal.read, lambda: None).body()
 
     def read_file(self, path: str, problem: str = "") -> bytes:
-        """The content of a file; else a KubectlError whose words begin with `problem`."""
+        """The content of a file. Raises a KubectlError whose message starts with `problem`."""
         try:
             return self.terminal.read_file(path)
         except OSError as error:
@@ -171,7 +171,7 @@ class Session:
 
     @cached_property
     def options(self) -> Options:
-        """What --dry-run, --field-manager and --validate ask of a write."""
+        """The write options from --dry-run, --field-manager and --validate."""
         word = self.command.flag("validate")
         level = ("strict" if BOOLEANS[word] else "ignore") if word in BOOLEANS else word
         if level not in ("", "strict", "warn", "ignore"):
@@ -214,7 +214,7 @@ class SessionTransport:
             ) from None
 
     def front(self) -> Front:
-        """The front, made when it is first needed."""
+        """The connection to the API server, created on first use."""
         if self._front is None:
             if self._session.program.make_front is None:
                 raise KubectlError("this client supports only resource requests, and no impersonation")
@@ -237,7 +237,7 @@ class SessionTransport:
         return await self._answer(request, self._transport(request).watch(request))
 
     async def connect(self, request: Request) -> streams.Session:
-        """Connects to a process behind the apiserver."""
+        """Opens a stream to a process through the API server."""
         return await self._answer(request, self._transport(request).connect(request))
 
     async def open(self, http: HttpRequest) -> Reply:

@@ -60,7 +60,7 @@ class Terminal:
         return str((self.folder / path).absolute())
 
     def make_folder(self, path: str) -> None:
-        """Makes a folder and those above it; raises OSError."""
+        """Creates a directory and its parents; raises OSError."""
         (self.folder / path).mkdir(parents=True, exist_ok=True)
 
     def read_file(self, path: str) -> bytes:
@@ -68,7 +68,7 @@ class Terminal:
         return read_file(self.folder / path)
 
     def write_file(self, path: str, data: bytes) -> None:
-        """Writes a file, and makes the folders above it; raises OSError."""
+        """Writes a file and creates its parent directories; raises OSError."""
         (self.folder / path).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / path).write_bytes(data)
 
@@ -77,7 +77,7 @@ class Terminal:
         raise KubectlError(f"URLs cannot be fetched here; download {url} and pass the file")
 
     def list_folder(self, path: str) -> list[str] | None:
-        """The sorted names in a folder; None if `path` is no folder."""
+        """The sorted names in a directory; None if `path` is not a directory."""
         folder = self.folder / path
         return sorted(entry.name for entry in folder.iterdir()) if folder.is_dir() else None
 
@@ -91,7 +91,7 @@ class Terminal:
         return self._editor(text)
 
     def keep(self, name: str, text: str) -> str:  # noqa: ARG002 (a program still has what its editor returned)
-        """Saves an edit that was refused, and returns the path; "" if there is no place for it."""
+        """Saves a rejected edit, and returns its path; "" if it cannot be saved."""
         return ""
 
 
@@ -121,7 +121,7 @@ class StepTerminal(Terminal):
             self.write(channel, b"\n")
 
     def read_file(self, path: str) -> bytes:
-        """The content of a file in the folder."""
+        """The content of a file in the step's directory."""
         if not is_inside(self.folder / path, self.folder):
             raise OSError("a step can only read files in its own directory")
         return super().read_file(path)

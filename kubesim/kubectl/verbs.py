@@ -51,7 +51,7 @@ class Verb:
 
     @property
     def summary(self) -> str:
-        """What it does."""
+        """The one-line description of the verb."""
         return " ".join(self.lines(":"))
 
     @property
@@ -61,7 +61,7 @@ class Verb:
 
     @cached_property
     def own_flags(self) -> dict[str, Flag]:
-        """The flags that stand in its entry."""
+        """The flags that its own entry defines."""
         rows = (FLAG.findall(line)[0] for line in self._body.splitlines() if line.startswith("  -"))
         return {
             name: Flag(name, short, kind, default, "true" if kind == "bool" else bare, bool(required), words)

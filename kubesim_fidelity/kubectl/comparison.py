@@ -138,7 +138,7 @@ class NormalForm:
         self._node = re.compile(rf"(?<![\w.-])({names})(?![\w-])") if names else None
 
     def answer(self, command: Command, answer: Answer) -> dict[str, Any]:
-        """Exit code and both outputs, as far as the command says that they count."""
+        """The exit code and both outputs, filtered as the command specifies."""
         if command.rc_only:
             return {"rc": answer.rc}
         parsed = parse_json(answer.stdout)

@@ -80,7 +80,7 @@ class Player:
         shutil.rmtree(self._folder, ignore_errors=True)
 
     def play(self, cases: Iterable[Case], jobs: int, done: Callable[[Case, list[Answer]], None]) -> None:
-        """Plays all of them, `jobs` at a time, and tells of each when it is done; those that want to be alone last."""
+        """Replays all cases, `jobs` at a time, and reports each result. Cases that need isolation run last."""
         together = [case for case in cases if not case.serial]
         alone = [case for case in cases if case.serial]
         with ThreadPoolExecutor(jobs) as pool:
@@ -90,7 +90,7 @@ class Player:
             done(case, self.play_case(case))
 
     def play_case(self, case: Case) -> list[Answer]:
-        """The answers to a case's commands, in order."""
+        """The outputs of a case's commands, in order."""
         home = self._folder / case.id
         work = home / "work"
         work.mkdir(parents=True)

@@ -70,7 +70,7 @@ class World:
         return self._shapes.pod_info(Stored(1, served))
 
     def decide(self, pod: PodInfo) -> Decision:
-        """What the scheduler would do with the Pod; changes nothing."""
+        """The scheduler's decision for a Pod, without side effects."""
         self.cache.update_snapshot(self.snapshot)
         self.algorithm.next_start_index = 0
         return self.algorithm.schedule_pod(self.framework, pod)

@@ -47,7 +47,7 @@ class KubectlProgram:
         self.version = version_of(self.path)
 
     def install(self, folder: Path) -> None:
-        """Makes `folder` one that can stand first in PATH."""
+        """Installs a kubectl in `folder`, for use as the first entry of PATH."""
         folder.mkdir(parents=True, exist_ok=True)
         if self.version >= KNOWS_CPU_FLAG:
             (folder / "kubectl").symlink_to(self.path)
@@ -58,7 +58,7 @@ class KubectlProgram:
         wrapper.chmod(0o755)
 
     def readable(self, folder: Path) -> None:
-        """Lets an old kubectl see that files of a scenario are YAML: a document mark at their head says so."""
+        """Prepends a document marker to a scenario's files, so that an old kubectl recognizes them as YAML."""
         if self.version >= TELLS_JSON_FROM_YAML:
             return
         for path in sorted(folder.iterdir()):
@@ -81,7 +81,7 @@ def version_of(program: Path) -> tuple[int, int]:
 
 
 def is_json(text: str) -> bool:
-    """Whether a text that starts with a brace is valid JSON."""
+    """Whether a text is valid JSON."""
     try:
         json.loads(text)
     except ValueError:

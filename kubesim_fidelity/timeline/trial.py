@@ -29,7 +29,7 @@ class Trial(msgspec.Struct, frozen=True):
 
     @property
     def agrees(self) -> bool:
-        """Whether everything was played and nothing differs."""
+        """Whether every step was replayed and nothing differs."""
         return self.comparison.agrees and not self.unplayed
 
     @property

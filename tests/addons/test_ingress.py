@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from kubesim.addons import Addons
-from kubesim.addons.ingress import choose, routes_of
+from kubesim.addons.ingress import match_route, routes_of
 from kubesim.api.resources import INGRESSES, PODS
 from kubesim.api.stored import Object
 from kubesim.api.traffic import ANSWERED, Connection, HttpCall, Reply, kernel_of
@@ -62,7 +62,7 @@ def test_the_most_specific_rule_wins(host: str, path: str, service: str) -> None
             ),
         ]
     )
-    chosen = choose(routes, host, path)
+    chosen = match_route(routes, host, path)
     assert chosen is not None
     assert chosen.service == service
 
@@ -79,7 +79,7 @@ def test_a_host_with_rules_is_a_server_of_its_own() -> None:
     )
     found = {(host, path): chosen and chosen.service for host, path in
              (("shop.test", "/cart"), ("shop.test", "/"), ("lab.test", "/"), ("other.test", "/"))
-             for chosen in [choose(routes, host, path)]}  # fmt: skip
+             for chosen in [match_route(routes, host, path)]}  # fmt: skip
     assert list(found.values()) == ["cart", None, "own", "all"]
 
 

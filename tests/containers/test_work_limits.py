@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kubesim.addons.dns.corefile import rewritten, rule_of
-from kubesim.addons.ingress import Route, choose
+from kubesim.addons.ingress import Route, match_route
 from kubesim.api.regexp.limited import LimitedMatcher
 from kubesim.containers.environment import ContainerEnvironment, File
 from kubesim.containers.program import PREEMPT, run_immediately
@@ -34,7 +34,7 @@ def test_an_exponential_pattern_is_matched_in_linear_time() -> None:
     assert (get(server, "/aaa").code, get(server, f"/{NEAR_MISS}").code) == (200, 404)
 
     route = Route("", f"/{EXPONENTIAL}", False, "default", "web", 80, "default/web", rewrite="/b$1", is_pattern=True)
-    assert choose([route], "", f"/{NEAR_MISS}") is None
+    assert match_route([route], "", f"/{NEAR_MISS}") is None
     assert route.path_inside("/AAa?x") == "/bAAa?x"
 
     rule = rule_of(["name", "regex", r"^(a+)+\.$", "{1}.example"])

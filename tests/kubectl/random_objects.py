@@ -21,7 +21,7 @@ from kubesim.api.errors import AlreadyExistsError, BadRequestError, ForbiddenErr
 from kubesim.api.resources import RESOURCES, Resource
 from kubesim.api.schema.definitions import is_required
 from kubesim.api.stored import Object
-from kubesim.api.types import is_struct, shown, struct_of, underlying, words_of
+from kubesim.api.types import enum_values, is_struct, shown, struct_of, underlying
 from kubesim.api.wire import Options
 from kubesim.client import Client
 
@@ -63,7 +63,7 @@ OF_METADATA = ("labels", "annotations")
 def grown(value: Any, type_: str, random: Random) -> Any:
     """A value of a Go type with one more thing in it; of None, a new one."""
     type_ = type_.removeprefix("*")
-    if choices := VALUES.get(type_) or words_of(type_) or VALUES.get(underlying(type_)):
+    if choices := VALUES.get(type_) or enum_values(type_) or VALUES.get(underlying(type_)):
         return random.choice(choices)
     type_ = underlying(type_)
     if type_.startswith("[]"):

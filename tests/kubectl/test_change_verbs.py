@@ -161,7 +161,7 @@ async def test_an_orphan_outlives_its_owner(cluster: SimCluster, hands: Any, web
     ("line", "words"),
     [
         ("scale deployment/web", '"replicas" not set; for example: scale deployment/web --replicas=3'),
-        ("set replicas deployment/web", "there is env, image, resources"),
+        ("set replicas deployment/web", "available: env, image, resources"),
         ("set image deployment/web nginx", "at least one image update is required"),
         ("set resources deployment/web", "--requests/--limits"),
         ("patch deployment web", "must specify --patch"),

@@ -1,16 +1,18 @@
-"""The Corefile: which plugins answer, in CoreDNS' own order whatever the file's. Pure.
+r"""Parses the Corefile. Plugins run in CoreDNS's fixed order, regardless of their order in the file.
 
-Simulated are kubernetes, hosts, forward, and of rewrite the rules that change which name is asked for:
+The simulated plugins are kubernetes, hosts, forward, and the rewrite rules that change the queried name:
 
     rewrite name FROM TO                      also: name exact, prefix, suffix, substring, regex; stop or continue first
     rewrite stop {
-        name regex (.*)\\.shop\\.example {1}.default.svc.cluster.local
+        name regex (.*)\.shop\.example {1}.default.svc.cluster.local
         answer auto
     }
 
-CoreDNS' other plugins are accepted: most of them change no answer, and those of `ANSWERING` are named in `ignored`. A
-directive that is none makes the file no good, as for CoreDNS. Upstream: github.com/coredns/coredns, plugin.cfg and
-plugin/rewrite/name.go. Left out of rewrite: types, classes, options, and the names in answers.
+Other CoreDNS plugins are accepted. Most do not affect answers; those that would (`ANSWERING`) are listed in `ignored`.
+As in CoreDNS, an unknown directive makes the file invalid.
+
+Upstream: github.com/coredns/coredns, plugin.cfg and plugin/rewrite/name.go. Left out of rewrite: types, classes,
+options, and the names in answers.
 """
 
 from __future__ import annotations
@@ -40,7 +42,7 @@ GROUP = re.compile(r"\{(\d+)\}")
 
 
 class CorefileError(ValueError):
-    """The file is no good; CoreDNS would not start with it, or keeps its last good one."""
+    """The Corefile is invalid. CoreDNS would fail to start, or keep its last valid configuration."""
 
 
 @dataclass
@@ -53,13 +55,13 @@ class Hosts:
 
     def answers(self, name: str) -> bool:
         """Whether an unknown name gets SERVFAIL instead of going on to the next plugin."""
-        return any(is_below(name, zone) for zone in self.zones) and not any(
-            is_below(name, zone) for zone in self.falls_through
+        return any(is_in_zone(name, zone) for zone in self.zones) and not any(
+            is_in_zone(name, zone) for zone in self.falls_through
         )
 
 
 class Rewrite(msgspec.Struct, frozen=True):
-    """One rule about names. Names are written with their last dot."""
+    """One `rewrite name` rule. Names have a trailing dot."""
 
     kind: str
     old: str
@@ -85,7 +87,7 @@ class Rewrite(msgspec.Struct, frozen=True):
 
 @dataclass
 class Corefile:
-    """What matters of one server block for `.`."""
+    """The simulated settings of the server block for `.`."""
 
     domain: str = ""  # Of the plugin `kubernetes`, without the last dot; "" without that plugin.
     hosts: Hosts | None = None
@@ -95,7 +97,7 @@ class Corefile:
 
 
 def parse(text: str) -> Corefile:
-    """The first server block that answers for everything."""
+    """Parses the first server block for the root zone."""
     lines = [line for raw in text.splitlines() if (line := raw.partition("#")[0].split())]
     if not lines or lines[0][-1] != "{" or not lines[0][0].startswith("."):
         raise CorefileError("Corefile:1 - a server block such as .:53 { is expected")
@@ -149,13 +151,13 @@ def _option(found: Corefile, plugin: str, words: Sequence[str]) -> None:
         found.rewrites.append(rule)
 
 
-def is_below(name: str, zone: str) -> bool:
-    """Whether a name is a zone's, or below it; "" is the zone of all names."""
+def is_in_zone(name: str, zone: str) -> bool:
+    """Whether a name is in a zone; "" is the root zone."""
     return not zone or name == zone or name.endswith(f".{zone}")
 
 
 def rewritten(rules: Iterable[Rewrite], name: str) -> str:
-    """The name that is looked up instead; both without their last dot."""
+    """The name after rewriting. Neither name has a trailing dot."""
     name = f"{name}."
     matcher = LimitedMatcher()
     for rule in rules:
@@ -172,7 +174,7 @@ def rewritten(rules: Iterable[Rewrite], name: str) -> str:
 
 
 def rule_of(words: Sequence[str]) -> Rewrite | None:
-    """A rule from its words, without `rewrite`; None if it is about something else. ValueError if it is no rule."""
+    """Parses the words after `rewrite`; None if the rule is not about names. Raises ValueError if it is invalid."""
     continues = words[0] == "continue"
     if words[0] in ("continue", "stop"):
         words = words[1:]

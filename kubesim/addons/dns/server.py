@@ -1,9 +1,10 @@
-"""CoreDNS, which resolves names as its Corefile says, and the resolver in each container that asks it.
+"""CoreDNS, which resolves names according to its Corefile, and the resolver in each container that queries it.
 
-Its Pods are simulated like all others, and a question must reach one of them through the Service kube-dns; the answers
-are computed here, once for all of them. The Corefile is read again 30 seconds after a change (the plugin `reload`); an
-invalid one is ignored, and the log of the Pods says why.
-Its client is an administrator's, since a real one reads its Corefile from a mounted file.
+Its Pods are simulated like any others, and a query must reach one of them through the Service kube-dns. The answers are
+computed here, once for all Pods. The Corefile is reloaded 30 seconds after a change (the plugin `reload`); an invalid
+one is ignored, with an error in the Pods' logs. The client has admin permissions, because the real CoreDNS reads its
+Corefile from a mounted file and needs no permission for that.
+
 Upstream: github.com/coredns/coredns; resolv.conf(5). Left out: the state of single Pods, caches, metrics, IPv6.
 """
 
@@ -73,7 +74,7 @@ OWN_SERVICE = ("kube-system", "kube-dns")
 
 
 class Answer(NamedTuple):
-    """What a server says of a question: the code, and the records of the three sections."""
+    """A DNS response: the response code, and the records of its three sections."""
 
     code: str
     records: tuple[Record, ...] = ()
@@ -83,7 +84,7 @@ class Answer(NamedTuple):
 
 
 class Target(NamedTuple):
-    """One thing that a name stands for: its own full name, its address, its port."""
+    """One result of a lookup: its fully qualified name, address and port."""
 
     name: str
     host: str
@@ -92,7 +93,7 @@ class Target(NamedTuple):
 
 
 class Zone:
-    """What the server has heard of the cluster. `informers` are its own."""
+    """The cluster's DNS records, computed from the server's own `informers`."""
 
     def __init__(self, informers: Informers, clock: Clock) -> None:
         self._clock = clock
@@ -107,7 +108,7 @@ class Zone:
             each.add_handler(on_add=self._changed, on_update=lambda _, new: self._changed(new), on_delete=self._changed)
 
     def answer(self, domain: str, name: str, type_: str) -> Answer:
-        """What the plugin `kubernetes` says of a name below its domain."""
+        """The answer of the plugin `kubernetes` for a name in its domain."""
         if name.endswith(REVERSE):
             return self._reverse(domain, name, type_)
         labels = name.removesuffix(domain).rstrip(".").split(".")
@@ -279,7 +280,7 @@ class CoreDns:
             watching.cancel()
 
     def ask(self, name: str, type_: str = A) -> Answer:
-        """What it says of a full name (with or without the last dot); CNAMEs are followed."""
+        """Answers a query for a fully qualified name (with or without the trailing dot), following CNAMEs."""
         name = name.rstrip(".").lower()
         name = rewritten(self._corefile.rewrites, name)
         found: tuple[Record, ...] = ()
@@ -329,7 +330,7 @@ class CoreDns:
 
 
 def outside(name: str, type_: str) -> Answer:
-    """The internet, as far as there is one: what looks like a public name has an address."""
+    """Simulates external DNS: any name that looks like a public one resolves to an address."""
     address = SITES_ADDRESS if name.removeprefix("www.") in SITES else OUTSIDE
     if address == OUTSIDE and not name.endswith(tuple(f".{domain}" for domain in OUTSIDE_DOMAINS)):
         return Answer(NXDOMAIN, is_authoritative=False)
@@ -337,21 +338,22 @@ def outside(name: str, type_: str) -> Answer:
 
 
 class ClusterResolver:
-    """What getaddrinfo does in a container, as its /etc/resolv.conf says; `running` gives the server that runs now.
+    """A container's getaddrinfo, following its /etc/resolv.conf. `running` returns the current DNS server.
 
         search NAMESPACE.svc.cluster.local svc.cluster.local cluster.local
         nameserver 10.96.0.10
         options ndots:5
 
-    A name with fewer than five dots is tried with every suffix first, so the short name of a Service works, and a name
-    of outside costs three questions in vain. A server that does not answer is asked again after 5 seconds, twice.
+    A name with fewer than five dots is first tried with every search domain. So the short name of a Service works, and
+    an external name costs three failed queries. If the server does not respond within 5 seconds, the query is retried,
+    twice.
     """
 
     def __init__(self, running: Callable[[], CoreDns | None]) -> None:
         self._running = running
 
     async def resolve(self, question: Name, kernel: Kernel) -> Addresses:
-        """The addresses of a name, and all that the server has said."""
+        """The addresses of a name, and the server's responses."""
         if is_address(question.name):
             return Addresses((question.name,), question.name)
         if question.name == "localhost":
@@ -402,7 +404,7 @@ class ClusterResolver:
 
 
 def candidates(question: Name) -> list[str]:
-    """The full names to try, in order. One with a last dot is full already."""
+    """The fully qualified names to try, in order. A name with a trailing dot is used as it is."""
     name = question.name
     searches = question.searches
     if name.endswith("."):

@@ -1,8 +1,9 @@
-"""JSON patch (RFC 6902), a list of operations of which all apply or none; and JSON merge patch (RFC 7386).
+"""JSON patch (RFC 6902), an atomic list of operations, and JSON merge patch (RFC 7386).
 
-Each operation copies only the containers on its path. The real server does not say which operation failed or
-why (`REFUSED`); here the reason is the error's cause. As upstream's library does, negative list indexes count
-from the end. Upstream: gopkg.in/evanphx/json-patch and k8s.io/apiserver/pkg/endpoints/handlers/patch.go.
+Each operation copies only the containers on its path. The real server does not say which operation failed or why
+(`REFUSED`); here the reason is the error's cause. As in upstream's library, negative list indexes count from the end.
+
+Upstream: gopkg.in/evanphx/json-patch and k8s.io/apiserver/pkg/endpoints/handlers/patch.go.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ Edit = Callable[[Any, str], Any]  # (container, last name of the path) → chang
 
 
 def apply_json_patch(obj: Object, operations: Any) -> Object:
-    """The patched object. InvalidError if an operation does not apply, BadRequestError if this is no patch."""
+    """The patched object. Raises InvalidError if an operation fails, and BadRequestError for a malformed patch."""
     if not isinstance(operations, list):
         into = f"Go value of type {OPERATIONS_TYPE}"
         raise BadRequestError(f"error decoding patch: json: cannot unmarshal {json_type(operations)} into {into}")

@@ -1,9 +1,10 @@
-"""Strategic merge patch: a merge patch that knows, from the schema, which lists merge and by which key.
+"""Strategic merge patch: a merge patch that uses the schema to decide which lists merge, and by which key.
 
-Beside plain values a patch may hold directives: `$patch: replace | delete` in an object, `$patch: delete |
-replace` in a list item, `$retainKeys`, `$deleteFromPrimitiveList/FIELD` and `$setElementOrder/FIELD`. An object
-that the patch does not touch is shared with the original. Making such a patch (`kubectl apply`) is the client's
-work and not here. Upstream: k8s.io/apimachinery/pkg/util/strategicpatch/patch.go.
+Besides plain values, a patch may contain directives: `$patch: replace | delete` in an object or a list item,
+`$retainKeys`, `$deleteFromPrimitiveList/FIELD` and `$setElementOrder/FIELD`. Unchanged objects are shared with the
+original. Clients compute such patches; see `kubesim.kubectl.patches`.
+
+Upstream: k8s.io/apimachinery/pkg/util/strategicpatch/patch.go.
 """
 
 from __future__ import annotations
@@ -171,7 +172,7 @@ Merge = Callable[[Object, Object], Object]
 
 
 class WrongItemError(ApiError):
-    """A list of the patch has items of the wrong type. The words are upstream's, which says 500 to them."""
+    """A list in the patch has items of the wrong type. Upstream returns this message with status 500."""
 
     code = 400
 
@@ -250,7 +251,7 @@ def check_set_order(patch: list[Any], order: list[Any], key: str) -> None:
 
 
 def without_directives(value: Any) -> Any:
-    """A value that is new in the object: the patch's, without its directives and nulls. Most have none."""
+    """A value that the patch adds, without its directives and nulls."""
     if _is_plain(value):
         return value
     if isinstance(value, list):

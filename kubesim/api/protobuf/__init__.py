@@ -25,7 +25,7 @@ NO_PREFIX = "provided data does not appear to be a protobuf message, expected pr
 
 
 class DecodeError(ValueError):
-    """These bytes are no object in protobuf."""
+    """The bytes are not a valid protobuf object."""
 
 
 class NoMessageError(DecodeError):
@@ -33,7 +33,7 @@ class NoMessageError(DecodeError):
 
 
 class Envelope(NamedTuple):
-    """What a body says of itself, and the message in it."""
+    """The type information of a body, and the encoded message."""
 
     api_version: str
     kind: str
@@ -46,7 +46,7 @@ def has_message(api_version: str, kind: str) -> bool:
 
 
 def opened(body: bytes) -> Envelope:
-    """The envelope of a body; DecodeError if it is none."""
+    """The envelope of a body. Raises DecodeError if it is invalid."""
     if not body.startswith(MAGIC):
         raise DecodeError(NO_PREFIX)
     if body == MAGIC:
@@ -94,12 +94,12 @@ def encode_list(head: Object, item_kind: str, items: Iterable[bytes]) -> bytes:
 
 
 def list_item(raw: bytes) -> bytes:
-    """A message as it stands in a list."""
+    """Encodes a message as an item of a list."""
     return block(2, raw)
 
 
 def list_beginning(head: Object, item_kind: str, items_bytes: int) -> bytes:
-    """What comes before the items of a list, and says their length; END comes after them."""
+    """The bytes before the items of a list, which include their length. END follows the items."""
     api_version = head["apiVersion"]
     name = struct_of(api_version, head["kind"]) or struct_of(api_version, item_kind) + "List"
     begin = message(name).encode({"metadata": head["metadata"]})
@@ -112,7 +112,7 @@ def encode_message(obj: Object) -> bytes:
 
 
 def envelope(api_version: str, kind: str, raw: bytes) -> bytes:
-    """A message with what it is."""
+    """Wraps a message in an envelope with its apiVersion and kind."""
     return _type_meta(api_version, kind) + block(2, raw) + END
 
 

@@ -1,8 +1,8 @@
-"""Messages: a Go struct as protobuf has it, made from the table in `kubesim.api.types` when the first one is met.
+"""Protobuf messages for Go structs, compiled on first use from the table in `kubesim.api.types`.
 
-Written is what Go's generated code writes: a field that is no pointer always, also when it is zero. Read is what Go
-would show of the struct in JSON: empty fields with omitempty are left out, a list without it is null. So an object from
-protobuf and the same from JSON take the same way from here on. Unknown fields are dropped.
+Encoding matches Go's generated code: a non-pointer field is always written, even if it is zero. Decoding yields the
+struct's JSON form: empty fields with omitempty are omitted, and an empty list without it is null. So later code treats
+objects from protobuf and from JSON alike. Unknown fields are dropped.
 
 Upstream: generated.pb.go of each group in k8s.io/api.
 """
@@ -103,7 +103,7 @@ def octets(value: Value) -> bytes:
 
 
 def key(number: int, wire: int = BYTES) -> bytes:
-    """What stands before a value."""
+    """The tag that precedes a value: its field number and wire type."""
     return varint(number << 3 | wire)
 
 
@@ -144,7 +144,7 @@ class Codec(NamedTuple):
 
 
 def sized(data: bytes) -> bytes:
-    """Bytes with their length in front."""
+    """Prefixes bytes with their length."""
     return varint(len(data)) + data
 
 

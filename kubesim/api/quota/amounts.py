@@ -59,7 +59,7 @@ def largest(first: Mapping[str, Amount], second: Mapping[str, Amount]) -> Amount
 
 
 def subtract_not_below_zero(first: Mapping[str, Amount], second: Mapping[str, Amount]) -> Amounts:
-    """What `first` has more than `second`; what it has less counts as nothing."""
+    """`first` minus `second`, with negative results set to zero."""
     result = {
         name: Amount(max(0, amount.nano - second[name].nano), amount.format) if name in second else amount
         for name, amount in first.items()
@@ -88,13 +88,13 @@ def equal(first: Mapping[str, Amount], second: Mapping[str, Amount]) -> bool:
 
 
 def pod_requests(pod: Object) -> Amounts:
-    """All that it requests, overhead included."""
+    """The total requests of a Pod, including overhead."""
     spec = pod.get("spec") or {}
     return plus(_total(spec, "requests"), amounts(spec.get("overhead")))
 
 
 def pod_limits(pod: Object) -> Amounts:
-    """All that it is limited to; overhead counts only where there is a limit."""
+    """The total limits of a Pod. Overhead is added only to resources that have a limit."""
     spec = pod.get("spec") or {}
     total = _total(spec, "limits")
     overhead = amounts(spec.get("overhead"))

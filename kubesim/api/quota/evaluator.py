@@ -1,7 +1,8 @@
-"""An evaluator says for one kind which resources of a quota it uses, how much an object uses, and which scopes fit.
+"""A quota evaluator computes, for one kind, which resources an object uses, how much, and which scopes match.
 
-Scopes (`spec.scopes`, `spec.scopeSelector`) restrict a quota to some objects. A kind without an evaluator of its own is
-only counted, under `count/PLURAL.GROUP` (a few old kinds also under their plural).
+Scopes (`spec.scopes`, `spec.scopeSelector`) restrict a quota to some objects. A kind without a specific evaluator is
+only counted, as `count/PLURAL.GROUP` (a few older kinds also under their plural).
+
 Upstream: pkg/quota/v1/evaluator/core/registry.go, k8s.io/apiserver/pkg/quota/v1/generic.
 """
 
@@ -37,7 +38,7 @@ DOES_NOT_EXIST = "DoesNotExist"
 
 
 class Evaluator:
-    """One kind as quotas see it; this class is a kind that is only counted."""
+    """The quota evaluator of one kind. This base class only counts objects."""
 
     charges_updates = False  # Whether an update can use more than before.
 
@@ -52,7 +53,7 @@ class Evaluator:
         return [name for name in names if name in self.names]
 
     def usage(self, obj: Object, now: float) -> Amounts:
-        """What the object takes; `now` in seconds since 1970."""
+        """The quota usage of an object; `now` is a Unix time in seconds."""
         return dict.fromkeys(self.names, ONE)
 
     def in_scope(self, scope: Scope, obj: Object) -> bool:

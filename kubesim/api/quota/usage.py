@@ -1,7 +1,8 @@
-"""How much of a quota each kind uses, and a whole namespace.
+"""Computes the quota usage of each kind, and of a whole namespace.
 
-A Pod uses its requests and limits; one that has ended uses only its place in the store. A claim uses its storage, in
-all and of its storage class. A Service uses node ports and a load balancer. All other kinds are only counted.
+A Pod uses its requests and limits; a terminated Pod only counts as an object. A PersistentVolumeClaim uses storage,
+both in total and for its StorageClass. A Service uses node ports and load balancers. All other kinds are only counted.
+
 Upstream: pkg/quota/v1/{install,evaluator/core}, CalculateUsage in k8s.io/apiserver/pkg/quota/v1.
 """
 
@@ -55,7 +56,7 @@ LOAD_BALANCERS = "services.loadbalancers"
 
 
 def evaluator_for(resource: Resource) -> Evaluator | None:
-    """The evaluator of a kind; None if quotas know nothing of it."""
+    """The evaluator of a kind; None if quotas do not apply to it."""
     if not resource.namespaced or (resource.group, resource.plural) in IGNORED:
         return None
     if resource == PODS:
@@ -70,7 +71,7 @@ def evaluator_for(resource: Resource) -> Evaluator | None:
 def calculate_usage(
     spec: Object, evaluators: Iterable[Evaluator], objects: Callable[[Resource], Sequence[Object]], now: float
 ) -> Amounts:
-    """How much of what `spec.hard` names is used by what `objects` finds of each kind."""
+    """The usage of the resources in `spec.hard`. `objects` lists the objects of each kind."""
     hard = list(spec.get("hard") or {})
     scopes = selectors_of(spec)
     total: Amounts = {}
@@ -212,7 +213,7 @@ class ClaimEvaluator(Evaluator):
         return used
 
     def in_scope(self, scope: Scope, obj: Object) -> bool:
-        """By its wanted, current or target attributes class."""
+        """Matches on the claim's requested, current or target VolumeAttributesClass."""
         if scope.name != VOLUME_ATTRIBUTES_CLASS:
             return False
         spec = obj.get("spec") or {}

@@ -1,13 +1,16 @@
-r"""Go's regular expressions: patterns of custom resources, and `matches`, `find` and `findAll` in expressions.
+r"""Go's regular expressions: patterns of custom resources, and `matches`, `find` and `findAll` in CEL.
 
     compile(r"^(?i)(low|high)$").matches("HIGH")   # True
     compile("a(?=b)")   # PatternError: error parsing regexp: invalid or unsupported Perl syntax: `(?=`
 
-Python's `re` reads other patterns (no `(?i)` in the middle, no `\pL`, `\d` for digits of every script), and tries one
-way after another: `(a*)*b` never ends. Here all ways are followed at once, so that time grows with the text alone.
+Python's `re` has a different syntax (no `(?i)` in the middle, no `\pL`, `\d` matches digits of every script), and it
+backtracks, so `(a*)*b` takes exponential time. This engine follows all alternatives at once, in time linear in the
+text.
 
 syntax.py parses a pattern, and matcher.py compiles and runs it. extended.py and searcher.py add what the shell's tools
-need: submatches, POSIX's longest match and pauses. Upstream: regexp and regexp/syntax in Go.
+need: submatches, POSIX's longest match and pauses.
+
+Upstream: regexp and regexp/syntax in Go.
 """
 
 from __future__ import annotations

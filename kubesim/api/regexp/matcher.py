@@ -169,7 +169,7 @@ class Pattern:
 
 
 def is_at(place: str, before: str, after: str) -> bool:
-    """Whether this is the place, between two characters ("": the text ends there)."""
+    """Whether an assertion holds between two characters ("" is the start or end of the text)."""
     if place == "begin of text":
         return not before
     if place == "end of text":
@@ -185,33 +185,33 @@ def is_at(place: str, before: str, after: str) -> bool:
 
 @lru_cache(1024)
 def compile(pattern: str) -> Pattern:  # noqa: A001 (what Go calls it)
-    """The compiled pattern; PatternError with Go's words if it is none."""
+    """Compiles a pattern. Raises PatternError with Go's message if it is invalid."""
     return Pattern(pattern)
 
 
 class Read(NamedTuple):
-    """Goes on at `then` with the next character, if this one passes."""
+    """Consumes the next character if it passes the test, and continues at `then`."""
 
     test: Test
     then: int
 
 
 class Place(NamedTuple):
-    """Goes on at `then` if this is the place."""
+    """Continues at `then` if the assertion holds at this position."""
 
     place: str
     then: int
 
 
 class Split(NamedTuple):
-    """Goes on in both places; the first counts for more."""
+    """Continues at both targets; the first has priority."""
 
     first: int
     second: int
 
 
 class Match(NamedTuple):
-    """All is matched."""
+    """The pattern has matched."""
 
 
 class Save(NamedTuple):
@@ -251,7 +251,7 @@ SEARCH = 1
 
 
 class Compiler:
-    """Makes instructions from the end of the pattern to its beginning, so that each knows where to go on."""
+    """Compiles a pattern from its end to its start, so that each instruction knows its successor."""
 
     def __init__(self, pattern: str, tree: Node) -> None:
         self._pattern = pattern

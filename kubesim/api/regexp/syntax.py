@@ -1,7 +1,7 @@
-"""From a pattern to a tree, with Go's words for what is none.
+"""Parses a pattern into a syntax tree, with Go's error messages.
 
-Groups are kept in a list of their own, so a deep pattern needs no deep stack. Go's tree allows 1,000 levels, this one
-as many groups as Python's stack takes when instructions are made of it.
+Open groups are kept in a list, so parsing does not recurse. Go allows 1,000 levels of nesting; here the limit is what
+Python's stack allows during compilation.
 
 Upstream: regexp/syntax/parse.go.
 """
@@ -28,7 +28,7 @@ _ASSERTIONS = {"A": "begin of text", "z": "end of text", "b": "word boundary", "
 
 
 class PatternError(ValueError):
-    """The pattern is none that Go reads."""
+    """The pattern is not a valid Go regular expression."""
 
     def __init__(self, what: str, where: str) -> None:
         super().__init__(f"error parsing regexp: {what}: `{where}`")
@@ -41,19 +41,19 @@ class Character(NamedTuple):
 
 
 class Assertion(NamedTuple):
-    """A place: `begin of line`, `word boundary` …"""
+    """A zero-width assertion: `begin of line`, `word boundary` …"""
 
     place: str
 
 
 class Sequence(NamedTuple):
-    """One after another; nothing at all if there are no parts."""
+    """A concatenation, which matches the empty string if it has no parts."""
 
     parts: tuple[Node, ...]
 
 
 class Choice(NamedTuple):
-    """The first that leads to a match."""
+    """An alternation; the first alternative that leads to a match wins."""
 
     options: tuple[Node, ...]
 

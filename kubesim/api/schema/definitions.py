@@ -1,9 +1,9 @@
 """The OpenAPI definitions of the built-in kinds, as `/openapi/v3` and `kubectl explain` show them.
 
-Made from `kubesim.api.types`. Their texts are those of Kubernetes' authors: they are no part of this repository, but
-come into the wheel when it is built (`tools/build_descriptions.py`). Without that file, everything has an empty
-description.
-Left out: the marks of unions. Upstream: k8s.io/kube-openapi/pkg/generators.
+They are generated from `kubesim.api.types`. The descriptions were written by the Kubernetes authors and are not in this
+repository; `tools/build_descriptions.py` adds them when the wheel is built. Without them, all descriptions are empty.
+
+Upstream: k8s.io/kube-openapi/pkg/generators. Left out: union markers.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ from kubesim.api.types import (
     OF_KUBERNETES,
     PACKAGES,
     Field,
+    enum_values,
     is_atomic,
     is_struct,
     read_package,
     shown,
     underlying,
-    words_of,
 )
 
 Definition = dict[str, Any]
@@ -94,7 +94,7 @@ def reference_of(schema: Definition) -> str:
 
 
 def definition(type_: str) -> Definition:
-    """What is published of a type such as `core.v1.Pod`."""
+    """The OpenAPI definition of a type such as `core.v1.Pod`."""
     texts = descriptions().get(type_, {})
     made: Definition = {"description": texts[""]} if "" in texts else {}
     if not is_struct(type_):
@@ -132,7 +132,7 @@ def _property(field: Field, text: str) -> Definition:
     own |= {key: field.options[option] for option, key in _OPTIONS.items() if option in field.options}
     if "keys" in field.options:
         own["x-kubernetes-list-map-keys"] = field.options["keys"].split(",")
-    if words := words_of(_innermost(field.type)):
+    if words := enum_values(_innermost(field.type)):
         lines = "\n".join(f' - `"{word}"`' for word in words)
         own["description"] = f"{text}\n\nPossible enum values:\n{lines}"
     if "$ref" in schema and own:
@@ -142,7 +142,7 @@ def _property(field: Field, text: str) -> Definition:
 
 def _schema(type_: str) -> Definition:
     """A field's type without what belongs to its place in a struct."""
-    words = words_of(type_.removeprefix("*"))
+    words = enum_values(type_.removeprefix("*"))
     type_ = underlying(type_.removeprefix("*"))
     if words:
         return {"type": "string", "enum": list(words)}
@@ -161,7 +161,7 @@ def _innermost(type_: str) -> str:
 
 
 def group_version_kinds(type_: str) -> list[dict[str, str]]:
-    """The kinds that a struct is: one, none for a part of others, or one in every group."""
+    """The GroupVersionKinds of a struct: one, none for a nested struct, or one in every group."""
     package, _, kind = type_.rpartition(".")
     if type_ in _OF_EVERY_GROUP:
         packages = (path.stem for path in FOLDER.glob("*.v*.txt"))

@@ -1,8 +1,8 @@
-"""Quick predicates: whether a value can be stored as it is, without errors, warnings and changes.
+"""Fast checks of whether a value can be stored unchanged, without errors or warnings.
 
-Nearly every object that reaches the server is, so this pass decides alone; only for the others does
-`kubesim.api.schema.walk` go through the object again, with paths, and make the canonical copy. A predicate is a
-plain type where comparing types is enough, else a closure.
+This is true of nearly every object that reaches the server. Only the others go through `kubesim.api.schema.walk`, which
+tracks paths and builds the canonical copy. A predicate is a plain type if a type comparison is enough, and otherwise a
+closure.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ Predicate = Callable[[Any], bool]
 
 
 def quick_of(node: Node) -> Quick:
-    """The predicate of a node that is no object; its item and its place's attributes are known."""
+    """The predicate of a non-object node whose item and attributes are already compiled."""
     quick: Quick
     if node.kind == LIST:
         assert node.item is not None
@@ -126,10 +126,10 @@ def _map(item_node: Node, drops_empty: bool) -> Predicate:
 
 
 def is_fine(node: Node, value: Any, trusted: Any = None) -> bool:
-    """Whether the value of a field is fine.
+    """Whether the value of a field can be stored unchanged.
 
-    `trusted` is an earlier value of the same field that is: the fields of an object and the items of a list that
-    both share by identity are not looked at again.
+    `trusted` is an earlier, valid value of the same field. Fields and list items that both share by identity are not
+    checked again.
     """
     quick = node.quick
     if isinstance(quick, type):

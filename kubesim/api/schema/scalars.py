@@ -1,4 +1,4 @@
-"""Scalars that have a form of their own: times and bytes. Each has a canonical text that the server stores.
+"""Timestamps and bytes: scalars with a canonical text form that the server stores.
 
 Upstream: k8s.io/apimachinery/pkg/apis/meta/v1/{time,micro_time}.go, and Go's time and encoding/base64.
 """
@@ -25,7 +25,7 @@ _BASE64 = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456
 
 
 def canonical_time(text: str) -> str:
-    """RFC 3339 in UTC, whole seconds. ValueError with Go's words if it does not parse."""
+    """RFC 3339 in UTC, with whole seconds. Raises ValueError with Go's message if it is invalid."""
     return _parse(text, TIME_LAYOUT).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
@@ -35,7 +35,7 @@ def canonical_micro_time(text: str) -> str:
 
 
 def canonical_bytes(text: str) -> str:
-    """Base64 without line breaks. ValueError with Go's words if it is none."""
+    """Base64 without line breaks. Raises ValueError with Go's message if it is invalid."""
     position = _base64_error(text)
     if position is not None:
         raise ValueError(f"illegal base64 data at input byte {position}")

@@ -98,11 +98,11 @@ class Schema:
     def decode(
         self, api_version: str, kind: str, obj: Object, mode: str = WARN, duplicates: tuple[str, ...] = ()
     ) -> Decoded:
-        """The object as the server keeps it: the same one if it is fine as it is, else a canonical copy.
+        """The object as the server stores it: the same object if it is already canonical, otherwise a copy.
 
-        Unknown fields are left out, with warnings in mode Warn; in mode Strict they are an error.
-        DecodeError carries the upstream decoder's own words; see `cannot_be_handled`. A kind that is not
-        built in is returned as it is. `duplicates` are complaints about what the object was made from.
+        Unknown fields are dropped, with warnings in mode Warn; in mode Strict they are an error. DecodeError carries
+        the upstream decoder's message; see `cannot_be_handled`. A kind that is not built in is returned unchanged.
+        `duplicates` are the duplicate-field errors found in the request body.
         """
         node = self.kind(api_version, kind)
         if node is None or (not duplicates and is_fine(node, obj)):
@@ -246,7 +246,7 @@ class Compiler:
 
 
 def describe(node: Node, struct: str, field: Field) -> None:
-    """Gives the node of a field what depends on its type in Go."""
+    """Sets the attributes of a field's node that depend on its Go type."""
     node.keeps_null = _keeps_null(field) or (struct, field.json) in NULL_LISTS
     node.drops_zero = field.omitempty and node.kind in DROPPED and not field.type.startswith("*")
     node.zero = _zero_of(field)

@@ -1,8 +1,9 @@
-"""The thorough pass over an object: every complaint with its path, and the canonical copy.
+"""The full decoding pass over an object: reports every problem with its path, and builds the canonical copy.
 
-It does what decoding into Go structs and encoding again does: unknown fields are noted and left out, nulls and
-empty optional fields vanish, quantities, times and bytes take their canonical form; a value of a wrong type
-ends it, in the words of Go's decoder. What the quick predicates accept is shared, not copied.
+It has the effect of decoding into Go structs and encoding again. Unknown fields are recorded and dropped, nulls and
+empty optional fields are removed, and quantities, times and bytes become canonical. A value of the wrong type raises
+Go's decoding error. Values that pass the fast checks are shared, not copied.
+
 Upstream: sigs.k8s.io/json.
 """
 
@@ -66,7 +67,7 @@ class Place(NamedTuple):
 
 
 class Walk:
-    """One thorough pass. `unknown` collects the paths of unknown fields, in the order met."""
+    """One full pass. `unknown` collects the paths of unknown fields, in order."""
 
     def __init__(self) -> None:
         self.unknown: list[str] = []

@@ -1,22 +1,22 @@
-"""Go's types of the API as data: what a field is called in Go, in JSON and in protobuf, and how patches merge it.
+"""The Go types of the API as data: each field's name in Go, JSON and protobuf, and its patch strategy.
 
-Much of Kubernetes' behaviour follows from its Go structs: which zeros are written, what a template's hash is made of,
-how lists merge, what protobuf sends. Here are those of v1.36, a file a package; core.v1.txt has
+Much of Kubernetes' behavior follows from its Go structs: which zero values are written, how a template is hashed, how
+lists merge, and what protobuf sends. These are the structs of v1.36, one file per package. core.v1.txt has:
 
     Protocol = string enum=SCTP,TCP,UDP
 
     Container
     Ports []ContainerPort? 6 patch=merge merge=containerPort list=map keys=containerPort,protocol
 
-which is Go's name, the type (`?`: omitempty), the protobuf number, and options. A type without a package is one of the
-same package. JSON's name is Go's with a small first letter unless `json=` says otherwise; `inline` has no name, its
-fields are the parent's own; `required` and `optional` stand where omitempty does not say it. `atomic` behind a struct's
-name: server-side apply owns it as a whole. A file begins with the types that only rename another, with their words if
-there are only some. Types that marshal themselves (Time, Quantity …) are missing.
+A field line has the Go name, the type (`?` means omitempty), the protobuf number, and options. An unqualified type is
+in the same package. The JSON name is the Go name with a lowercase first letter, unless `json=` overrides it. An
+`inline` field has no name; its fields belong to the parent. `required` and `optional` appear only where they do not
+follow from omitempty. `atomic` after a struct's name means that server-side apply owns it as a whole. A file starts
+with named types such as `Protocol`, with their enum values if any. Types with custom marshaling (Time, Quantity …) are
+not listed.
 
-This is the one place that says what an object is: schema, protobuf, patches, hashes and OpenAPI are made from it. A
-package is read when one of its structs is first used, and only the structs in use are parsed.
-`tools/renew_types.py` writes the files from Kubernetes' source: types.go of each group in k8s.io/api.
+This is the single source for the schema, protobuf, patches, hashes and OpenAPI. Packages and structs are parsed on
+first use. `tools/renew_types.py` generates the files from the types.go of each group in k8s.io/api.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ class Field(NamedTuple):
 
 
 class Package(NamedTuple):
-    """One file: the lines of each struct, what renamed types are, and which words these take."""
+    """One file: the lines of each struct, and the underlying type and enum values of each named type."""
 
     structs: dict[str, str]
     named: dict[str, str]
@@ -69,7 +69,7 @@ def struct(name: str) -> tuple[Field, ...]:
 
 
 def shown(name: str) -> dict[str, Field]:
-    """The fields that JSON shows of a struct, by their names there."""
+    """The fields of a struct that appear in JSON, by JSON name."""
     found: dict[str, Field] = {}
     for field in struct(name):
         if field.inline:
@@ -99,8 +99,8 @@ def is_atomic(name: str) -> bool:
     return short in read_package(package).atomic
 
 
-def words_of(type_: str) -> tuple[str, ...]:
-    """The words that a type takes, such as `core.v1.Protocol`; none if it takes any."""
+def enum_values(type_: str) -> tuple[str, ...]:
+    """The enum values of a type such as `core.v1.Protocol`; empty if it is not an enum."""
     package, _, short = type_.rpartition(".")
     return read_package(package).enums.get(short, ())
 

@@ -1,7 +1,8 @@
-"""What can be wrong with a field, in upstream's words: the errors, and the rules for ports, keys and headers.
+"""Field errors with upstream's messages, and validation rules for ports, keys and headers.
 
-A rule returns what is wrong with a value; `each` makes errors of that. The rules for names and labels are in
+A rule returns the problems with a value, and `each` turns them into errors. The rules for names and labels are in
 metadata.py.
+
 Upstream: k8s.io/apimachinery/pkg/util/validation, and its package field.
 """
 
@@ -88,7 +89,7 @@ def not_negative(field: str, value: int | None) -> list[FieldError]:
 
 
 def each(field: str, value: Any, problems: Iterable[str]) -> list[FieldError]:
-    """One complaint for everything that a rule finds wrong with a value."""
+    """One error for each problem that a rule finds in a value."""
     return [invalid(field, value, problem) for problem in problems]
 
 

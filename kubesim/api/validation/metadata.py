@@ -1,6 +1,7 @@
-"""What is wrong with an object's metadata, or with changing it; and the rules for names, label keys and label values.
+"""Validates object metadata and updates to it, including names, label keys and label values.
 
-Each rule returns what is wrong with a text, in upstream's words.
+Each rule returns the problems with a value, in upstream's wording.
+
 Upstream: ValidateObjectMeta and ValidateObjectMetaUpdate in k8s.io/apimachinery/pkg/api/validation, and
 k8s.io/apimachinery/pkg/util/validation.
 """
@@ -86,7 +87,7 @@ Metadata = Mapping[str, Any]
 
 
 def validate_metadata(metadata: Metadata, name_rule: NameRule, *, namespaced: bool) -> list[FieldError]:
-    """What is wrong with the metadata of a new object."""
+    """Validates the metadata of a new object."""
     problems = [
         invalid("metadata.generateName", metadata["generateName"], problem)
         for problem in (name_rule(_prefix_as_name(metadata["generateName"])) if metadata.get("generateName") else ())
@@ -104,7 +105,7 @@ def validate_metadata(metadata: Metadata, name_rule: NameRule, *, namespaced: bo
 
 
 def validate_metadata_update(metadata: Metadata, old: Metadata) -> list[FieldError]:
-    """What is wrong with a change of metadata. What has not changed is not looked at again."""
+    """Validates an update of metadata. Unchanged fields are not checked again."""
     if metadata is old:
         return []
     problems = []
@@ -117,7 +118,7 @@ def validate_metadata_update(metadata: Metadata, old: Metadata) -> list[FieldErr
 
 
 def validate_labels(labels: Mapping[str, Any], field: str) -> list[FieldError]:
-    """What is wrong with a map of labels at `field`."""
+    """Validates a map of labels at `field`."""
     problems = []
     for key, value in labels.items():
         problems += [invalid(field, key, problem) for problem in qualified_name(key)]
@@ -139,7 +140,7 @@ def _validate_maps(metadata: Metadata, old: Metadata) -> list[FieldError]:
 
 
 def validate_annotations(annotations: Mapping[str, str], field: str) -> list[FieldError]:
-    """What is wrong with a map of annotations at `field`."""
+    """Validates a map of annotations at `field`."""
     problems = []
     for key in annotations:
         problems += each(field, key, qualified_name(key.lower()))

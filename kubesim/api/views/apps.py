@@ -1,4 +1,4 @@
-"""Deployments and ReplicaSets.
+"""Deployments, ReplicaSets, StatefulSets, DaemonSets and ControllerRevisions.
 
 Upstream: k8s.io/api/apps/v1/types.go.
 """
@@ -12,7 +12,7 @@ from kubesim.api.views.meta import ApiObject, LabelSelector
 
 
 class RollingUpdateDeployment(View, frozen=True):
-    """How many Pods may be missing or too many on the way."""
+    """How many Pods may be unavailable or surplus during a rolling update."""
 
     max_surge: IntOrString | None = None
     max_unavailable: IntOrString | None = None
@@ -26,7 +26,7 @@ class DeploymentStrategy(View, frozen=True):
 
 
 class DeploymentSpec(View, frozen=True):
-    """How many Pods of which template, and how to get there."""
+    """The desired state of a Deployment."""
 
     min_ready_seconds: int = 0
     paused: bool = False
@@ -50,7 +50,7 @@ class DeploymentCondition(View, frozen=True):
 
 
 class DeploymentStatus(View, frozen=True):
-    """How far it got."""
+    """The observed state of a Deployment."""
 
     available_replicas: int = 0
     collision_count: int | None = None
@@ -63,14 +63,14 @@ class DeploymentStatus(View, frozen=True):
 
 
 class Deployment(ApiObject, frozen=True):
-    """Rolls ReplicaSets from one template to the next."""
+    """Manages ReplicaSets to roll out a Pod template."""
 
     spec: DeploymentSpec = DeploymentSpec()
     status: DeploymentStatus = DeploymentStatus()
 
 
 class ReplicaSetSpec(View, frozen=True):
-    """How many Pods of which template."""
+    """The desired state of a ReplicaSet."""
 
     min_ready_seconds: int = 0
     replicas: int | None = None
@@ -89,7 +89,7 @@ class ReplicaSetCondition(View, frozen=True):
 
 
 class ReplicaSetStatus(View, frozen=True):
-    """How many there are."""
+    """The observed state of a ReplicaSet."""
 
     available_replicas: int = 0
     conditions: tuple[ReplicaSetCondition, ...] = ()
@@ -100,7 +100,7 @@ class ReplicaSetStatus(View, frozen=True):
 
 
 class ReplicaSet(ApiObject, frozen=True):
-    """Keeps a number of equal Pods alive."""
+    """Keeps a number of identical Pods running."""
 
     spec: ReplicaSetSpec = ReplicaSetSpec()
     status: ReplicaSetStatus = ReplicaSetStatus()
@@ -126,7 +126,7 @@ class StatefulSetUpdateStrategy(View, frozen=True):
 
 
 class StatefulSetPersistentVolumeClaimRetentionPolicy(View, frozen=True):
-    """What becomes of the claims."""
+    """Whether PersistentVolumeClaims are retained or deleted on scale-down and deletion."""
 
     when_deleted: str = ""
     when_scaled: str = ""
@@ -139,7 +139,7 @@ class StatefulSetOrdinals(View, frozen=True):
 
 
 class StatefulSetSpec(View, frozen=True):
-    """How many Pods, with which claims, in which order."""
+    """The desired state of a StatefulSet."""
 
     min_ready_seconds: int = 0
     ordinals: StatefulSetOrdinals | None = None
@@ -155,7 +155,7 @@ class StatefulSetSpec(View, frozen=True):
 
 
 class StatefulSetStatus(View, frozen=True):
-    """How far it got."""
+    """The observed state of a StatefulSet."""
 
     collision_count: int | None = None
     current_replicas: int = 0
@@ -163,14 +163,14 @@ class StatefulSetStatus(View, frozen=True):
 
 
 class StatefulSet(ApiObject, frozen=True):
-    """Pods with names and volumes of their own."""
+    """Manages Pods with stable names and their own volumes."""
 
     spec: StatefulSetSpec = StatefulSetSpec()
     status: StatefulSetStatus = StatefulSetStatus()
 
 
 class RollingUpdateDaemonSet(View, frozen=True):
-    """How many nodes may be without, or with two, on the way."""
+    """How many nodes may have no available Pod, or a surplus Pod, during a rolling update."""
 
     max_surge: IntOrString | None = None
     max_unavailable: IntOrString | None = None
@@ -184,7 +184,7 @@ class DaemonSetUpdateStrategy(View, frozen=True):
 
 
 class DaemonSetSpec(View, frozen=True):
-    """Which Pod every node gets."""
+    """The desired state of a DaemonSet."""
 
     min_ready_seconds: int = 0
     revision_history_limit: int | None = None
@@ -194,14 +194,14 @@ class DaemonSetSpec(View, frozen=True):
 
 
 class DaemonSetStatus(View, frozen=True):
-    """On how many nodes it runs."""
+    """The observed state of a DaemonSet."""
 
     collision_count: int | None = None
     number_misscheduled: int = 0
 
 
 class DaemonSet(ApiObject, frozen=True):
-    """One Pod on every node that fits."""
+    """Runs one Pod on every eligible node."""
 
     spec: DaemonSetSpec = DaemonSetSpec()
     status: DaemonSetStatus = DaemonSetStatus()

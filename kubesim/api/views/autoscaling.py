@@ -113,7 +113,7 @@ class HorizontalPodAutoscalerSpec(View, frozen=True):
 
 
 class HorizontalPodAutoscalerStatus(View, frozen=True):
-    """The present and the wanted number of replicas."""
+    """The current and desired number of replicas."""
 
     current_replicas: int = 0
     desired_replicas: int = 0
@@ -127,13 +127,13 @@ class HorizontalPodAutoscaler(ApiObject, frozen=True):
 
 
 class ScaleSpec(View, frozen=True):
-    """The wanted number of replicas."""
+    """The desired number of replicas."""
 
     replicas: int = 0
 
 
 class ScaleStatus(View, frozen=True):
-    """The present number of replicas, and the selector of their Pods as text."""
+    """The current number of replicas, and the selector of their Pods as a string."""
 
     replicas: int = 0
     selector: str = ""

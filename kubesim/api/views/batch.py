@@ -1,4 +1,4 @@
-"""Jobs, and CronJobs that make them.
+"""Jobs and CronJobs.
 
 Upstream: k8s.io/api/batch/v1/types.go.
 """
@@ -33,7 +33,7 @@ class PodFailurePolicyRule(View, frozen=True):
 
 
 class PodFailurePolicy(View, frozen=True):
-    """Rules, of which the first that fits decides."""
+    """Rules for failed Pods; the first that matches applies."""
 
     rules: tuple[PodFailurePolicyRule, ...] = ()
 
@@ -52,7 +52,7 @@ class SuccessPolicy(View, frozen=True):
 
 
 class JobSpec(View, frozen=True):
-    """How often a Pod must succeed, and how long to try."""
+    """The desired state of a Job: completions, parallelism and retry limits."""
 
     active_deadline_seconds: int | None = None
     backoff_limit: int | None = None
@@ -89,7 +89,7 @@ class UncountedTerminatedPods(View, frozen=True):
 
 
 class JobStatus(View, frozen=True):
-    """How far it got."""
+    """The observed state of a Job."""
 
     active: int = 0
     completed_indexes: str = ""
@@ -105,21 +105,21 @@ class JobStatus(View, frozen=True):
 
 
 class Job(ApiObject, frozen=True):
-    """Runs Pods to their end."""
+    """Runs Pods to completion."""
 
     spec: JobSpec = JobSpec()
     status: JobStatus = JobStatus()
 
 
 class JobTemplateSpec(View, frozen=True):
-    """What Jobs are made from."""
+    """The template from which a CronJob creates Jobs."""
 
     metadata: ObjectMeta = ObjectMeta()
     spec: JobSpec = JobSpec()
 
 
 class CronJobSpec(View, frozen=True):
-    """When to make which Job."""
+    """The schedule and the Job template."""
 
     concurrency_policy: str = ""
     failed_jobs_history_limit: int | None = None

@@ -1,4 +1,4 @@
-"""Requests for certificates.
+"""CertificateSigningRequests.
 
 Upstream: k8s.io/api/certificates/v1/types.go.
 """

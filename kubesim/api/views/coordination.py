@@ -1,4 +1,4 @@
-"""Leases: signs of life, and who leads.
+"""Leases, used for node heartbeats and leader election.
 
 Upstream: k8s.io/api/coordination/v1/types.go.
 """
@@ -20,6 +20,6 @@ class LeaseSpec(View, frozen=True):
 
 
 class Lease(ApiObject, frozen=True):
-    """A sign of life."""
+    """A lock with an expiry time, which its holder must renew."""
 
     spec: LeaseSpec = LeaseSpec()

@@ -1,4 +1,4 @@
-"""Where a Pod wants to be, must be, or bears to be: affinities, tolerations, topology spread.
+"""Scheduling constraints of a Pod: affinity, tolerations and topology spread.
 
 Upstream: k8s.io/api/core/v1/types.go.
 """
@@ -36,14 +36,14 @@ class PreferredSchedulingTerm(View, frozen=True):
 
 
 class NodeAffinity(View, frozen=True):
-    """Which nodes a Pod must and would like to be on."""
+    """The required and preferred nodes of a Pod."""
 
     preferred_during_scheduling_ignored_during_execution: tuple[PreferredSchedulingTerm, ...] = ()
     required_during_scheduling_ignored_during_execution: NodeSelector | None = None
 
 
 class PodAffinityTerm(View, frozen=True):
-    """Pods to be near to (or away from), and what near means."""
+    """Selects Pods to be co-located with or separated from, and the topology key that defines a domain."""
 
     label_selector: LabelSelector | None = None
     match_label_keys: tuple[str, ...] = ()
@@ -54,21 +54,21 @@ class PodAffinityTerm(View, frozen=True):
 
 
 class WeightedPodAffinityTerm(View, frozen=True):
-    """A term that adds or takes `weight`."""
+    """A preferred term and its `weight`."""
 
     pod_affinity_term: PodAffinityTerm | None = None
     weight: int = 0
 
 
 class PodAffinity(View, frozen=True):
-    """Which Pods a Pod must and would like to be near to."""
+    """The Pods that a Pod must or should be co-located with."""
 
     preferred_during_scheduling_ignored_during_execution: tuple[WeightedPodAffinityTerm, ...] = ()
     required_during_scheduling_ignored_during_execution: tuple[PodAffinityTerm, ...] = ()
 
 
 class PodAntiAffinity(View, frozen=True):
-    """Which Pods a Pod must and would like to be away from."""
+    """The Pods that a Pod must not or should not be co-located with."""
 
     preferred_during_scheduling_ignored_during_execution: tuple[WeightedPodAffinityTerm, ...] = ()
     required_during_scheduling_ignored_during_execution: tuple[PodAffinityTerm, ...] = ()
@@ -83,7 +83,7 @@ class Affinity(View, frozen=True):
 
 
 class Toleration(View, frozen=True):
-    """A taint that the Pod bears; an empty key with Exists bears all, an empty effect every effect."""
+    """Tolerates a taint. An empty key with Exists matches all keys, and an empty effect matches all effects."""
 
     effect: str = ""
     key: str = ""

@@ -1,4 +1,4 @@
-"""Namespaces and Secrets.
+"""Namespaces, Secrets, ResourceQuotas and Events.
 
 Upstream: k8s.io/api/core/v1/types.go.
 """
@@ -22,7 +22,7 @@ class NamespaceStatus(View, frozen=True):
 
 
 class Namespace(ApiObject, frozen=True):
-    """A room of names."""
+    """A scope for the names of objects."""
 
     spec: NamespaceSpec = NamespaceSpec()
     status: NamespaceStatus = NamespaceStatus()
@@ -47,7 +47,7 @@ class ResourceQuotaSpec(View, frozen=True):
 
 
 class ResourceQuotaStatus(View, frozen=True):
-    """The limits that were seen, and the usage."""
+    """The enforced limits and the current usage."""
 
     hard: dict[str, Quantity] | None = None
     used: dict[str, Quantity] | None = None
@@ -78,21 +78,21 @@ class ObjectReference(View, frozen=True):
 
 
 class EventSource(View, frozen=True):
-    """Which component on which host said it."""
+    """The component and host that reported an Event."""
 
     component: str = ""
     host: str = ""
 
 
 class EventSeries(View, frozen=True):
-    """How often it was said (events.k8s.io style)."""
+    """How often an Event has repeated (events.k8s.io style)."""
 
     count: int = 0
     last_observed_time: str = ""
 
 
 class Event(ApiObject, frozen=True):
-    """One thing a component said about one object."""
+    """A report from a component about an object."""
 
     type: str = ""
     action: str = ""

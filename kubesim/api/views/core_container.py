@@ -1,4 +1,4 @@
-"""Containers: what is asked for, and how they are.
+"""The spec and status of containers.
 
 Security contexts and resize policies stay dicts. Upstream: k8s.io/api/core/v1/types.go.
 """
@@ -44,7 +44,7 @@ class ResourceClaim(View, frozen=True):
 
 
 class ResourceRequirements(View, frozen=True):
-    """What is set aside for a container, and what it may use at most."""
+    """The requests and limits of a container."""
 
     claims: tuple[ResourceClaim, ...] = ()
     limits: dict[str, Quantity] = field(default_factory=dict)
@@ -77,7 +77,7 @@ class ContainerStateRunning(View, frozen=True):
 
 
 class ContainerStateTerminated(View, frozen=True):
-    """Ended, how and when."""
+    """The container has terminated: its exit code, reason and times."""
 
     container_id: str = ""
     exit_code: int = 0
@@ -97,7 +97,7 @@ class ContainerState(View, frozen=True):
 
 
 class ContainerStatus(View, frozen=True):
-    """How a container is: now, before, and how often it was restarted."""
+    """The current and previous state of a container, and its restart count."""
 
     name: str = ""
     allocated_resources: dict[str, Quantity] = field(default_factory=dict)
@@ -135,7 +135,7 @@ class HTTPHeader(View, frozen=True):
 
 
 class HTTPGetAction(View, frozen=True):
-    """Asks over HTTP; 200 to 399 is success."""
+    """Sends an HTTP GET request; status 200 to 399 is success."""
 
     host: str = ""
     http_headers: tuple[HTTPHeader, ...] = ()
@@ -145,14 +145,14 @@ class HTTPGetAction(View, frozen=True):
 
 
 class TCPSocketAction(View, frozen=True):
-    """Opens a connection; that it opens is success."""
+    """Opens a TCP connection, and succeeds if it is accepted."""
 
     host: str = ""
     port: IntOrString | None = None
 
 
 class GRPCAction(View, frozen=True):
-    """Asks the gRPC health service."""
+    """Calls the gRPC health service."""
 
     port: int = 0
     service: str = ""
@@ -165,7 +165,7 @@ class SleepAction(View, frozen=True):
 
 
 class Probe(View, frozen=True):
-    """A question asked again and again, and how many answers change one's mind."""
+    """A periodic health check, with thresholds for success and failure."""
 
     exec: ExecAction | None = None
     failure_threshold: int = 0
@@ -180,7 +180,7 @@ class Probe(View, frozen=True):
 
 
 class LifecycleHandler(View, frozen=True):
-    """What is done at a point of a container's life."""
+    """The action of a lifecycle hook."""
 
     exec: ExecAction | None = None
     http_get: HTTPGetAction | None = None
@@ -227,6 +227,6 @@ class Container(View, frozen=True):
 
 
 class EphemeralContainer(Container, frozen=True):
-    """A container added to a running Pod to look around in it."""
+    """A container added to a running Pod for debugging."""
 
     target_container_name: str = ""

@@ -21,7 +21,7 @@ class Taint(View, frozen=True):
 
 
 class NodeSpec(View, frozen=True):
-    """What is decided about a node."""
+    """The desired state of a node."""
 
     config_source: dict[str, Any] | None = None
     external_id: str = ""
@@ -74,7 +74,7 @@ class NodeSystemInfo(View, frozen=True):
 
 
 class NodeStatus(View, frozen=True):
-    """How a node is, by its kubelet."""
+    """The observed state of a node, reported by its kubelet."""
 
     addresses: tuple[NodeAddress, ...] = ()
     allocatable: dict[str, Quantity] = field(default_factory=dict)

@@ -1,4 +1,4 @@
-"""Pods and the template that they are made from.
+"""Pods and Pod templates.
 
 Upstream: k8s.io/api/core/v1/types.go.
 """
@@ -62,7 +62,7 @@ class PodDNSConfig(View, frozen=True):
 
 
 class PodSpec(View, frozen=True):
-    """What a Pod shall be."""
+    """The desired state of a Pod."""
 
     active_deadline_seconds: int | None = None
     affinity: Affinity | None = None
@@ -139,7 +139,7 @@ class PodResourceClaimStatus(View, frozen=True):
 
 
 class PodStatus(View, frozen=True):
-    """How a Pod is, by its kubelet (and the scheduler's condition PodScheduled)."""
+    """The observed state of a Pod, reported by its kubelet (and by the scheduler, for PodScheduled)."""
 
     allocated_resources: dict[str, Quantity] = field(default_factory=dict)
     conditions: tuple[PodCondition, ...] = ()
@@ -165,14 +165,14 @@ class PodStatus(View, frozen=True):
 
 
 class Pod(ApiObject, frozen=True):
-    """Containers that live and die together on one node."""
+    """A group of containers that run together on one node."""
 
     spec: PodSpec = PodSpec()
     status: PodStatus = PodStatus()
 
 
 class PodTemplateSpec(View, frozen=True):
-    """What Pods are made from."""
+    """The template from which a controller creates Pods."""
 
     metadata: ObjectMeta = ObjectMeta()
     spec: PodSpec = PodSpec()

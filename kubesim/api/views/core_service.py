@@ -25,7 +25,7 @@ class ServicePort(View, frozen=True):
 
 
 class ServiceSpec(View, frozen=True):
-    """What a Service is for."""
+    """The desired state of a Service."""
 
     type: str = ""
     allocate_load_balancer_node_ports: bool | None = None
@@ -82,7 +82,7 @@ class EndpointPort(View, frozen=True):
 
 
 class EndpointSubset(View, frozen=True):
-    """Addresses times ports."""
+    """A set of addresses that share the same ports."""
 
     addresses: tuple[EndpointAddress, ...] = ()
     not_ready_addresses: tuple[EndpointAddress, ...] = ()
@@ -101,7 +101,7 @@ class Endpoints(ApiObject, frozen=True):
 
 
 class ReplicationControllerSpec(View, frozen=True):
-    """How many Pods of which kind."""
+    """The desired state of a ReplicationController."""
 
     min_ready_seconds: int = 0
     replicas: int | None = None
@@ -110,6 +110,6 @@ class ReplicationControllerSpec(View, frozen=True):
 
 
 class ReplicationController(ApiObject, frozen=True):
-    """Keeps a number of Pods alive."""
+    """Keeps a number of identical Pods running; the predecessor of ReplicaSet."""
 
     spec: ReplicationControllerSpec = ReplicationControllerSpec()

@@ -1,4 +1,4 @@
-"""Persistent volumes and the claims to them.
+"""PersistentVolumes and PersistentVolumeClaims.
 
 Upstream: k8s.io/api/core/v1/types.go.
 """
@@ -14,7 +14,7 @@ from kubesim.api.views.meta import ApiObject, LabelSelector
 
 
 class PersistentVolumeClaimSpec(View, frozen=True):
-    """What storage is wanted."""
+    """The requested storage."""
 
     access_modes: tuple[str, ...] = ()
     resources: dict[str, Any] | None = None
@@ -31,7 +31,7 @@ class ModifyVolumeStatus(View, frozen=True):
 
 
 class PersistentVolumeClaimStatus(View, frozen=True):
-    """What storage was given."""
+    """The phase of a claim, and the storage that is bound to it."""
 
     capacity: dict[str, Quantity] = field(default_factory=dict)
     current_volume_attributes_class_name: str = ""
@@ -40,7 +40,7 @@ class PersistentVolumeClaimStatus(View, frozen=True):
 
 
 class PersistentVolumeClaim(ApiObject, frozen=True):
-    """A claim to storage."""
+    """A request for storage."""
 
     spec: PersistentVolumeClaimSpec = PersistentVolumeClaimSpec()
     status: PersistentVolumeClaimStatus = PersistentVolumeClaimStatus()
@@ -60,7 +60,7 @@ class CSIPersistentVolumeSource(View, frozen=True):
 
 
 class HostPathVolumeSource(View, frozen=True):
-    """A folder of a node."""
+    """A directory on a node."""
 
     path: str = ""
 

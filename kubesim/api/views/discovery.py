@@ -1,4 +1,4 @@
-"""Endpoint slices: which Pods answer for a Service.
+"""EndpointSlices: the backends of a Service.
 
 Upstream: k8s.io/api/discovery/v1/types.go.
 """

@@ -1,7 +1,9 @@
-"""What every object carries: its metadata, who owns it, how it is selected.
+"""Object metadata, owner references, label selectors and conditions.
 
-`metadata.managedFields` is left out on purpose: it is the biggest part of most objects, and only the apiserver
-reads it. Upstream: k8s.io/apimachinery/pkg/apis/meta/v1/types.go.
+`metadata.managedFields` is left out on purpose: it is the largest part of most objects, and only the API server reads
+it.
+
+Upstream: k8s.io/apimachinery/pkg/apis/meta/v1/types.go.
 """
 
 from msgspec import field
@@ -21,7 +23,7 @@ class OwnerReference(View, frozen=True):
 
 
 class ObjectMeta(View, frozen=True):
-    """Name, identity, labels, and where an object is in its life."""
+    """The metadata of an object: name, UID, labels, owners and deletion state."""
 
     annotations: dict[str, str] = field(default_factory=dict)
     creation_timestamp: str = ""

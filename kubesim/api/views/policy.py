@@ -1,4 +1,4 @@
-"""Disruption budgets: how many Pods of a set may be taken away at a time.
+"""PodDisruptionBudgets, which limit how many Pods of a set may be evicted at a time.
 
 Upstream: k8s.io/api/policy/v1/types.go.
 """
@@ -10,7 +10,7 @@ from kubesim.api.views.meta import ApiObject, LabelSelector
 
 
 class PodDisruptionBudgetSpec(View, frozen=True):
-    """Which Pods, and how many must stay."""
+    """Selects Pods, and says how many must stay available."""
 
     max_unavailable: IntOrString | None = None
     min_available: IntOrString | None = None
@@ -18,7 +18,7 @@ class PodDisruptionBudgetSpec(View, frozen=True):
 
 
 class PodDisruptionBudgetStatus(View, frozen=True):
-    """How many may go now."""
+    """The number of healthy Pods and of allowed disruptions."""
 
     disrupted_pods: dict[str, str] = field(default_factory=dict)
     disruptions_allowed: int = 0

@@ -8,7 +8,7 @@ from kubesim.api.views.meta import ApiObject
 
 
 class StorageClass(ApiObject, frozen=True):
-    """A way to make volumes."""
+    """Describes how to provision volumes."""
 
     provisioner: str = ""
     volume_binding_mode: str = ""

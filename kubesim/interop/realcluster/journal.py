@@ -50,7 +50,7 @@ class Journal:
         self.undo = Undo(driver=driver)
 
     async def about_to_act(self, operation: Operation) -> None:
-        """A fault is about to be made. A machine that is started again may come back as another Node."""
+        """Records a fault before it is injected. A restarted machine may rejoin as a new Node object."""
         if operation.what == NODE and operation.node not in self.undo.nodes:
             self.undo.nodes = {**self.undo.nodes, operation.node: await self.look(operation.node)}
         self.undo.operations = [*self.undo.operations, (operation.what, operation.verb, operation.node)]
@@ -69,7 +69,7 @@ class Journal:
             await self._write()
 
     async def look(self, name: str) -> NodeBefore:
-        """What can be changed about a node, as it is now."""
+        """The current values of a node's mutable fields."""
         try:
             return node_before((await self._client.get(NODES, name)).object)
         except ApiError:

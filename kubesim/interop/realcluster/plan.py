@@ -57,12 +57,12 @@ class Plan(msgspec.Struct, frozen=True):
 
     @property
     def impossible(self) -> list[str]:
-        """What cannot be done, with its step."""
+        """The impossible actions, each with its step."""
         return [f"step {step.number} ({step.when}): {why}" for step in self.steps for why in step.impossible]
 
     @property
     def disrupts(self) -> list[str]:
-        """What concerns the whole cluster, with its step."""
+        """The actions that affect the whole cluster, each with its step."""
         return [f"step {step.number} ({step.when}): {why}" for step in self.steps for why in step.disrupts]
 
 

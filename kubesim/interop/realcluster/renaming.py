@@ -91,7 +91,7 @@ class RenamedTransport:
         return RenamedWatch(await self._inner.watch(self._outward(request)), self)
 
     async def connect(self, request: Request) -> Session:
-        """Connects to a process behind the apiserver."""
+        """Opens a stream to a process through the API server."""
         return await self._inner.connect(self._outward(request))
 
     def event(self, event: WatchEvent) -> WatchEvent:

@@ -52,7 +52,7 @@ class ReportingTransport:
             raise
 
     async def connect(self, request: Request) -> Session:
-        """Connects to a process behind the apiserver."""
+        """Opens a stream to a process through the API server."""
         return await self._inner.connect(request)
 
     def _refused(self, request: Request, error: ApiError) -> None:

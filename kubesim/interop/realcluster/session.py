@@ -103,7 +103,7 @@ class Session:
     # -- before -----------------------------------------------------------------------------------------
 
     async def plan(self, loaded: Loaded) -> Plan:
-        """What the scenario would do here."""
+        """Plans the replay of a scenario on this cluster."""
         try:
             nodes = [item.object for item in (await self.client.list(NODES)).items]
         except ApiError as error:
@@ -124,7 +124,7 @@ class Session:
         await check_permissions(self.client, self.access, cluster_wide=bool(plan.disrupts))
 
     async def clean_leftovers(self, *, everything: bool = False) -> list[str]:
-        """What earlier runs have left behind; what could not be cleaned up."""
+        """Cleans up after earlier replays, and returns the problems."""
         return await cleaning.clean_leftovers(self.client, self.driver, self._tell, everything=everything)
 
     # -- the run ----------------------------------------------------------------------------------------
@@ -133,7 +133,7 @@ class Session:
         self, loaded: Loaded, plan: Plan, narrate: Callable[[Line], None], *, trace_to: Lines | None = None,
         everything: bool = False,
     ) -> RunResult:  # fmt: skip
-        """Plays the scenario in a namespace of its own."""
+        """Replays the scenario in its own namespace."""
         suffix = self._sim.chance.uid().replace("-", "")[:SUFFIX_DIGITS]
         run = f"{loaded.scenario.metadata.name}-{suffix}"
         await self._make_namespace(safety.run_namespace(loaded.scenario.metadata.name, suffix), run)

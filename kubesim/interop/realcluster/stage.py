@@ -78,7 +78,7 @@ class RealStage:
         )
 
     async def run_until(self, holds: Callable[[], bool], *, timeout_seconds: float, what: str) -> None:
-        """Lets time pass until `holds()`, asked after every change; NotReachedError after `timeout_seconds`."""
+        """Waits until `holds()`, checked after every change. Raises NotReachedError after `timeout_seconds`."""
         reached = self.sim.loop.create_future()
 
         def ask(_: Change) -> None:

@@ -47,7 +47,7 @@ class Tracker:
         self._stop = cluster.observer.listen(self._heard)
 
     def moves(self) -> tuple[Move, ...]:
-        """What became of everything that was there, and what came; a Pod that stayed on its node is no move."""
+        """The Pods that were added, removed or replaced. A Pod that stayed on its node is not included."""
         self._cluster.observer.flush()
         self._stop()
         after = {pod.uid: pod for pod in pods_of(self._cluster)}

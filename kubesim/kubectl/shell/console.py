@@ -46,7 +46,7 @@ class Console(Terminal):
         self._has_news = asyncio.Event()
 
     def as_program(self, main: Main, words: Sequence[str]) -> Program:
-        """Runs `main` until it ends, or until nobody wants it any more."""
+        """Runs `main` until it returns, or until the shell terminates the program."""
         task = asyncio.get_running_loop().create_task(main(words, self), name="shell/program")
         task.add_done_callback(lambda _: self._has_news.set())
         helpers: list[Process] = []
@@ -134,15 +134,15 @@ class Console(Terminal):
         return read_file(self._shell.files, self.absolute(path))
 
     def write_file(self, path: str, data: bytes) -> None:
-        """Writes a file, and makes the folders above it; raises OSError."""
+        """Writes a file and creates its parent directories; raises OSError."""
         write_file(self._shell.files, self.absolute(path), data)
 
     def make_folder(self, path: str) -> None:
-        """Makes a folder and those above it; raises OSError."""
+        """Creates a directory and its parents; raises OSError."""
         _check(self._shell.files.make_directory(self.absolute(path)))
 
     def list_folder(self, path: str) -> list[str] | None:
-        """The sorted names in a folder; None if it is none."""
+        """The sorted names in a directory; None if `path` is not a directory."""
         files = self._shell.files
         path = self.absolute(path)
         return files.entries(path) if files.is_directory(path) else None

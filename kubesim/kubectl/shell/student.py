@@ -149,7 +149,7 @@ class StudentShell:
         return read_file(self._files, absolute_from(HOME, path)).decode(errors="replace")
 
     def write(self, path: str, content: str | bytes) -> None:
-        """Writes a file, and makes the folders above it; raises OSError. A script with `#!` can be run."""
+        """Writes a file and creates its parent directories; raises OSError. A script with `#!` is executable."""
         data = content.encode() if isinstance(content, str) else content
         path = absolute_from(HOME, path)
         write_file(self._files, path, data)
@@ -157,16 +157,16 @@ class StudentShell:
             self._files.change(path, 0o755)
 
     def paths(self) -> list[str]:
-        """The files in the home folder and below that are not hidden, by their path from there."""
+        """The relative paths of all files in the home directory that are not hidden."""
         return [path for path, _ in self._walk("") if not path.endswith("/") and "/." not in f"/{path}"]
 
     def save(self) -> Object:
-        """The home folder and the history, as data for JSON."""
+        """The home directory and the history, as JSON data."""
         files = {path: {"data": b64encode(file.data).decode(), "mode": file.mode} for path, file in self._walk("")}
         return {"version": 1, "files": files, "history": self.history[-HISTORY_LINES_MAX:]}
 
     def restore(self, saved: Object) -> None:
-        """Puts what `save` returned over what is there. ValueError, with nothing changed, if it is something else."""
+        """Restores the result of `save` over the current state. Invalid data raises ValueError and changes nothing."""
         try:
             files = {path: File(b64decode(each["data"]), int(each["mode"])) for path, each in saved["files"].items()}
             self.history[:] = [str(line) for line in saved["history"]]

@@ -64,13 +64,13 @@ class Netexec:
         }  # fmt: skip
 
     def answer(self, request: HttpRequest) -> HttpHandling:
-        """The page that is asked for, or the time."""
+        """The requested page, or the current time."""
         if override := self._flags.text("http-override"):
             request = HttpRequest("GET", override, request.headers, request.client)
         return (yield from self._pages.get(path_of(request), self._now)(request))
 
     def datagram(self, protocol: str, port: int) -> Callable[[bytes, str], Generator[Effect, bytes | None, bytes]]:
-        """What it says to `hostname`, `echo WORDS`, `clientip` and `serverport`, in whatever case they are written."""
+        """The reply to `hostname`, `echo WORDS`, `clientip` or `serverport`, which are case-insensitive."""
 
         def answer(data: bytes, client: str) -> Generator[Effect, bytes | None, bytes]:
             asked = data.decode(errors="replace").strip().lower()

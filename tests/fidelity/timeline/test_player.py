@@ -32,9 +32,9 @@ def test_what_cannot_be_played_is_told_and_counts_as_differing() -> None:
     assert not trial.agrees
     assert [note.partition(":")[0] for note in trial.notes] == [
         "the unknown scenario field 'color' was ignored",
-        "step 1 was not played",
-        "step 2 was not played",
-        "step 3 was not played",
+        "step 1 was not replayed",
+        "step 2 was not replayed",
+        "step 3 was not replayed",
     ]
     assert "unknown kind of step: freeze_node" in trial.notes[2]
 

@@ -41,14 +41,14 @@ class Context:
             notes.append(words)
 
     def shown(self, path: str) -> str:
-        """A path as seen from the project's folder, if it is in there."""
+        """A path relative to the project directory, if it is inside it."""
         folder = self.found.folder
         if not Path(path).is_relative_to(folder):
             return path
         return "." if Path(path) == folder else f"./{Path(path).relative_to(folder)}"
 
     def file_name(self, path: Path, name: str) -> str:
-        """The name of the object that holds a file: another one if a file of another folder has that name already."""
+        """The name of the object for a file, made unique if a file from another directory has the same name."""
         if self._files.setdefault(name, path) == path:
             return name
         return self.file_name(path, f"{dns_name(path.parent.name) or 'other'}-{name}")

@@ -35,7 +35,7 @@ def _amounts(cpus: float | None, memory: int | None) -> Object:
 
 
 def strategy_of(service: Service, *, has_claim: bool) -> Object:
-    """The Deployment strategy. A service that writes to a PersistentVolumeClaim stops its old Pod first."""
+    """The Deployment strategy. The default for a service with a PersistentVolumeClaim is Recreate."""
     update = service.deploy.update_config
     if update is None:
         return {"type": "Recreate"} if has_claim else {}

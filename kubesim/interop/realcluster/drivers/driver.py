@@ -35,7 +35,7 @@ class Operation(NamedTuple):
 
     @property
     def text(self) -> str:
-        """In a scenario's words."""
+        """The operation as a scenario writes it."""
         name = f"{self.node}, {CONTROL_PLANE}" if self.what == LINK else self.node
         return f"{self.verb} {'kubelet/' if self.what == KUBELET else ''}{name}"
 
