@@ -1,6 +1,6 @@
-"""A small operator written with kopf: the status of every Site says how long its text is.
+"""A small kopf operator that writes the length of each Site's text into its status.
 
-Run it on any cluster with `kopf run examples/kopf_sites.py`; examples/test_kopf_sites.py tests it without one.
+Run it on any cluster with `kopf run examples/kopf_sites.py`. examples/test_kopf_sites.py tests it without a cluster.
 """
 
 import kopf
@@ -10,5 +10,5 @@ import kopf
 @kopf.on.create("example.com", "v1", "sites")
 @kopf.on.update("example.com", "v1", "sites", field="spec.text")
 def publish(spec, patch, **_):
-    """kopf runs a function that is no coroutine in a thread; a simulated clock waits for it."""
+    """Updates the status. kopf runs a synchronous handler in a thread, and the simulated clock waits for it."""
     patch.status["characters"] = len(spec["text"])

@@ -1,8 +1,8 @@
-"""The least agent for `kubesim grade`: it has no model, and runs the commands that it is given through MCP.
+"""A minimal agent for `kubesim grade`. It has no model, and runs the given commands through MCP.
 
-    kubesim grade EXERCISE --agent "python FOLDER/mcp_agent.py {mcp} 'kubectl get pods'"
+    kubesim grade EXERCISE --agent "python DIRECTORY/mcp_agent.py {mcp} 'kubectl get pods'"
 
-A real one hands the question (standard input) and `list_tools()` to a model, and calls what that asks for.
+A real agent passes the task (standard input) and `list_tools()` to a model, and calls the tools that it requests.
 """
 
 import asyncio
@@ -14,7 +14,7 @@ from mcp import Client, StdioServerParameters
 
 
 async def work(server: StdioServerParameters, commands: list[str]) -> None:
-    """Prints what each command prints, and lets half a minute pass after it."""
+    """Runs each command, prints its output, and waits 30 simulated seconds."""
     async with Client(server) as client:
         for command in commands:
             result = await client.call_tool("bash", {"command": command})

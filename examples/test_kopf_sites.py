@@ -1,4 +1,4 @@
-"""Tests the operator in kopf_sites.py: unchanged, in virtual time, and with everything that may go wrong."""
+"""Tests the unmodified operator in kopf_sites.py in virtual time, under all kinds of faults."""
 
 from pathlib import Path
 
@@ -10,7 +10,7 @@ Site = crd(HERE / "sites-crd.yaml")
 
 @simulate(operator=kopf_operator(HERE / "kopf_sites.py"), explore="all", seconds=5)
 async def test_a_site_knows_how_long_its_text_is(cluster):
-    """Also after a crash between any two writes, with late events, conflicts and lost answers."""
+    """The status is correct despite crashes between writes, stale caches, conflicts and lost responses."""
     await cluster.apply(Site.object("blog", text="hello"))
     await eventually(lambda c: c.count(Site, characters=5) == 1, within=60)
     await cluster.apply(Site.object("blog", text="hello, world"))

@@ -1,10 +1,10 @@
-"""How to test a controller of one's own: one story, one crash, and one property over random trouble.
+"""Three ways to test your controller: the normal case, a crash, and a property under random faults.
 
     pip install -e '.[testing]'
     pytest examples
 
-The fixture `cluster` is a whole cluster in virtual time; when a test ends, kubesim's invariants are checked, also
-for the caches of the controller under test.
+The `cluster` fixture is a complete cluster in virtual time. After each test, kubesim checks its invariants, including
+that the informer caches of your controller are up to date.
 """
 
 from __future__ import annotations
@@ -33,12 +33,12 @@ ME = "zone-labeler"
 
 
 def install(cluster: SimCluster) -> None:
-    """Runs the controller on the control plane's machine, where it can be crashed like everything else."""
+    """Runs the controller on the control plane node, where faults can target it like any other component."""
     cluster.add(ME, lambda client: ZoneLabeler(cluster.sim, client))
 
 
 def is_right(cluster: SimCluster) -> bool:
-    """The property: every Pod that was bound carries its node's zone, and no other Pod carries one."""
+    """The property: every bound Pod has its node's zone label, and no other Pod has one."""
     return all(
         labels_of(pod).get(ZONE) == ZONES.get(pod.object["spec"].get("nodeName", "")) for pod in cluster.all(PODS)
     )
@@ -46,7 +46,7 @@ def is_right(cluster: SimCluster) -> bool:
 
 @pytest.mark.cluster(nodes=NODES)
 async def test_every_pod_carries_its_zone(cluster: SimCluster) -> None:
-    """A story: Pods are made, and labelled in the instant in which they are bound."""
+    """The normal case: Pods are labeled as soon as they are bound."""
     install(cluster)
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=6")
     await cluster.run_until(lambda: len(cluster.all(PODS)) == 6 and is_right(cluster), timeout_seconds=1)
@@ -54,8 +54,8 @@ async def test_every_pod_carries_its_zone(cluster: SimCluster) -> None:
 
 
 @pytest.mark.cluster(nodes=NODES)
-async def test_what_it_missed_while_it_was_dead_is_made_up_for(cluster: SimCluster) -> None:
-    """A crash: it works from the state that it finds, so nothing has to be remembered."""
+async def test_it_catches_up_after_a_crash(cluster: SimCluster) -> None:
+    """After a crash, the controller reconciles from the current state, so it does not need the missed events."""
     install(cluster)
     cluster.faults.crash(ME)
     await cluster.kubectl.run("create deployment web --image=nginx --replicas=6")
@@ -68,13 +68,13 @@ async def test_what_it_missed_while_it_was_dead_is_made_up_for(cluster: SimClust
 
 @settings(max_examples=10, derandomize=True, deadline=None)
 @given(deployments(), fault_schedules(processes=(ME, "apiserver")))
-def test_whatever_happens_it_gets_there(deployment: dict[str, Any], faults: list[FaultAt]) -> None:
-    """A property: once all is repaired, every Pod is labelled. Hypothesis looks for trouble that prevents it."""
-    run(lambda: live_through(deployment, faults))
+def test_it_converges_under_random_faults(deployment: dict[str, Any], faults: list[FaultAt]) -> None:
+    """Once all faults are repaired, every Pod is labeled. Hypothesis searches for a counterexample."""
+    run(lambda: run_with_faults(deployment, faults))
 
 
-async def live_through(deployment: dict[str, Any], faults: list[FaultAt]) -> None:
-    """One random story."""
+async def run_with_faults(deployment: dict[str, Any], faults: list[FaultAt]) -> None:
+    """Runs one generated Deployment and fault schedule."""
     async with checked_cluster(nodes=NODES, behavior="hollow") as cluster:
         install(cluster)
         await cluster.apply(deployment)

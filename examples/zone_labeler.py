@@ -1,8 +1,7 @@
-"""A controller of one's own: it labels every Pod with the zone of the node that it runs on.
+"""An example controller that labels every Pod with the zone of its node.
 
-The shape is that of any controller. Informers keep a copy of what it cares about, their handlers put keys into
-a work queue, and one worker takes a key and makes things right from the state that it finds: never from the
-event, so that it does not matter what was missed while it was away.
+It has the structure of any controller. Informers cache the objects, their event handlers add keys to a work queue, and
+a worker reconciles each key. The worker reads the current state and never the event, so missed events do not matter.
 """
 
 from __future__ import annotations
@@ -16,12 +15,12 @@ from kubesim.client.workqueue import WorkQueue
 from kubesim.sim import Simulation, Tasks
 
 NODE_ZONE = "topology.kubernetes.io/zone"
-ZONE = "example.com/zone"  # The apiserver itself copies the other one, but only at the moment of binding.
+ZONE = "example.com/zone"  # The API server copies NODE_ZONE to a Pod too, but only when it is bound.
 BY_NODE = "node"
 
 
 class ZoneLabeler:
-    """Keeps the label `example.com/zone` of every Pod that was bound equal to the zone of its node."""
+    """Keeps the `example.com/zone` label of every bound Pod equal to the zone of its node."""
 
     def __init__(self, sim: Simulation, client: Client) -> None:
         self.client = client
@@ -34,7 +33,7 @@ class ZoneLabeler:
         self.nodes.add_handler(on_add=self._node_changed, on_update=lambda _, new: self._node_changed(new))
 
     async def run(self) -> None:
-        """Works until cancelled."""
+        """Runs the control loop until cancelled."""
         async with Tasks("zone-labeler") as tasks:
             tasks.spawn(self.informers.run(), "informers")
             await self.informers.wait_synced()
@@ -43,24 +42,24 @@ class ZoneLabeler:
                 try:
                     await self.reconcile(key)
                 except (ApiError, TransportError):
-                    self.queue.add_rate_limited(key)  # Somebody was faster, or nobody answers: again, later.
+                    self.queue.add_rate_limited(key)  # A conflict or a network error: retry with backoff.
                 else:
                     self.queue.forget(key)
                 finally:
                     self.queue.done(key)
 
     async def reconcile(self, key: str) -> None:
-        """Makes one Pod right."""
+        """Updates one Pod's label if it differs from the desired state."""
         pod = self.pods.get(key)
         if pod is None:
             return  # Deleted.
         node = self.nodes.get(pod.object["spec"].get("nodeName", ""))
         if node is None:
-            return  # Not bound yet, or its node is gone: then the Pod will be soon.
+            return  # The Pod is not bound yet, or its node has been deleted.
         zone = labels_of(node).get(NODE_ZONE)
         if labels_of(pod).get(ZONE) == zone:
             return
-        patch = {"metadata": {"uid": pod.uid, "labels": {ZONE: zone}}}  # The uid: this Pod, not one of its name.
+        patch = {"metadata": {"uid": pod.uid, "labels": {ZONE: zone}}}  # The UID guards against a reused name.
         try:
             await self.client.merge_patch(PODS, pod.name, patch, pod.namespace)
         except NotFoundError:

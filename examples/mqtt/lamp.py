@@ -2,7 +2,7 @@
 
     python examples/mqtt/lamp.py localhost 1883 classroom/kubesim/kubesim
 
-Here the lamp is the terminal; put the two lines that switch yours into `shine`.
+This version draws the lamp in the terminal. To control a real one, change `shine`.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ def shine(on: bool, dark_nodes: list[str]) -> None:
 
 
 async def blink(ready: dict[str, str]) -> None:
-    """On and off while there is a node that is not ready."""
+    """Blinks while any node is not Ready."""
     on = False
     while True:
         dark_nodes = sorted(name for name, value in ready.items() if value != "True")
@@ -33,7 +33,7 @@ async def blink(ready: dict[str, str]) -> None:
 
 
 async def main(host: str, port: int, cluster: str) -> None:
-    """Listens to the states of the nodes: they are retained, so the lamp is right from the first moment."""
+    """Subscribes to the node statuses. They are retained messages, so the lamp is correct from the start."""
     ready: dict[str, str] = {}
     blinking = asyncio.create_task(blink(ready))
     async with aiomqtt.Client(host, port) as client:

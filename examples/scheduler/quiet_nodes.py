@@ -1,7 +1,7 @@
-"""A scheduler plugin of one's own: it keeps Pods off nodes that are reserved, and prefers those that run fewest Pods.
+"""Two custom scheduler plugins: one keeps Pods off reserved nodes, the other prefers the node with the fewest Pods.
 
-One method makes a plugin: `filter` says whether a Pod can run on a node, `score` how well (0 to 100). Both see one node
-at a time. The configuration beside this file enables the two; start a cluster with it:
+A plugin needs only one method: `filter` decides whether a Pod can run on a node, and `score` rates the node from 0 to
+100. Both are called once per node. Start a cluster with the configuration that enables them:
 
     kubesim start --scheduler-config examples/scheduler/quiet-nodes.yaml
 """
@@ -18,18 +18,18 @@ RESERVED_FOR = "example.com/reserved-for"
 
 
 class ReservedNodes(FilterPlugin):
-    """A node with the label `example.com/reserved-for: NAMESPACE` takes Pods of that namespace only."""
+    """A node with the label `example.com/reserved-for: NAMESPACE` accepts only Pods from that namespace."""
 
     name = "ReservedNodes"
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:  # noqa: ARG002
-        """The text appears in `kubectl describe pod`, counted over the nodes."""
+        """Rejects reserved nodes. The message appears in `kubectl describe pod`, with the number of nodes."""
         namespace = node.known.metadata.labels.get(RESERVED_FOR, pod.namespace)
         return SUCCESS if namespace == pod.namespace else unresolvable("node(s) were reserved for another namespace")
 
 
 class FewestPods(ScorePlugin):
-    """Prefers the node that runs the fewest Pods, whatever these ask for."""
+    """Prefers the node that runs the fewest Pods, regardless of their resource requests."""
 
     name = "FewestPods"
 

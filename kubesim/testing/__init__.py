@@ -1,16 +1,14 @@
-"""Tests of operators and controllers; see docs/testing.md.
+"""Tools for testing operators and controllers; see docs/testing.md.
 
-    from kubesim.testing import always, crd, eventually, faults, simulate
+* `simulate` reruns an operator test with crashes, stale caches and other faults; `faults` selects them.
+* `crd` loads a custom kind, with Hypothesis strategies, from its CustomResourceDefinition.
+* `program` and `kopf_operator` create an operator from a Python command or from kopf handlers.
+* `always`, `never`, `eventually`, `until` and `leads_to` assert conditions over time.
+* `checked_cluster` is a cluster whose invariants are checked, for any test framework.
+* `kubesim.testing.plugin` has the pytest fixtures `cluster` and `sim`, which need no import.
+* `kubesim.testing.strategies` generates nodes, Pods, Deployments and fault schedules with Hypothesis.
 
-* `simulate` repeats a test of an operator with crashes, late events and other orders; `faults` selects them.
-* `crd` makes a custom kind, with Hypothesis strategies, from its CustomResourceDefinition.
-* `program` and `kopf_operator` make an operator from a Python command and from kopf handlers.
-* `always`, `never`, `eventually`, `until` and `leads_to` state conditions.
-* `kubesim.testing.plugin`: the fixtures `cluster` and `sim`, which pytest finds without an import.
-* `kubesim.testing.clusters.checked_cluster`: a cluster whose invariants are checked, for any test framework.
-* `kubesim.testing.strategies`: nodes, Pods, Deployments and fault schedules; needs Hypothesis.
-
-Names are imported on first use, since pytest loads the plugin in every run of an environment.
+Names are imported on first use, because pytest loads the plugin in every test run.
 """
 
 from __future__ import annotations

@@ -14,48 +14,48 @@ from kubesim.cluster import CONTROL_PLANE, Component, SimCluster
 from kubesim.testing.checks import Watching, check_settled
 from kubesim.testing.conditions import PRESENT
 from kubesim.testing.errors import BrokenInvariantError
-from kubesim.testing.hot_loops import HotLoops
+from kubesim.testing.hot_loops import HotLoopDetector
 
 QUIET_SECONDS = 25
-LAG_SECONDS = 120  # A connection is given up after 45 s, and an informer pauses for at most 60 s.
+LAG_SECONDS = 120  # A connection times out after 45 s, and an informer backs off for at most 60 s.
 
 
 class TestedCluster(SimCluster):
-    """A SimCluster that ends the test when a component of yours writes without end at one instant."""
+    """A SimCluster that fails the test if a component that you added writes in a hot loop."""
 
-    __test__ = False  # This is no test, whatever pytest makes of its name.
+    __test__ = False  # Keeps pytest from collecting this class.
 
     def add(self, name: str, make: Callable[[Client], Component], *, host: str = CONTROL_PLANE) -> None:
-        """Installs a component of yours; see `SimCluster.add`."""
+        """Adds your component; see `SimCluster.add`."""
         if name not in self.between:
-            hot_loops = HotLoops(self, name, partial(self._fail, name), at_once=True)
-            self.between[name] = lambda way: CountedTransport(way, hot_loops)
+            hot_loops = HotLoopDetector(self, name, partial(self._fail, name), at_once=True)
+            self.between[name] = lambda transport: CountedTransport(transport, hot_loops)
         super().add(name, make, host=host)
 
     def _fail(self, name: str, error: BrokenInvariantError) -> None:
-        self.faults.crash(name)  # Else the test could not even end.
+        self.faults.crash(name)  # Otherwise the test could not finish.
         self.sim.loop.call_exception_handler({"message": str(error), "exception": error})
 
 
 class CountedTransport:
-    """Tells `hot_loops` of every write."""
+    """Reports every write to the hot loop detector."""
 
-    def __init__(self, way: Transport, hot_loops: HotLoops) -> None:
-        self._way = way
+    def __init__(self, transport: Transport, hot_loops: HotLoopDetector) -> None:
+        self._transport = transport
         self._hot_loops = hot_loops
-        self.watch = way.watch
-        self.connect = way.connect
+        self.watch = transport.watch
+        self.connect = transport.connect
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch."""
-        response = await self._way.request(request)
+        """Sends a request with any verb except watch."""
+        response = await self._transport.request(request)
         if request.verb in WRITES:
             self._hot_loops.wrote(request, response)
         return response
 
 
 class Invariants:
-    """Watches what must always hold of a cluster; made before the cluster starts."""
+    """Monitors the invariants of a cluster. Create it before the cluster starts."""
 
     def __init__(self, cluster: SimCluster) -> None:
         self._cluster = cluster
@@ -63,13 +63,13 @@ class Invariants:
         cluster.observer.listen(self._watching.see)
 
     async def check(self, *, settle: bool = True) -> None:
-        """AssertionError that lists what did not hold; `settle=False` leaves out what holds only when nothing moves."""
+        """Raises an AssertionError that lists all violations. `settle=False` skips the checks of a settled cluster."""
         cluster = self._cluster
         violations = list(self._watching.violations)
         if settle:
             await cluster.settle(QUIET_SECONDS)
             found = await check_settled(cluster)
-            if found:  # Perhaps a component has not found the apiserver again yet after a fault.
+            if found:  # A component may not have reconnected to the API server yet.
                 await cluster.run_for(LAG_SECONDS)
                 await cluster.settle(QUIET_SECONDS)
                 found = await check_settled(cluster)
@@ -79,9 +79,9 @@ class Invariants:
 
 @asynccontextmanager
 async def checked_cluster(*, settle: bool = True, **options: Any) -> AsyncIterator[SimCluster]:
-    """A booted SimCluster; at the end every invariant must have held, or an AssertionError lists what did not.
+    """Starts a SimCluster with `options`, and raises an AssertionError on exit if an invariant was violated.
 
-    `settle=False` leaves out those invariants that hold only when nothing moves.
+    `settle=False` skips the invariants that hold only in a settled cluster.
     """
     cluster = TestedCluster(**options)
     invariants = Invariants(cluster)

@@ -1,7 +1,7 @@
-"""What a test says of its cluster: `always`, `never`, `eventually`, `until` and `leads_to`.
+"""Conditions over time: `always`, `never`, `eventually`, `until` and `leads_to`.
 
-Each takes a function of the cluster. It is asked after every change, at the end of its instant. They are for tests that
-run on virtual time: with the fixture `cluster`, or under `simulate`.
+Each takes a function of the cluster, which is evaluated at the end of every instant in which something changed. Use
+them with the `cluster` fixture or under `simulate`. `what` describes the condition in the failure message.
 """
 
 from __future__ import annotations
@@ -13,14 +13,14 @@ from linecache import getlines
 
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.testing.errors import BrokenInvariantError
-from kubesim.testing.others import PatientCluster
+from kubesim.testing.others import RecoveringCluster
 
 Holds = Callable[[SimCluster], object]
 PRESENT: ContextVar[SimCluster] = ContextVar("kubesim_present_cluster")
 
 
 def always(holds: Holds, what: str = "") -> None:
-    """Fails the test as soon as `holds` is false, from now on to its end."""
+    """Fails the test if `holds` is false at any time from now on."""
     cluster = present()
     text = what or source_of(holds)
 
@@ -33,13 +33,13 @@ def always(holds: Holds, what: str = "") -> None:
 
 
 def never(happens: Holds, what: str = "") -> None:
-    """Fails the test as soon as `happens` is true, from now on to its end."""
+    """Fails the test if `happens` is true at any time from now on."""
     text = what or source_of(happens)
     always(lambda cluster: not happens(cluster), f"never {text}")
 
 
 async def eventually(holds: Holds, within: float = 300, what: str = "") -> None:
-    """Lets time pass until `holds`; fails the test after `within` virtual seconds."""
+    """Waits until `holds` is true. Fails the test if that takes more than `within` virtual seconds."""
     cluster = present()
     text = what or source_of(holds)
     try:
@@ -49,7 +49,7 @@ async def eventually(holds: Holds, within: float = 300, what: str = "") -> None:
 
 
 async def until(holds: Holds, event: Holds, within: float = 300, what: str = "") -> None:
-    """Lets time pass until `event`, and fails the test if `holds` is false before that."""
+    """Waits until `event` is true. Fails the test if `holds` is false before then."""
     cluster = present()
     text = what or f"{source_of(holds)}, until {source_of(event)}"
     is_over = False
@@ -58,7 +58,7 @@ async def until(holds: Holds, event: Holds, within: float = 300, what: str = "")
         nonlocal is_over
         is_over = is_over or bool(event(cluster))
         if not is_over and not holds(cluster):
-            raise BrokenInvariantError(f"this did not hold so long: {text}")
+            raise BrokenInvariantError(f"the condition became false too early: {text}")
 
     see()
     unsubscribe = cluster.observer.listen(see)
@@ -67,7 +67,7 @@ async def until(holds: Holds, event: Holds, within: float = 300, what: str = "")
 
 
 def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -> None:
-    """From now on: whenever `cause` becomes true, `effect` is true at most `within` virtual seconds later."""
+    """Fails the test unless `effect` is true within `within` virtual seconds whenever `cause` becomes true."""
     cluster = present()
     text = what or f"{source_of(cause)} leads to {source_of(effect)}"
     due: asyncio.TimerHandle | None = None
@@ -75,7 +75,7 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
 
     def late() -> None:
         nonlocal due
-        rest = cluster.whole_at + within - cluster.sim.clock.now() if isinstance(cluster, PatientCluster) else 0
+        rest = cluster.recovered_at + within - cluster.sim.clock.now() if isinstance(cluster, RecoveringCluster) else 0
         if rest > 1e-6:
             due = cluster.sim.loop.call_later(rest, late)
             return
@@ -96,17 +96,15 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
 
 
 def present() -> SimCluster:
-    """The cluster of the test that runs."""
+    """The cluster of the current test."""
     cluster = PRESENT.get(None)
     if cluster is None:
-        raise LookupError(
-            "there is no cluster here: ask for the fixture `cluster`, or decorate the test with `simulate`"
-        )
+        raise LookupError("there is no cluster here: use the `cluster` fixture, or decorate the test with `simulate`")
     return cluster
 
 
 def source_of(function: Callable[..., object]) -> str:
-    """A condition in the words of its author."""
+    """Describes a condition by its name or, for a lambda, by its source code."""
     name = getattr(function, "__name__", "the condition")
     code = getattr(function, "__code__", None)
     if name != "<lambda>" or code is None:

@@ -1,10 +1,10 @@
-"""What an operator under test finds around it: a kubeconfig, a service account, an apiserver and a virtual clock.
+"""The environment of an operator under test: a kubeconfig, a ServiceAccount, an API server and a virtual clock.
 
-No client library is known here. Like a container, this works below them all: some paths lead to other files, two ports
-lead to the simulated apiserver through a pair of sockets, and threads take turns (`kubesim.sim.threads`). For that,
-calls of the standard library are replaced while a container runs; all other code gets the real ones through them.
+Like a container, it works below the client libraries. Some file paths are redirected, two ports lead to the simulated
+API server through a socket pair, and threads are scheduled cooperatively (`kubesim.sim.threads`). To do that, it
+patches standard library functions while a container runs; code outside the container gets the original behavior.
 
-It is no sandbox: other files and addresses are those of your machine.
+It is not a sandbox: all other files and addresses are those of your machine.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from kubesim.sim.loop import OWNER
 from kubesim.sim.threads import BlockedError, Call, Threads, owner, running
 
 if TYPE_CHECKING:
-    from kubesim.testing.paired_front import PairedFront
+    from kubesim.testing.paired_front import SocketPairServer
 
 # No server listens at these ports, so a child process, which is outside of the container, is refused.
 HOST = "127.0.0.1"
@@ -55,30 +55,30 @@ KUBECONFIG = {
 class Container(Threads):
     """One run of an operator's process, whose requests are those of `client`."""
 
-    _count: ClassVar[int] = 0  # Of all that run. The standard library is there only once, and so is this.
-    _real: ClassVar[dict[str, Any]] = {}  # What is replaced now.
+    _count: ClassVar[int] = 0  # The number of running containers; the patches are global to the process.
+    _real: ClassVar[dict[str, Any]] = {}  # The original functions that are currently patched.
 
     def __init__(self, cluster: SimCluster, client: Client) -> None:
         super().__init__(cluster.sim.loop, self._switched)
         self.environment: dict[str, str] = {}
         self.arguments: Sequence[str] = sys.argv
-        self.front: PairedFront | None = None  # From the first connection on.
+        self.front: SocketPairServer | None = None  # From the first connection on.
         self.ended: asyncio.Future[Exception | None] = self.loop.create_future()
         self.at_end = ExitStack()
         self._cluster = cluster
         self._client = client
         self._context = copy_context()
-        # Libraries have read $KUBECONFIG when they were imported, so what it names must not lead to a real cluster.
+        # Libraries read $KUBECONFIG at import time, so redirect the files it names away from any real cluster.
         self.kubeconfigs = {os.path.expanduser("~/.kube/config"), *os.environ.get("KUBECONFIG", "").split(os.pathsep)}
 
     @asynccontextmanager
     async def entered(self, more: Mapping[str, Call] | None = None) -> AsyncIterator[None]:
-        """What the calling task does and starts is inside, with `more` stand-ins; at the end its threads are killed."""
+        """Runs the calling task inside the container, with the extra patches `more`. Kills its threads on exit."""
         for name, stand_in in {**REPLACED, **(more or {})}.items():
             if name not in Container._real:
                 Container._real[name] = replace(name, stand_in)
         Container._count += 1
-        forget_threads(self.loop)
+        drop_cached_threads(self.loop)
         token = OWNER.set(self)
         try:
             yield
@@ -86,11 +86,11 @@ class Container(Threads):
             OWNER.reset(token)
             if self.alive:
                 before = logging.root.manager.disable
-                logging.disable()  # A killed process says nothing.
+                logging.disable()  # A killed process does not log.
                 self.kill()
                 logging.disable(before)
             self.at_end.close()
-            forget_threads(self.loop)
+            drop_cached_threads(self.loop)
             Container._count -= 1
             while Container._real and not Container._count:
                 name, real = Container._real.popitem()
@@ -99,21 +99,21 @@ class Container(Threads):
                 await self.front.stop()
 
     def end(self, error: Exception | None) -> None:
-        """The program in it has ended."""
+        """Reports that the program has exited."""
         if not self.ended.done():
             self.ended.set_result(error)
 
     def accept(self, end: socket.socket, *, has_tls: bool) -> None:
-        """Has the apiserver answer at one end of a pair of sockets."""
+        """Serves the API on one end of a socket pair."""
         if self.front is None:
             self.front = self._context.run(self._new_front)
         self.loop.call_soon(self.front.accept, end, account_folder() if has_tls else None, context=self._context)
 
-    def _new_front(self) -> PairedFront:
-        from kubesim.testing.paired_front import PairedFront  # An operator that speaks no HTTP needs no aiohttp.
+    def _new_front(self) -> SocketPairServer:
+        from kubesim.testing.paired_front import SocketPairServer  # An operator that speaks no HTTP needs no aiohttp.
 
-        warnings.filterwarnings("ignore", "System time is way off")  # Says urllib3 of the virtual date.
-        return PairedFront(self._cluster, self._client)
+        warnings.filterwarnings("ignore", "System time is way off")  # urllib3 warns about the virtual date.
+        return SocketPairServer(self._cluster, self._client)
 
     @cached_property
     def _variables(self) -> dict[str, str]:
@@ -128,7 +128,7 @@ class Container(Threads):
 
     @contextmanager
     def _switched(self) -> Iterator[None]:
-        """A context switch: for one turn, what a Python process has only once is the operator's."""
+        """A context switch: installs the operator's environment, arguments, random state and date for one turn."""
         import time_machine
 
         self.loop.polls_first = True
@@ -163,8 +163,8 @@ def account_folder() -> Path:
     return folder
 
 
-def forget_threads(loop: asyncio.AbstractEventLoop) -> None:
-    """kr8s and anyio keep threads for later use, which a new process does not have."""
+def drop_cached_threads(loop: asyncio.AbstractEventLoop) -> None:
+    """Drops the threads that kr8s and anyio cache, which a new process would not have."""
     with suppress(KeyError, AttributeError):
         sys.modules["kr8s._api"].Api._instances.clear()
         del sys.modules["kr8s._async_utils"].Portal._instance
@@ -174,7 +174,7 @@ def forget_threads(loop: asyncio.AbstractEventLoop) -> None:
 
 @contextmanager
 def swapped(names: MutableMapping[str, Any], /, **values: Any) -> Iterator[None]:
-    """Gives some names other values for a while."""
+    """Temporarily overrides entries of a mapping."""
     before = {name: names[name] for name in values if name in names}
     names.update(values)
     try:
@@ -193,7 +193,7 @@ def place_of(name: str) -> tuple[object, str]:
 
 
 def replace(name: str, stand_in: Call) -> Any:
-    """Inside of a container `name` calls `stand_in` with the container and the real call first. Returns the latter."""
+    """Patches `name` to call `stand_in(container, original, ...)` inside a container. Returns the original."""
     holder, attribute = place_of(name)
     real = getattr(holder, attribute)
 
@@ -214,7 +214,7 @@ def replace(name: str, stand_in: Call) -> Any:
 
 
 def mounted(container: Container, path: object) -> object:
-    """The file that a path means inside."""
+    """Maps a path inside the container to the real file."""
     if not isinstance(path, str | Path) or not path:
         return path
     if str(path) in container.kubeconfigs:
@@ -234,7 +234,7 @@ def with_paths(container: Container, real: Call, *arguments: Any, **named: Any) 
 
 
 def connect(container: Container, real: Call, client: socket.socket, address: Any) -> None:
-    """A socket for the apiserver becomes one of a pair, where bytes are there as soon as they were sent."""
+    """Connects a socket for the API server to a socket pair, where sent bytes arrive immediately."""
     if address not in ((HOST, PLAIN_PORT), (HOST, TLS_PORT)):
         real(client, address)
         return
@@ -249,8 +249,8 @@ def connect(container: Container, real: Call, client: socket.socket, address: An
     container.accept(far, has_tls=address[1] == TLS_PORT)
 
 
-def patiently(real: Call, event: int = EVENT_READ) -> Call:
-    """A method of a socket that ends the thread's turn where it would block."""
+def cooperative(real: Call, event: int = EVENT_READ) -> Call:
+    """Wraps a socket method so that it ends the thread's turn instead of blocking."""
 
     def call(end: socket.socket, *arguments: Any) -> Any:
         seconds = end.gettimeout()
@@ -279,23 +279,23 @@ def patiently(real: Call, event: int = EVENT_READ) -> Call:
 
 
 class AsTcp:
-    """Lets one of a pair of sockets pass for a TCP connection."""
+    """Makes one end of a socket pair look like a TCP connection."""
 
     __slots__ = ()
     close: Call
     send: Call
 
     def setsockopt(self, *_: Any) -> None:
-        """It has no options."""
+        """Ignores socket options."""
 
     def getpeername(self) -> Any:
-        """Some address."""
+        """Returns a fixed address."""
         return HOST, PLAIN_PORT
 
     getsockname = getpeername
 
     def sendall(self, data: Any, _flags: int = 0) -> None:
-        """With a turn of the apiserver whenever the buffer is full."""
+        """Sends all data, and lets the API server run whenever the buffer is full."""
         rest = memoryview(data).cast("B")
         while rest:
             rest = rest[self.send(rest) :]
@@ -308,17 +308,17 @@ class PairedSocket(AsTcp, socket.socket):
     """A connection with the apiserver."""
 
     __slots__ = ()
-    recv = patiently(socket.socket.recv)
-    recv_into = patiently(socket.socket.recv_into)
-    send = patiently(socket.socket.send, EVENT_WRITE)
+    recv = cooperative(socket.socket.recv)
+    recv_into = cooperative(socket.socket.recv_into)
+    send = cooperative(socket.socket.send, EVENT_WRITE)
 
 
 class PairedTlsSocket(AsTcp, ssl.SSLSocket):
-    """The same with TLS, on which clients insist that find a service account."""
+    """A TLS connection to the API server, which in-cluster clients require."""
 
-    do_handshake = patiently(ssl.SSLSocket.do_handshake)
-    read = patiently(ssl.SSLSocket.read)
-    send = patiently(ssl.SSLSocket.send, EVENT_WRITE)
+    do_handshake = cooperative(ssl.SSLSocket.do_handshake)
+    read = cooperative(ssl.SSLSocket.read)
+    send = cooperative(ssl.SSLSocket.send, EVENT_WRITE)
 
 
 def wrap_socket(_: Container, real: Call, context: ssl.SSLContext, sock: Any, *arguments: Any, **named: Any) -> Any:
@@ -329,13 +329,13 @@ def wrap_socket(_: Container, real: Call, context: ssl.SSLContext, sock: Any, *a
 
 
 def resolve(_: Container, real: Call, host: Any, port: Any, *arguments: Any, **named: Any) -> Any:
-    """Knows the Service `kubernetes`."""
+    """Resolves the `kubernetes` Service."""
     address = (HOST, TLS_PORT) if str(host).startswith("kubernetes.default") else (host, port)
     return real(*address, *arguments, **named)
 
 
 def bind(_: Container, real: Call, server: socket.socket, address: Any) -> None:
-    """Ports for health and metrics are always free: any of the loopback address is taken instead."""
+    """Binds to a free loopback port instead, so that health and metrics ports never conflict."""
     real(server, {socket.AF_INET: (HOST, 0), socket.AF_INET6: ("::1", 0)}.get(server.family, address))
 
 
@@ -343,12 +343,12 @@ def bind(_: Container, real: Call, server: socket.socket, address: Any) -> None:
 
 
 def in_a_thread(instead: Callable[[threads.Turns], object]) -> Call:
-    """A stand-in for the container's threads only."""
+    """A replacement that applies only in the container's threads."""
     return lambda _, real, *arguments, **named: instead(thread) if (thread := running()) else real(*arguments, **named)
 
 
 def exit_with(code: int, container: Container, real: Call, *arguments: Any) -> None:
-    """What would end the test's process ends the operator's."""
+    """Exits the operator instead of the test process."""
     if (thread := running()) is None:
         real(*arguments)
     else:

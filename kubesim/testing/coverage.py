@@ -1,4 +1,4 @@
-"""What a green run of `simulate` has covered, so that a test that tried nothing is not trusted."""
+"""Reports what a passing `simulate` test covered, so that a test that tried nothing is noticed."""
 
 from __future__ import annotations
 
@@ -9,29 +9,29 @@ from typing import Any
 
 import msgspec
 
-from kubesim.testing.fault import AT_WRITES, Faults, Seen
+from kubesim.testing.fault import AT_WRITES, Faults, InjectionPoints
 from kubesim.testing.faults import Exploration
 
-COUNTED_MAX = 1000  # Of the faults of a family beyond those that were tried: some have no end.
+COUNTED_MAX = 1000  # The limit for counting a family's untried faults; some families are infinite.
 COVERED: ContextVar[Callable[[Coverage], object]] = ContextVar("kubesim_covered")  # Set by the pytest plugin.
 
 
-class Share(msgspec.Struct, frozen=True):
-    """The single faults of one family. Where both are 0, the test has no place for any."""
+class FamilyCoverage(msgspec.Struct, frozen=True):
+    """How many single faults of a family were tried and are left. Both are 0 if none applies to the test."""
 
     tried: int = 0
     left: int = 0
 
 
 class Coverage(msgspec.Struct, frozen=True, rename="camel"):
-    """One test's search. `questions` are findings that are wrong for some operators and right for others."""
+    """The coverage of one test. `questions` are findings that are bugs in some operators and intended in others."""
 
     test: str
     runs: int
     pairs: int
     writes: int
     writes_hit: int
-    families: dict[str, Share]
+    families: dict[str, FamilyCoverage]
     questions: list[str]
 
     def __str__(self) -> str:
@@ -45,31 +45,35 @@ class Coverage(msgspec.Struct, frozen=True, rename="camel"):
         elif left:
             untried = ", ".join(name for name, share in shares.items() if not share.tried)
             lines.append(
-                f"{left} single faults left, which need more `seconds`" + f"; none of {untried}" * bool(untried)
+                f"{left} single faults not tried; increase `seconds`" + (f"; skipped: {untried}" if untried else "")
             )
         else:
-            lines.append(f"every single fault, and {self.pairs} pairs")
+            lines.append(f"tried every single fault and {self.pairs} pairs")
         if not self.writes:
-            lines.append("The operator has written nothing: does it watch the kinds that the test creates?")
+            lines.append("The operator made no writes. Does it watch the kinds that the test creates?")
         return "\n  ".join([*lines, *self.questions])
 
     def as_data(self) -> dict[str, Any]:
-        """As `--kubesim-report` has it."""
+        """The entry for `--kubesim-report`."""
         return {**msgspec.to_builtins(self), "text": str(self)}
 
 
 def coverage_of(
-    test: str, runs: int, exploration: Exploration, tried: Sequence[tuple[Seen, list[Faults]]], questions: list[str]
+    test: str,
+    runs: int,
+    exploration: Exploration,
+    tried: Sequence[tuple[InjectionPoints, list[Faults]]],
+    questions: list[str],
 ) -> Coverage:
-    """Adds up the examples of a test; `tried` has for each where faults could be put, and those that were."""
-    families = dict.fromkeys(exploration.families.values(), Share())
+    """Sums up the examples of a test. `tried` has the injection points and the injected faults of each."""
+    families = dict.fromkeys(exploration.families.values(), FamilyCoverage())
     pairs = writes = hit = 0
     for seen, played in tried:
         singles = {faults[0] for faults in played if len(faults) == 1}
         for name, share in families.items():
             own = (family for family, called in exploration.families.items() if called == name)
             possible = {fault for family in own for fault in islice(family(seen), len(singles) + COUNTED_MAX)}
-            families[name] = Share(share.tried + len(possible & singles), share.left + len(possible - singles))
+            families[name] = FamilyCoverage(share.tried + len(possible & singles), share.left + len(possible - singles))
         pairs += sum(len(faults) > 1 for faults in played)
         writes += len(seen.writes)
         hit += len({fault.number for fault in singles if fault.verb in AT_WRITES})

@@ -1,4 +1,4 @@
-"""`crd`: a custom kind from its CustomResourceDefinition, with strategies that make objects of it."""
+"""`crd` loads a custom kind from its CustomResourceDefinition, with strategies that generate its objects."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ if TYPE_CHECKING:
     from hypothesis.strategies import SearchStrategy
 
 NAMES = ("blog", "shop", "docs", "wiki", "mail", "chat", "news", "maps")
-USUAL_NUMBER = 2  # Of replicas and the like: with one, many bugs do not show.
+USUAL_NUMBER = 2  # For replicas and similar fields: many bugs need more than one.
 SIZES = ("replicas", "size", "count", "instances", "members")
 
 
 class CustomKind(Resource, frozen=True, eq=False):
-    """A row of the table of kinds, as `PODS` is, that knows its definition."""
+    """A `Resource`, like `PODS`, that also has its CustomResourceDefinition."""
 
     definition: Object = msgspec.field(default_factory=dict)
 
     def __eq__(self, other: object) -> bool:
-        """As its plain row, which is the one that a cluster has."""
+        """Compares equal to the plain `Resource` that the cluster uses."""
         return self.row == (other.row if isinstance(other, CustomKind) else other)
 
     def __hash__(self) -> int:
@@ -34,21 +34,21 @@ class CustomKind(Resource, frozen=True, eq=False):
 
     @property
     def row(self) -> Resource:
-        """The plain row, equal to the one that a cluster has."""
+        """The plain `Resource`, as the cluster uses it."""
         return storage_row(self.definition)
 
     def object(self, name: str, **spec: Any) -> Object:
-        """An object with this spec."""
+        """Builds an object of this kind with the given spec fields."""
         metadata = {"name": name, **({"namespace": "default"} if self.namespaced else {})}
         return {"apiVersion": self.api_version, "kind": self.kind, "metadata": metadata, "spec": spec}
 
     def example(self, name: str) -> Object:
-        """A small valid object: what its schema requires, and sizes of 2."""
+        """Builds a minimal valid object: the required fields, and 2 for size fields such as `replicas`."""
         found = example_of(self._schema().get("properties", {}).get("spec") or {})
         return self.object(name, **(found if isinstance(found, dict) else {}))
 
     def strategy(self, *, min_size: int = 1, max_size: int = 3) -> SearchStrategy[list[Object]]:
-        """Lists of objects with names of their own, whose specs fit the schema."""
+        """A Hypothesis strategy for lists of uniquely named objects whose specs match the schema."""
         from hypothesis import strategies as st
 
         from kubesim.testing.schema_strategies import values_of
@@ -65,14 +65,14 @@ class CustomKind(Resource, frozen=True, eq=False):
 
 
 def crd(source: str | Path | Object) -> CustomKind:
-    """The kind that a CustomResourceDefinition defines: a file, or the object itself."""
+    """Loads a custom kind from a CustomResourceDefinition, given as a file or as an object."""
     if isinstance(source, dict):
         definition = source
     else:
         found = [each.object for each in read_manifests(Path(source))]
         definitions = [each for each in found if each["kind"] == "CustomResourceDefinition"]
         if len(definitions) != 1:
-            raise ValueError(f"{source}: there are {len(definitions)} CustomResourceDefinitions in it; one is needed")
+            raise ValueError(f"{source}: expected one CustomResourceDefinition, found {len(definitions)}")
         definition = definitions[0]
     row = storage_row(definition)
     fields = {name: getattr(row, name) for name in row.__struct_fields__}

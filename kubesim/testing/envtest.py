@@ -1,10 +1,10 @@
-"""Stand-ins for the programs that controller-runtime's envtest starts, so that an unchanged Go suite runs on kubesim.
+"""Replacements for the binaries that controller-runtime's envtest starts, so a Go suite runs unchanged on kubesim.
 
-    export KUBEBUILDER_ASSETS=$(kubesim envtest)
+`export KUBEBUILDER_ASSETS=$(kubesim envtest)`
 
-envtest looks there for `etcd` and `kube-apiserver`, waits until each says that it is healthy, and ends them with
-SIGTERM. The cluster is in `kube-apiserver`, its store included; `etcd` only answers. As in envtest there are neither
-nodes nor controllers. `KUBESIM_NODES=3` adds that many nodes, the scheduler and all controllers.
+envtest starts `etcd` and `kube-apiserver` from that directory, waits until both are healthy, and stops them with
+SIGTERM. The whole cluster, including its store, runs in `kube-apiserver`; `etcd` only answers health checks. As in
+envtest, there are no nodes or controllers. `KUBESIM_NODES=3` adds three nodes, the scheduler and all controllers.
 Upstream: pkg/internal/testing/controlplane in sigs.k8s.io/controller-runtime.
 """
 
@@ -42,7 +42,7 @@ HELP = """A simulated kube-apiserver for envtest. Other flags are accepted and h
 
 
 def install(folder: Path) -> None:
-    """Writes the programs into a folder."""
+    """Writes the scripts into a directory."""
     folder.mkdir(parents=True, exist_ok=True)
     for program in PROGRAMS:
         path = folder / program
@@ -60,7 +60,7 @@ def flags_of(arguments: Sequence[str]) -> dict[str, str]:
 
 
 async def answer_as_etcd(flags: Mapping[str, str]) -> None:
-    """Is healthy until the end."""
+    """Answers health checks until the process is stopped."""
     address = urlsplit(flags["listen-client-urls"].partition(",")[0])
 
     async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -74,7 +74,7 @@ async def answer_as_etcd(flags: Mapping[str, str]) -> None:
 
 
 async def serve_cluster(flags: Mapping[str, str]) -> None:
-    """Serves a cluster with the certificates that envtest has made."""
+    """Serves a cluster with the certificates that envtest created."""
     nodes = int(os.environ.get(NODES) or 0)
     without = [
         *flags.get("disable-admission-plugins", "").split(","),
@@ -93,7 +93,7 @@ async def serve_cluster(flags: Mapping[str, str]) -> None:
 
 
 def tls_of(flags: Mapping[str, str]) -> ssl.SSLContext:
-    """The server's own certificate, and the authority of its clients'."""
+    """The TLS context with the server's certificate and the client CA."""
     folder = Path(flags["cert-dir"])
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=flags.get("client-ca-file"))
     context.load_cert_chain(folder / "apiserver.crt", folder / "apiserver.key")
@@ -102,7 +102,7 @@ def tls_of(flags: Mapping[str, str]) -> ssl.SSLContext:
 
 
 def pace() -> None:
-    """From here on time passes as on the wall's clock."""
+    """Switches the loop to real time."""
     loop = asyncio.get_running_loop()
     assert isinstance(loop, SimLoop), "sim.run makes one"
     loop.pace(1.0)

@@ -1,14 +1,14 @@
-"""The errors that kubesim itself raises in a test. Their message says all, so a failure shows no traceback."""
+"""The errors that kubesim raises in a test. Their messages are complete, so failures show no traceback."""
 
 from __future__ import annotations
 
 
 class BrokenInvariantError(AssertionError):
-    """Something that should hold of a cluster or an operator did not."""
+    """An invariant of the cluster or the operator was violated."""
 
 
 class MistakeError(AssertionError):
-    """The test cannot be played as it is written; that says nothing about the operator."""
+    """The test itself is set up incorrectly. This says nothing about the operator."""
 
     def __str__(self) -> str:
-        return f"a mistake of the test: {self.args[0]}"
+        return f"test setup error: {self.args[0]}"

@@ -1,7 +1,7 @@
-"""A failure of `simulate` in a file: what is needed to play it again, now or with a later kubesim.
+"""Failure files, which store what is needed to replay a `simulate` failure, also with a later kubesim version.
 
-`kubesim replay-test FILE` runs the test of that file with `REPLAY` in its environment, and the test then plays this one
-run first, and searches only if it passes.
+`kubesim replay-test FILE` runs the file's test with `REPLAY` in its environment. The test replays that run first, and
+searches only if the replay passes.
 """
 
 from __future__ import annotations
@@ -22,20 +22,31 @@ from kubesim.testing.fault import TEXTS, Fault
 REPLAY = "KUBESIM_REPLAY"
 UNTIL = "KUBESIM_REPLAY_UNTIL"
 FOLDER = Path(".kubesim")
+DIFFERENCE = "the final state differs from the run without faults:\n"
+FORMAT_1_DIFFERENCE = "it ends otherwise than without faults:\n"
 
 
 class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
-    """One run that failed. `test` is the test's id for pytest."""
+    """One failed run. `test` is its pytest node ID."""
 
     test: str
     faults: tuple[Fault, ...]
     arguments: dict[str, Any]
     reason: str
     kubesim: str = msgspec.field(default_factory=lambda: version("kubesim"))
-    format: int = 1
+    format: int = 2  # In format 1, `reason` has the wording of kubesim 0.1.
+
+    def has_reason(self, reason: str) -> bool:
+        """Whether `reason`, from a replay, describes the recorded failure."""
+        if self.format > 1:
+            return reason == self.reason
+        if self.reason.startswith(FORMAT_1_DIFFERENCE):
+            return reason == DIFFERENCE + self.reason.removeprefix(FORMAT_1_DIFFERENCE)
+        # Error messages have been reworded since, so any error counts rather than letting a bug pass.
+        return not reason.startswith(DIFFERENCE)
 
     def write(self, suffix: str = "") -> Path | None:
-        """Writes it below the working directory; None if its arguments are no data, or nothing can be written there."""
+        """Writes the file below the working directory. Returns None if it cannot be serialized or written."""
         name = re.sub(r"[^\w.-]+", "-", self.test.rpartition("/")[2])
         path = FOLDER / f"{name}{suffix}.json"
         try:
@@ -48,13 +59,13 @@ class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def read_failure(path: Path) -> FailureFile:
-    """Reads such a file; ValueError says what is wrong with it."""
+    """Reads a failure file. Raises ValueError if it is invalid."""
     try:
         recorded = msgspec.json.decode(read_file(path), type=FailureFile)
     except OSError as error:
         raise ValueError(f"{path}: cannot read this file ({error.strerror or error})") from None
     except msgspec.DecodeError as error:
-        raise ValueError(f"{path}: this is no failure of a test ({error})") from None
+        raise ValueError(f"{path}: this is not a kubesim failure file ({error})") from None
     for fault in recorded.faults:
         if fault.verb not in TEXTS:
             raise ValueError(f'{path}: this kubesim has no fault "{fault.verb}"; search again: pytest {recorded.test}')
@@ -72,8 +83,8 @@ def not_reproduced(recorded: FailureFile, steps: Sequence[str]) -> str:
     return "\n".join(lines)
 
 
-def asked_for(test: str) -> FailureFile | None:
-    """The failure that `test` is to play again, if that is why it runs."""
+def requested_replay(test: str) -> FailureFile | None:
+    """The failure that `test` should replay, if it was started by `kubesim replay-test`."""
     path = os.environ.get(REPLAY)
     if not path:
         return None
@@ -81,6 +92,6 @@ def asked_for(test: str) -> FailureFile | None:
     return found if found.test == test else None
 
 
-def asked_until() -> float:
-    """Up to which second of the run the timeline is told."""
+def requested_until() -> float:
+    """The virtual second up to which the timeline is printed."""
     return float(os.environ.get(UNTIL) or "inf")

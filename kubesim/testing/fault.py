@@ -1,7 +1,7 @@
-"""One thing that goes wrong in a run of `simulate`, and what a run without faults tells about where to put it.
+"""A single fault in a `simulate` run, and the injection points that a fault-free run reveals.
 
-Faults of a process are addressed by the number of its write, not by a time: a reconcile's writes take no virtual time,
-and a crash between two of them is what finds most bugs.
+Faults are addressed by the number of a write, not by time: the writes of one reconcile take no virtual time, and a
+crash between two of them finds the most bugs.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from typing import TypeVar
 
 import msgspec
 
+# These values are stored in failure files and must not change. `TEXTS` has the wording that users see.
 CRASH = "crash after"
 GONE = "gone after"
 REPLICA = "another leader after"
@@ -44,30 +45,30 @@ WEBHOOKS = "admission webhooks"  # Among the names of other components.
 
 TEXTS = {
     CRASH: "crash after write {number}",
-    GONE: "crash after write {number} until the next step of the test is over",
-    STALE: "old lists after write {number}",
-    OLDER: "after write {number} lists from before the step",
+    GONE: "crash after write {number} and stay down until after the next test step",
+    STALE: "restart with a stale cache after write {number}",
+    OLDER: "restart after write {number} with a cache from before the test step",
     REPLICA: "another replica takes over after write {number}",
     CONFLICT: "conflict at write {number}",
-    REFUSE: "refuse write {number}",
-    OUTAGE: "refuse all writes for {seconds:g} s from write {number}",
-    LOSE_ANSWER: "lose the answer of write {number}",
-    TIME_OUT: "time out at write {number}, which takes effect",
+    REFUSE: "server error at write {number}",
+    OUTAGE: "server errors for all writes for {seconds:g} s from write {number}",
+    LOSE_ANSWER: "lost response to write {number}",
+    TIME_OUT: "timeout at write {number}, which takes effect",
     MEANWHILE: "another client's change just before write {number}",
-    DELETE: "delete what write {number} has made",
-    AWAY: "away during step {number} of the test",
-    MISS: "miss the events of step {number} of the test",
-    NODE: "crash of a node after step {number} of the test",
-    AGAIN: "create, delete and create again at step {number} of the test",
-    GROWN: "create smaller, then grow after {seconds:g} s, at step {number} of the test",
-    ORDER: "another order of what happens at the same time (seed {number})",
-    PRIORITIES: "tasks with priorities (seed {number})",
+    DELETE: "deletion of the object created by write {number}",
+    AWAY: "operator down during test step {number}",
+    MISS: "missed watch events at test step {number}",
+    NODE: "node crash after test step {number}",
+    AGAIN: "create, delete and create again at test step {number}",
+    GROWN: "create smaller and scale up after {seconds:g} s at test step {number}",
+    ORDER: "random order of concurrent events (seed {number})",
+    PRIORITIES: "random task priorities (seed {number})",
     DELAY: "delay wake-up {number} of the operator",
-    DRAWS: "other random numbers (seed {number} more)",
+    DRAWS: "different random numbers (seed + {number})",
     LATE: "late events ({seconds:g} s)",
     LATE_ONE: "events of {name} {seconds:g} s late, all others on time",
-    OTHER_AWAY: "{name} away for {seconds:g} s after step {number} of the test",
-    OTHER_SLOW: "{name} slow for {seconds:g} s after step {number} of the test",
+    OTHER_AWAY: "{name} down for {seconds:g} s after test step {number}",
+    OTHER_SLOW: "{name} slow for {seconds:g} s after test step {number}",
     LAG: "events up to {seconds:g} s late",
     SLOW: "slow requests ({seconds:g} s)",
     UNEVEN: "requests of up to {seconds:g} s (seed {number})",
@@ -85,7 +86,7 @@ class Fault(msgspec.Struct, frozen=True, omit_defaults=True):
     name: str = ""  # Of a resource or of another component.
 
     def __str__(self) -> str:
-        """As a failure names it."""
+        """The description in a failure report."""
         return TEXTS[self.verb].format(number=self.number, seconds=self.seconds, name=self.name)
 
 
@@ -93,13 +94,13 @@ Faults = tuple[Fault, ...]
 
 
 class Write(msgspec.Struct, frozen=True):
-    """A write of the operator. Those of one `kind` follow on the same kind of step and do the same."""
+    """A write by the operator. Writes with the same `kind` do the same thing after the same kind of step."""
 
     number: int
     kind: str
-    names_a_version: bool  # So it may be refused because another client was quicker.
-    is_blind: bool = False  # It replaces an object of the test, whatever has become of that.
-    is_to_stay: bool = False  # It makes an object with an owner, of a kind that the operator watches.
+    has_resource_version: bool  # It has a resourceVersion, so it can conflict.
+    is_blind: bool = False  # It replaces an object of the test without a resourceVersion.
+    creates_owned_object: bool = False  # It creates an owned object of a kind that the operator watches.
 
 
 class Step(msgspec.Struct, frozen=True):
@@ -107,23 +108,23 @@ class Step(msgspec.Struct, frozen=True):
 
     number: int
     kind: str = ""
-    makes: bool = False  # An object of a custom kind.
-    makes_a_size: bool = False  # And that has a size which can be smaller.
+    makes: bool = False  # It creates a custom resource.
+    has_size: bool = False  # That resource has a size field that can be reduced.
 
 
-class Seen(msgspec.Struct, frozen=True):
-    """What a run without faults had: where faults can be put."""
+class InjectionPoints(msgspec.Struct, frozen=True):
+    """What a fault-free run did, which determines where faults can be injected."""
 
     writes: tuple[Write, ...]
     steps: tuple[Step, ...]
     turns: int = 0  # How often the operator was woken up while others were ready, too.
     waits: bool = True  # Whether the test may wait for the operator's work before its next step.
-    elects: bool = False  # Whether it writes Leases, so that there may be several of it.
+    elects: bool = False  # Whether it writes Leases, and so supports multiple replicas.
     watched: tuple[str, ...] = ()  # The resources of which it got events.
     others: tuple[str, ...] = ()  # The other components that had work to do.
 
-    def first_of_each_kind(self) -> Seen:
-        """With one write and one step of each kind: the others are more of the same."""
+    def first_of_each_kind(self) -> InjectionPoints:
+        """Keeps only the first write and the first step of each kind."""
         return msgspec.structs.replace(self, writes=firsts(self.writes), steps=firsts(self.steps))
 
 

@@ -1,7 +1,7 @@
-"""What may go wrong in a run of `simulate`, and in which order that is tried. `|` joins families, `-` leaves out:
+"""The fault families of `simulate`, and the order in which it tries them. `|` combines families, `-` removes them.
 
-explore=faults.crash_after_each_write() | faults.late_events(2) | faults.any_order()
-explore=faults.everything() - faults.deleted_objects()
+`explore=faults.crash_after_each_write() | faults.late_events(2) | faults.any_order()`
+`explore=faults.everything() - faults.deleted_objects()`
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ from typing import ParamSpec
 
 from kubesim.sim import Chance
 from kubesim.testing import fault as verbs
-from kubesim.testing.fault import Fault, Faults, Seen
+from kubesim.testing.fault import Fault, Faults, InjectionPoints
 
-WRITES_MAX = 200  # Of one run: what comes later is more of the same.
+WRITES_MAX = 200  # Per run; later writes are usually repetitions.
 ORDERS = 1_000_000
 ORDERS_OF_ALL = 33
 RESTART_SECONDS = 1.0
@@ -25,7 +25,7 @@ OUTAGE_SECONDS = 10.0
 TIME_OUT_SECONDS = 10.0
 LEADERLESS_SECONDS = 60.0
 GROWING_SECONDS = 20.0
-OTHERS_SECONDS = 35.0  # A kubelet that is away for longer counts as lost.
+OTHERS_SECONDS = 35.0  # After a longer outage of its kubelet, a node may be marked Ready=Unknown.
 UNEVEN_SECONDS = 0.05
 PROMISING = (
     verbs.CRASH, verbs.GONE, verbs.AWAY, verbs.CONFLICT, verbs.MEANWHILE, verbs.REFUSE, verbs.LOSE_ANSWER, verbs.DELETE,
@@ -33,13 +33,14 @@ PROMISING = (
 )  # fmt: skip
 
 Parameters = ParamSpec("Parameters")
-Family = Callable[[Seen], Iterable[Fault]]
+Family = Callable[[InjectionPoints], Iterable[Fault]]
 
 
 class Exploration:
-    """Families of faults; `faults_of` gives the runs for a test, the most promising first.
+    """A set of fault families. `faults_of` yields the faults for each run, the most promising first.
 
-    What the families in `asking` find depends on what the operator is for, so it is a question and no failure.
+    The findings of the families in `asking` depend on the operator's purpose, so they are reported as questions and not
+    as failures.
     """
 
     def __init__(self, *families: Family) -> None:
@@ -47,7 +48,7 @@ class Exploration:
         self.asking: frozenset[str] = frozenset()
 
     def __or__(self, other: Exploration) -> Exploration:
-        """Both, taking turns."""
+        """The union of both, interleaved."""
         both = Exploration()
         both.families = {**self.families, **other.families}
         firm = {name for each in (self, other) for name in each.families.values() if name not in each.asking}
@@ -61,18 +62,18 @@ class Exploration:
         rest.asking = self.asking
         return rest
 
-    def faults_of(self, seen: Seen) -> Iterator[Faults]:
-        """Each fault by itself; then two at a time, without end.
+    def faults_of(self, seen: InjectionPoints) -> Iterator[Faults]:
+        """Yields each fault alone, and then random pairs indefinitely.
 
-        Every family has one turn first, so each is in a short search. Then come the faults that find most, at one
-        write or step of each kind, and then all others; always with the families taking turns.
+        Every family gets one run first, so that even a short search covers all of them. Next come the most effective
+        faults, at one write or step of each kind, and then the rest. The families are interleaved throughout.
         """
         singles: dict[Fault, None] = {}
         firsts = seen.first_of_each_kind()
         for fault in chain(
-            taking_turns(islice(family(firsts), 1) for family in self.families),
-            taking_turns(takewhile(lambda fault: fault.verb in PROMISING, family(firsts)) for family in self.families),
-            taking_turns(chain(family(firsts), family(seen)) for family in self.families),
+            round_robin(islice(family(firsts), 1) for family in self.families),
+            round_robin(takewhile(lambda fault: fault.verb in PROMISING, family(firsts)) for family in self.families),
+            round_robin(chain(family(firsts), family(seen)) for family in self.families),
         ):
             if fault not in singles:
                 singles[fault] = None
@@ -81,7 +82,7 @@ class Exploration:
             yield from pairs(list(singles), Chance(0).stream("pairs of faults"))
 
     def first(self, count: int) -> Exploration:
-        """With no more than so many faults of each family."""
+        """Limits each family to its first `count` faults."""
 
         def cut(family: Family) -> Family:
             return lambda seen: islice(family(seen), count)
@@ -92,7 +93,7 @@ class Exploration:
 
 
 def named(make: Callable[Parameters, Exploration]) -> Callable[Parameters, Exploration]:
-    """Gives families the name of the function that makes them: for `-`, and for what a green run says."""
+    """Names the families after the function that creates them, for `-` and for the coverage report."""
 
     @wraps(make)
     def call(*arguments: Parameters.args, **options: Parameters.kwargs) -> Exploration:
@@ -103,7 +104,7 @@ def named(make: Callable[Parameters, Exploration]) -> Callable[Parameters, Explo
     return call
 
 
-def taking_turns(families: Iterable[Iterable[Fault]]) -> Iterator[Fault]:
+def round_robin(families: Iterable[Iterable[Fault]]) -> Iterator[Fault]:
     """One fault of each family, then the next of each."""
     for row in zip_longest(*families):
         yield from (fault for fault in row if fault is not None)
@@ -122,9 +123,9 @@ def pairs(singles: list[Fault], random: Random) -> Iterator[Faults]:
 
 @named
 def crash_after_each_write() -> Exploration:
-    """The operator crashes when a write has taken effect and before it gets the answer.
+    """The operator crashes after a write has taken effect, before it receives the response.
 
-    It starts again a second later, or in a test without a body only after the next step.
+    It restarts a second later. In a test with an empty body it may also stay down until after the next step.
     """
     return Exploration(
         lambda seen: at_writes(verbs.CRASH, seen, RESTART_SECONDS),
@@ -134,30 +135,30 @@ def crash_after_each_write() -> Exploration:
 
 @named
 def away_during_each_step() -> Exploration:
-    """The operator is down while the test creates, changes or deletes an object, and comes back five seconds later."""
+    """The operator is down while the test creates, updates or deletes an object, and restarts 5 s later."""
     return Exploration(lambda seen: (Fault(verbs.AWAY, step.number, AWAY_SECONDS) for step in seen.steps))
 
 
 @named
 def stale_restarts() -> Exploration:
-    """The operator crashes after a write, and its first lists then show the cluster as it was before that write."""
+    """The operator crashes after a write, and its initial lists then return the state from before that write."""
     return Exploration(lambda seen: at_writes(verbs.STALE, seen, RESTART_SECONDS))
 
 
 @named
 def older_restarts() -> Exploration:
-    """The same, but the first lists are as old as the start of the test's last step.
+    """Like `stale_restarts`, but the initial lists return the state from before the test's last step.
 
-    It is not part of `everything`: apiservers answer so only when they are cut off, and few operators stand that.
+    Not part of `everything`: only a partitioned API server is that stale, and few operators tolerate it.
     """
     return Exploration(lambda seen: at_writes(verbs.OLDER, seen, RESTART_SECONDS))
 
 
 @named
 def second_replica() -> Exploration:
-    """Two replicas run. The first is cut off after a write, so the second takes over; a minute later it is back.
+    """Two replicas run. The leader is partitioned for a minute after a write, so the other takes over.
 
-    Only for an operator that elects a leader by a Lease. It may not write while the other replica leads.
+    This applies only to operators with Lease-based leader election. A former leader must stop writing.
     """
     return Exploration(lambda seen: at_writes(verbs.REPLICA, seen, LEADERLESS_SECONDS) if seen.elects else ())
 
@@ -167,7 +168,7 @@ def second_replica() -> Exploration:
 
 @named
 def lost_answers() -> Exploration:
-    """A write takes effect, but the connection breaks before the answer, or the request times out after 10 s."""
+    """A write takes effect, but the connection breaks before the response, or the request times out after 10 s."""
     return Exploration(
         lambda seen: at_writes(verbs.LOSE_ANSWER, seen), lambda seen: at_writes(verbs.TIME_OUT, seen, TIME_OUT_SECONDS)
     )
@@ -175,7 +176,7 @@ def lost_answers() -> Exploration:
 
 @named
 def refused_writes() -> Exploration:
-    """The apiserver fails at a write (500), which then has no effect; or at all writes for ten seconds."""
+    """The API server fails one write with status 500, or all writes for ten seconds. They have no effect."""
     return Exploration(
         lambda seen: at_writes(verbs.REFUSE, seen), lambda seen: at_writes(verbs.OUTAGE, seen, OUTAGE_SECONDS)
     )
@@ -183,12 +184,12 @@ def refused_writes() -> Exploration:
 
 @named
 def conflicts() -> Exploration:
-    """Another client changes the object just before an update, which is refused with 409.
+    """Another client changes the object just before an update, which then fails with 409 Conflict.
 
-    An update that names no resourceVersion is not refused. The run fails if it undoes that change.
+    An update without a resourceVersion succeeds. The run fails if it overwrites the other client's change.
     """
     return Exploration(
-        lambda seen: (Fault(verbs.CONFLICT, write.number) for write in seen.writes if write.names_a_version),
+        lambda seen: (Fault(verbs.CONFLICT, write.number) for write in seen.writes if write.has_resource_version),
         lambda seen: (Fault(verbs.MEANWHILE, write.number) for write in seen.writes if write.is_blind),
     )
 
@@ -198,13 +199,13 @@ def conflicts() -> Exploration:
 
 @named
 def missed_events() -> Exploration:
-    """The operator's watches break at a step of the test; a new list then shows only what has come of it."""
+    """The operator's watches break at a test step, so it relists and sees only the resulting state."""
     return Exploration(lambda seen: (Fault(verbs.MISS, step.number) for step in seen.steps))
 
 
 @named
 def late_events(seconds: float = 2.0) -> Exploration:
-    """What the operator watches reaches it late: all of it by so many seconds, or each resource by up to as many."""
+    """Watch events reach the operator late: all by `seconds`, or each resource by a random delay up to that."""
     return Exploration(
         lambda _: [Fault(verbs.LATE, 0, seconds), *(Fault(verbs.LAG, 0, part * seconds) for part in (1, 0.5, 0.1))]
     )
@@ -212,9 +213,9 @@ def late_events(seconds: float = 2.0) -> Exploration:
 
 @named
 def each_resource_late(seconds: float = 2.0) -> Exploration:
-    """The events of one resource after the other are late while all others are on time, so its caches disagree.
+    """The events of one resource at a time are late, so the operator's caches are inconsistent with each other.
 
-    In a test without a body, which sets no deadlines, they are also ten times as late.
+    In a test with an empty body, which has no deadlines, a ten times longer delay is also tried.
     """
     return Exploration(
         lambda seen: (
@@ -238,14 +239,14 @@ def repeated_events() -> Exploration:
 def others_away(seconds: float = OTHERS_SECONDS) -> Exploration:
     """The controller manager, the scheduler, a kubelet, the webhooks or a component of the test is down after a step.
 
-    The test's own waiting lasts that much longer.
+    The test's timeouts are extended accordingly.
     """
     return Exploration(lambda seen: at_others(verbs.OTHER_AWAY, seen, seconds))
 
 
 @named
 def others_slow(seconds: float = OTHERS_SECONDS) -> Exploration:
-    """The same components work, but for so many seconds each of their requests takes most of a second."""
+    """The same components as in `others_away` are slow: for `seconds`, each request takes almost a second."""
     return Exploration(lambda seen: at_others(verbs.OTHER_SLOW, seen, seconds))
 
 
@@ -254,67 +255,69 @@ def others_slow(seconds: float = OTHERS_SECONDS) -> Exploration:
 
 @named
 def slow_requests(seconds: float = 0.01) -> Exploration:
-    """Every request of the operator takes that long, so that other clients write meanwhile."""
+    """Every request of the operator takes `seconds`, so other clients can write in between."""
     return Exploration(lambda _: [Fault(verbs.SLOW, 0, seconds)])
 
 
 @named
 def uneven_requests(seconds: float = UNEVEN_SECONDS) -> Exploration:
-    """Every request of the operator takes up to that long, so that its own workers overtake each other."""
+    """Every request of the operator takes a random time up to `seconds`, so its workers overtake each other."""
     return Exploration(lambda _: (Fault(verbs.UNEVEN, seed, seconds) for seed in range(1, ORDERS)))
 
 
 @named
 def any_order() -> Exploration:
-    """What is ready at the same time happens in random orders, without end."""
+    """Callbacks that are ready at the same time run in random order. This family is infinite."""
     return Exploration(lambda _: (Fault(verbs.ORDER, seed) for seed in range(1, ORDERS)))
 
 
 @named
 def priorities() -> Exploration:
-    """Of all tasks that are ready only that with the highest priority runs; priorities are random and change (PCT).
+    """Tasks get random priorities that change over time, and only the highest ready one runs (PCT).
 
-    It is not part of `everything`, since programs may rely on asyncio, which lets every task have its turn.
+    Not part of `everything`, because programs may rely on asyncio's fair scheduling.
     """
     return Exploration(lambda _: (Fault(verbs.PRIORITIES, seed) for seed in range(1, ORDERS)))
 
 
 @named
 def each_delay() -> Exploration:
-    """Each wake-up of the operator in turn waits until nothing else is ready: all orders with one delay."""
+    """Each wake-up of the operator in turn is delayed until nothing else is ready."""
     return Exploration(lambda seen: (Fault(verbs.DELAY, turn) for turn in range(1, seen.turns + 1)))
 
 
-# -- other ways to the same end -------------------------------------------------------------------------------
+# -- other paths to one state ---------------------------------------------------------------------------------
 
 
 @named
 def deleted_objects() -> Exploration:
-    """Another client deletes an object that the operator has made, watches, and owns: it has to make it again."""
-    return Exploration(lambda seen: (Fault(verbs.DELETE, write.number) for write in seen.writes if write.is_to_stay))
+    """Another client deletes an object that the operator created, owns and watches. The operator must recreate it."""
+    return Exploration(
+        lambda seen: (Fault(verbs.DELETE, write.number) for write in seen.writes if write.creates_owned_object)
+    )
 
 
 @named
 def detours() -> Exploration:
-    """The test's custom objects are created, deleted and created again, or created smaller and then grown."""
+    """The test's custom resources are created, deleted and recreated, or created smaller and then scaled up."""
     return Exploration(
         lambda seen: (Fault(verbs.AGAIN, step.number) for step in seen.steps if step.makes),
-        lambda seen: (Fault(verbs.GROWN, step.number, GROWING_SECONDS) for step in seen.steps if step.makes_a_size),
-        lambda seen: (Fault(verbs.GROWN, step.number) for step in seen.steps if step.makes_a_size),
+        lambda seen: (Fault(verbs.GROWN, step.number, GROWING_SECONDS) for step in seen.steps if step.has_size),
+        lambda seen: (Fault(verbs.GROWN, step.number) for step in seen.steps if step.has_size),
     )
 
 
 @named
 def node_failures(seconds: float = 400.0) -> Exploration:
-    """A node loses power at a step of the test, for so many seconds: its Pods are evicted, and others made.
+    """A node is powered off for `seconds` at a test step, so its Pods are evicted and replaced.
 
-    It is not part of `everything`, since after it the cluster itself may end otherwise.
+    Not part of `everything`, because this can change the final state by itself.
     """
     return Exploration(lambda seen: (Fault(verbs.NODE, step.number, seconds) for step in seen.steps))
 
 
 def everything() -> Exploration:
-    """What `explore="all"` tries."""
+    """The fault families that `explore="all"` tries."""
     cheap = (
         late_events() | crash_after_each_write() | away_during_each_step() | conflicts() | refused_writes()
         | lost_answers() | each_resource_late() | slow_requests() | deleted_objects() | missed_events()
@@ -326,11 +329,11 @@ def everything() -> Exploration:
     return found
 
 
-def at_writes(verb: str, seen: Seen, seconds: float = 0.0) -> Iterator[Fault]:
+def at_writes(verb: str, seen: InjectionPoints, seconds: float = 0.0) -> Iterator[Fault]:
     """One fault for every write of the operator."""
     return (Fault(verb, write.number, seconds) for write in seen.writes[:WRITES_MAX])
 
 
-def at_others(verb: str, seen: Seen, seconds: float) -> Iterator[Fault]:
+def at_others(verb: str, seen: InjectionPoints, seconds: float) -> Iterator[Fault]:
     """One fault for every other component at every step of the test."""
     return (Fault(verb, step.number, seconds, name) for step in seen.steps for name in seen.others)

@@ -1,4 +1,4 @@
-"""Finds a controller whose own writes are the reason for its next ones, after a few rounds instead of a million."""
+"""Detects a hot loop, in which a controller's own writes trigger its next ones, long before the livelock limit."""
 
 from __future__ import annotations
 
@@ -12,22 +12,22 @@ from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.history.recording.observer import is_heartbeat
 from kubesim.sim import NANOSECONDS_PER_SECOND
-from kubesim.testing.ending import difference
 from kubesim.testing.errors import BrokenInvariantError
+from kubesim.testing.final_state import difference
 
 HOT_WRITES = 40  # To one object, while no other client has changed anything.
-HOT_SECONDS = 15  # Within which they count: what writes less often has a timer.
-# After so many of one write in a row, each takes that long.
+HOT_SECONDS = 15  # The window for HOT_WRITES; a slower writer is assumed to use a timer.
+# After QUICK_WRITES repetitions of one write, each further one takes PACE_SECONDS.
 QUICK_WRITES = 10
 PACE_SECONDS = 0.1
-ENDLESS_OBJECTS = 500  # Made while no other client has changed anything.
-FAILURES_AT_ONCE = 600  # The same write, refused at one instant; more than ENDLESS_OBJECTS, which say more.
+ENDLESS_OBJECTS = 500  # Created while no other client has changed anything.
+FAILURES_AT_ONCE = 600  # One write failing at one instant. Above ENDLESS_OBJECTS, whose message is more specific.
 
 
-class HotLoops:
-    """Counts what one process writes until others do something. `fail` is told of a loop.
+class HotLoopDetector:
+    """Counts the writes of one process since another client last changed anything, and calls `fail` on a loop.
 
-    With `at_once` only writes of one instant count: a process may write every second if it wants to.
+    With `at_once`, only writes at the same instant count, so the process may write periodically.
     """
 
     def __init__(
@@ -38,7 +38,7 @@ class HotLoops:
         self._fail = fail
         self._window_ns = 0 if at_once else HOT_SECONDS * NANOSECONDS_PER_SECOND
         self._since_ns = 0
-        self._own: set[int] = set()  # Revisions that this process wrote. Only asked for membership.
+        self._own: set[int] = set()  # Revisions that this process wrote. Only used for membership tests.
         self._written: dict[str, list[Stored]] = {}  # By object, since others did anything.
         self._made = 0  # Objects, since others did anything.
         self._failed: dict[str, int] = {}  # Refused writes of the instant `_failed_ns`.
@@ -47,10 +47,10 @@ class HotLoops:
         cluster.observer.listen(self._see)
 
     async def pace(self, what: str) -> None:
-        """Lets time pass before a write that is repeated again and again.
+        """Delays a write that is repeated many times in a row.
 
-        With a stale cache a right operator creates what the garbage collector deletes, until the news of the owner's
-        deletion arrives. If requests took no time, it never would.
+        With a stale cache, a correct operator recreates what the garbage collector deletes until it sees the owner's
+        deletion. If requests took no time, that watch event would never arrive.
         """
         count, last = self._in_a_row.get(what, (0, 0.0))
         count = count + 1 if self._clock.now() - last < 2 * PACE_SECONDS else 1
@@ -59,17 +59,18 @@ class HotLoops:
             await asyncio.sleep(PACE_SECONDS)
 
     def wrote(self, request: Request, response: Response) -> None:
-        """The process has written something."""
+        """Records a successful write."""
         stored = response.stored
         if stored is None or request.verb == "delete" or stored.revision in self._own:
             return  # Nothing was changed.
         self._own.add(stored.revision)
         if self._clock.now_ns() - self._since_ns > self._window_ns:
-            self._begin_anew()
-        self._made += request.verb == "create" and not request.subresource
+            self._reset()
+        if request.verb == "create" and not request.subresource:
+            self._made += 1
         if self._made > ENDLESS_OBJECTS:
-            what = f"{self._made} while no other client changed anything, at last {request.resource.kind} {stored.key}"
-            self._fail(BrokenInvariantError(f"{self._name} makes objects without end: {what}"))
+            what = f"{self._made} while no other client changed anything, last {request.resource.kind} {stored.key}"
+            self._fail(BrokenInvariantError(f"{self._name} creates objects in an endless loop: {what}"))
         written = self._written.setdefault(f"{request.resource.qualified} {stored.key}", [])
         written.append(stored)
         if len(written) > HOT_WRITES:
@@ -82,22 +83,22 @@ class HotLoops:
             )
 
     def failed(self, what: str) -> None:
-        """The apiserver has refused a write: who tries again has to wait a little."""
+        """Records a failed write. Retries must back off."""
         if self._clock.now_ns() != self._failed_ns:
             self._failed_ns = self._clock.now_ns()
             self._failed.clear()
         self._failed[what] = self._failed.get(what, 0) + 1
         if self._failed[what] > FAILURES_AT_ONCE:
-            text = f"{self._name} tries again without a pause: refused {FAILURES_AT_ONCE} times at once ({what})"
+            text = f"{self._name} retries without backoff: {FAILURES_AT_ONCE} failures at the same instant ({what})"
             self._fail(BrokenInvariantError(text))
 
     def _see(self, change: Change) -> None:
         """Another client changed something: the process has a reason to write again."""
-        is_news = change.resource is not LEASES and change.kind != "Event" and not is_heartbeat(change)
-        if is_news and change.revision not in self._own:
-            self._begin_anew()
+        is_relevant = change.resource is not LEASES and change.kind != "Event" and not is_heartbeat(change)
+        if is_relevant and change.revision not in self._own:
+            self._reset()
 
-    def _begin_anew(self) -> None:
+    def _reset(self) -> None:
         self._since_ns = self._clock.now_ns()
         self._written.clear()
         self._made = 0

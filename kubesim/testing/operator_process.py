@@ -1,7 +1,7 @@
-"""The operator under test as its cluster sees it: its writes are counted, and faults happen at them.
+"""The operator under test as the cluster sees it: its writes are numbered, and faults are injected at them.
 
-A transport stands between the operator and the apiserver (`SimCluster.between`), so the operator knows nothing of it.
-Events and Leases are not counted: they say what was done and do nothing.
+A transport between the operator and the API server (`SimCluster.between`) does this transparently. Writes of Events and
+Leases are not counted.
 """
 
 from __future__ import annotations
@@ -32,45 +32,52 @@ from kubesim.sim import Chance, Simulation, next_turn
 from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs
 from kubesim.testing.errors import BrokenInvariantError
-from kubesim.testing.fault import Fault, Seen, Write
-from kubesim.testing.hot_loops import HotLoops
-from kubesim.testing.others import Others, PatientCluster
+from kubesim.testing.fault import Fault, InjectionPoints, Write
+from kubesim.testing.hot_loops import HotLoopDetector
+from kubesim.testing.leadership import Leadership
+from kubesim.testing.others import OtherComponents, RecoveringCluster
 from kubesim.testing.steps import Steps, name_in
 
-STALE_SECONDS = 1.0  # An apiserver's cache is not behind for long.
+STALE_SECONDS = 1.0  # An API server's cache does not lag for long.
 GONE_SECONDS_MAX = 120.0  # If the test takes no further step.
 BACK_SECONDS = 5.0  # After that step.
-REACTION_SECONDS = 30.0  # After a fault, until the operator has started or tried again.
-RECONNECTED_SECONDS = 120.0  # A connection is given up after 45 s, and an informer pauses for at most 60 s.
+REACTION_SECONDS = 30.0  # The time after a fault for the operator to restart or retry.
+RECONNECTED_SECONDS = 120.0  # A connection times out after 45 s, and an informer backs off for at most 60 s.
 
 LASTING = (verbs.LATE, verbs.LATE_ONE, verbs.ORDER, verbs.PRIORITIES, verbs.DELAY, verbs.REPEAT, verbs.UNEVEN)
 CHANGED = "kubesim.dev/changed-meanwhile"
-# A refusal by the user's rights; other refusals depend on the cluster: a full quota, a namespace being deleted.
-LACKS_RIGHTS = re.compile("forbidden: user ", re.IGNORECASE)
+# An RBAC denial. Other 403 errors depend on the cluster's state: an exceeded quota, a terminating namespace.
+RBAC_DENIAL = re.compile("forbidden: user ", re.IGNORECASE)
 
 Place = tuple[Resource, str]
 
 
 class OperatorProcess:
-    """What an operator does, and what is done to it. `fail` ends the run with an error."""
+    """Records what an operator does, and injects the planned faults. `fail` ends the run with an error."""
 
     def __init__(
-        self, cluster: PatientCluster, name: str, planned: Sequence[Fault], fail: Callable[[BrokenInvariantError], None]
+        self,
+        cluster: RecoveringCluster,
+        name: str,
+        planned: Sequence[Fault],
+        fail: Callable[[BrokenInvariantError], None],
     ) -> None:
         self.cluster = cluster
         self.name = name
         self.replica = f"{name}-2" if any(fault.verb == verbs.REPLICA for fault in planned) else ""
         self.writes: list[Write] = []
         self.made: dict[Place, Stored] = {}  # What the operator has created, as it was then.
-        self.steps = Steps(cluster, self._step, self._happens)
+        self.steps = Steps(cluster, self._step, self._planned_fault)
         self.unserved: dict[str, None] = {}  # Kinds that it has tried to list, and that the cluster does not have.
-        self._others = Others(cluster, (name, self.replica))
+        self._others = OtherComponents(cluster, (name, self.replica))
         self._planned = planned
         self._faults = {(fault.verb, fault.number): fault for fault in planned}
         self._fail = fail
-        self._whole_at = self._awaited = -REACTION_SECONDS  # When the last fault ends, and for which `whole` waited.
+        self._recovered_at = (
+            self._awaited
+        ) = -REACTION_SECONDS  # When the last fault ends, and for which `recover` waited.
         self._watches = WatchFaults(cluster.sim, planned)
-        self._hot_loops = HotLoops(cluster, name, fail)
+        self._hot_loops = HotLoopDetector(cluster, name, fail)
         self._leadership = Leadership(fail)
         self._old_revision = 0  # Lists are answered as of this revision until the operator has seen newer ones.
         self._revision_before_step = 0
@@ -78,10 +85,10 @@ class OperatorProcess:
         self._gone = ""  # The replica that is away until the test's next step.
         self._to_delete: list[tuple[Fault, Place]] = []
         for each in filter(None, (name, self.replica)):
-            cluster.between[each] = lambda way, each=each: OperatorTransport(self, each, way, self._watches)  # type: ignore[misc]
+            cluster.between[each] = lambda transport, each=each: OperatorTransport(self, each, transport, self._watches)  # type: ignore[misc]
 
     def begin(self) -> None:
-        """Puts those faults in force that last for the whole run."""
+        """Activates the faults that last for the whole run."""
         for fault in self._planned:
             if fault.verb in LASTING:
                 self.cluster.sim.trace.emit("fault", verb=str(fault), name=f"for {self.name}")
@@ -91,34 +98,34 @@ class OperatorProcess:
                 self.cluster.faults.slow(self.name, "apiserver", fault.seconds)
             else:
                 continue
-            self.steps.tell(str(fault))
+            self.steps.record(str(fault))
 
     @property
-    def is_whole(self) -> bool:
-        """Whether no other fault has happened since `whole` was called."""
-        return not self._gone and self._whole_at == self._awaited
+    def has_recovered(self) -> bool:
+        """Whether no other fault has happened since `recover` was called."""
+        return not self._gone and self._recovered_at == self._awaited
 
-    async def whole(self) -> None:
-        """Ends what is to end with the test's next step, and gives the operator time to react to the end of faults."""
+    async def recover(self) -> None:
+        """Restarts an operator that waits for the next step, and gives it time to recover from all faults."""
         now = self.cluster.sim.clock.now()
         if self._gone:
-            self._return()
-            self._whole_at = max(self._whole_at, now)
-        self._awaited = self._whole_at
-        await asyncio.sleep(max(0.0, self._whole_at + REACTION_SECONDS - now))
+            self._restart_if_down()
+            self._recovered_at = max(self._recovered_at, now)
+        self._awaited = self._recovered_at
+        await asyncio.sleep(max(0.0, self._recovered_at + REACTION_SECONDS - now))
 
-    async def lose_objects(self) -> bool:
-        """Deletes those objects of the operator that a fault wants deleted; whether there was any.
+    async def delete_selected_objects(self) -> bool:
+        """Deletes the operator's objects that a fault selected, and returns whether there were any.
 
-        Then the test's objects are annotated: not every operator is woken up by such a deletion, but the next time that
-        it looks at its object it has to see what is missing.
+        It then annotates the test's objects to trigger a reconcile, because not every operator watches for such
+        deletions.
         """
         client = self.cluster.client_for(self.cluster.client.name, ADMIN)
         is_any = False
         for fault, (resource, key) in self._to_delete:
             stored = self.cluster.get(resource, key)
             if stored is not None and not is_over(stored.object):
-                self.steps.tell(f"{fault}: {resource.kind} {key}")
+                self.steps.record(f"{fault}: {resource.kind} {key}")
                 with suppress(NotFoundError):
                     await client.delete(resource, stored.name, stored.namespace)
                 is_any = True
@@ -128,13 +135,15 @@ class OperatorProcess:
                 await client.merge_patch(resource, name, {"metadata": {"annotations": {CHANGED: "yes"}}}, namespace)
         return is_any
 
-    def seen(self, order: DelayedOrder | PriorityOrder, *, waits: bool) -> Seen:
-        """Where faults could have been put; `waits`: the test may wait for the operator's work."""
+    def seen(self, order: DelayedOrder | PriorityOrder, *, waits: bool) -> InjectionPoints:
+        """The injection points of this run. `waits` is true if the test may wait for the operator."""
         turns = order.turns if isinstance(order, DelayedOrder) else 0
         changed = self._others.changed
         watched = tuple(sorted({each.qualified for each in self._watches.resources} & changed))
         elects = self._leadership.is_used
-        return Seen(tuple(self.writes), tuple(self.steps.seen), turns, waits, elects, watched, self._others.names())
+        return InjectionPoints(
+            tuple(self.writes), tuple(self.steps.seen), turns, waits, elects, watched, self._others.names()
+        )
 
     # -- the test's steps -----------------------------------------------------------------------------
 
@@ -144,27 +153,27 @@ class OperatorProcess:
         self._others.before_step()
         self._revision_before_step = self.cluster.etcd.store.revision
         if self._gone:
-            self.cluster.sim.loop.call_later(BACK_SECONDS, self._return)
-            self._whole_at = max(self._whole_at, self.cluster.sim.clock.now() + BACK_SECONDS)
-        if (fault := self._happens(verbs.AWAY, number)) is not None:
+            self.cluster.sim.loop.call_later(BACK_SECONDS, self._restart_if_down)
+            self._recovered_at = max(self._recovered_at, self.cluster.sim.clock.now() + BACK_SECONDS)
+        if (fault := self._planned_fault(verbs.AWAY, number)) is not None:
             self._crash(self.name, fault.seconds)
-        if self._happens(verbs.MISS, number, f"the watches of {self.name} break") is not None:
+        if self._planned_fault(verbs.MISS, number, f"the watches of {self.name} break") is not None:
             self._watches.expire()
-        if (fault := self._happens(verbs.NODE, number)) is not None:
+        if (fault := self._planned_fault(verbs.NODE, number)) is not None:
             node = self.cluster.nodes[number % len(self.cluster.nodes)].name
             self.cluster.faults.crash(node)
             self._restart_after(fault.seconds, node)
         yield
         for verb in (verbs.OTHER_AWAY, verbs.OTHER_SLOW):
-            if (fault := self._happens(verb, number)) is not None:
+            if (fault := self._planned_fault(verb, number)) is not None:
                 self._others.disturb(fault)
-                self._whole_at = max(self._whole_at, self.cluster.whole_at)
+                self._recovered_at = max(self._recovered_at, self.cluster.recovered_at)
 
     # -- the operator's writes ------------------------------------------------------------------------
 
-    async def write(self, replica: str, request: Request, way: Transport) -> Response:
-        """Carries out one write of the operator, with whatever goes wrong at it."""
-        write = self._noted(request)
+    async def write(self, replica: str, request: Request, transport: Transport) -> Response:
+        """Performs one write of the operator, with any fault that is planned for it."""
+        write = self._describe_write(request)
         self.writes.append(write)
         number = write.number
         what = f"{request.verb} {request.resource.singular} {name_of(request)}".rstrip()
@@ -173,19 +182,19 @@ class OperatorProcess:
         if self._planned:
             await self._hot_loops.pace(what)
         before = self.cluster.etcd.store.revision
-        if self._happens(verbs.MEANWHILE, number, what) is not None:
-            response = await self._write_over_a_change(request, way, what)
+        if self._planned_fault(verbs.MEANWHILE, number, what) is not None:
+            response = await self._write_over_a_change(request, transport, what)
         else:
-            response = await self._write(request, way, what)
+            response = await self._write(request, transport, what)
         if request.verb == "create" and not request.subresource and response.stored is not None:
             place = (request.resource, response.stored.key)
             self.made[place] = response.stored
-            if (fault := self._happens(verbs.DELETE, number)) is not None:
+            if (fault := self._planned_fault(verbs.DELETE, number)) is not None:
                 self._to_delete.append((fault, place))
         await self._interrupt(replica, number, what, before)
         return response
 
-    def _noted(self, request: Request) -> Write:
+    def _describe_write(self, request: Request) -> Write:
         """What later runs have to know of a write."""
         name = self.steps.without_roots(name_of(request))
         is_update = request.verb == "update" and not request.subresource
@@ -194,43 +203,41 @@ class OperatorProcess:
         return Write(
             number=len(self.writes) + 1,
             kind=f"{self.steps.kind}: {request.verb} {request.resource.qualified} {request.subresource} {name}",
-            names_a_version=names_a_version(request),
-            is_blind=is_update and is_of_the_test and not names_a_version(request),
-            is_to_stay=request.verb == "create" and is_watched and has_owner(request.body),
+            has_resource_version=has_resource_version(request),
+            is_blind=is_update and is_of_the_test and not has_resource_version(request),
+            creates_owned_object=request.verb == "create" and is_watched and has_owner(request.body),
         )
 
-    async def _write(self, request: Request, way: Transport, what: str) -> Response:
+    async def _write(self, request: Request, transport: Transport, what: str) -> Response:
         try:
-            response = await way.request(request)
+            response = await transport.request(request)
         except ApiError:
             self._hot_loops.failed(what)
             raise
         self._hot_loops.wrote(request, response)
         return response
 
-    async def _write_over_a_change(self, request: Request, way: Transport, what: str) -> Response:
-        """Another client annotates the object just before. The operator may not undo that."""
+    async def _write_over_a_change(self, request: Request, transport: Transport, what: str) -> Response:
+        """Lets another client annotate the object first, and checks that the operator does not overwrite that."""
         client = self.cluster.client_for(self.cluster.client.name, ADMIN)
         change = {"metadata": {"annotations": {CHANGED: "yes"}}}
         await client.merge_patch(request.resource, request.name, change, request.namespace)
-        response = await self._write(request, way, what)
+        response = await self._write(request, transport, what)
         if response.stored is not None and CHANGED not in (response.stored.object["metadata"].get("annotations") or {}):
-            self._fail(
-                BrokenInvariantError(f"lost update: {self.name} undoes what another client has changed ({what})")
-            )
+            self._fail(BrokenInvariantError(f"lost update: {self.name} overwrites another client's change ({what})"))
         return response
 
     async def _refuse(self, number: int, request: Request, what: str) -> None:
-        """Raises what an apiserver answers that does not carry out a write. As with any answer, others run first."""
+        """Raises the API error of a planned fault. As with any response, other tasks run first."""
         now = self.cluster.sim.clock.now()
-        if (fault := self._happens(verbs.OUTAGE, number, what)) is not None:
+        if (fault := self._planned_fault(verbs.OUTAGE, number, what)) is not None:
             self._refuses_until = now + fault.seconds
-            self._whole_at = max(self._whole_at, self._refuses_until)
-        if now < self._refuses_until or self._happens(verbs.REFUSE, number, what) is not None:
+            self._recovered_at = max(self._recovered_at, self._refuses_until)
+        if now < self._refuses_until or self._planned_fault(verbs.REFUSE, number, what) is not None:
             self._hot_loops.failed(what)
             await next_turn()
             raise InternalError("etcdserver: leader changed")
-        if self._happens(verbs.CONFLICT, number, what) is not None:
+        if self._planned_fault(verbs.CONFLICT, number, what) is not None:
             await next_turn()
             raise ConflictError(
                 f'Operation cannot be fulfilled on {request.resource.qualified} "{request.name}": the object has been '
@@ -238,61 +245,61 @@ class OperatorProcess:
             )
 
     async def _interrupt(self, replica: str, number: int, what: str, before: int) -> None:
-        """A write has taken effect: what happens before the replica that made it gets the answer."""
-        if (fault := self._happens(verbs.CRASH, number, what)) is not None:
-            await self._die(replica, fault.seconds)
-        if self._happens(verbs.GONE, number, what) is not None:
+        """Injects the faults that occur after a write has taken effect and before its response arrives."""
+        if (fault := self._planned_fault(verbs.CRASH, number, what)) is not None:
+            await self._crash_and_block(replica, fault.seconds)
+        if self._planned_fault(verbs.GONE, number, what) is not None:
             self._gone = replica
-            self.cluster.sim.loop.call_later(GONE_SECONDS_MAX, self._return)
+            self.cluster.sim.loop.call_later(GONE_SECONDS_MAX, self._restart_if_down)
             self.cluster.faults.crash(replica)
             await asyncio.get_running_loop().create_future()
-        stale = self._happens(verbs.STALE, number, what)
-        if (fault := stale or self._happens(verbs.OLDER, number, what)) is not None:
+        stale = self._planned_fault(verbs.STALE, number, what)
+        if (fault := stale or self._planned_fault(verbs.OLDER, number, what)) is not None:
             self._old_revision = before if stale is not None else self._revision_before_step
             self._watches.hold_until(self.cluster.sim.clock.now() + fault.seconds + STALE_SECONDS)
             self.cluster.sim.loop.call_later(fault.seconds + STALE_SECONDS, self._catch_up)
-            await self._die(replica, fault.seconds)
-        if (fault := self._happens(verbs.REPLICA, number, what)) is not None:
+            await self._crash_and_block(replica, fault.seconds)
+        if (fault := self._planned_fault(verbs.REPLICA, number, what)) is not None:
             self.cluster.faults.partition(self.name, "apiserver")
             self.cluster.sim.loop.call_later(fault.seconds, self.cluster.faults.repair, self.name, "apiserver")
-            self._whole_at = self.cluster.sim.clock.now() + fault.seconds + RECONNECTED_SECONDS
-        if (fault := self._happens(verbs.TIME_OUT, number, what)) is not None:
-            self._whole_at = max(self._whole_at, self.cluster.sim.clock.now() + fault.seconds + BACK_SECONDS)
+            self._recovered_at = self.cluster.sim.clock.now() + fault.seconds + RECONNECTED_SECONDS
+        if (fault := self._planned_fault(verbs.TIME_OUT, number, what)) is not None:
+            self._recovered_at = max(self._recovered_at, self.cluster.sim.clock.now() + fault.seconds + BACK_SECONDS)
             await asyncio.sleep(fault.seconds)
             raise TransportError(f"{what}: the request timed out", definite=False)
-        if self._happens(verbs.LOSE_ANSWER, number, what) is not None:
-            raise TransportError(f"{what}: the answer was lost", definite=False)
+        if self._planned_fault(verbs.LOSE_ANSWER, number, what) is not None:
+            raise TransportError(f"{what}: the response was lost", definite=False)
 
     def elected(self, replica: str, lease: Stored) -> None:
         """A replica of the operator has written a Lease."""
         self._leadership.wrote(replica, lease)
 
     def listed(self, request: Request) -> Request:
-        """A list that shows an older state, if the operator has just started onto one and any state will do for it."""
+        """Redirects a list with resourceVersion "0" to an old revision, after a stale restart."""
         if not self._old_revision or request.options.resource_version != "0":
             return request
         old = {"resource_version": str(self._old_revision), "resource_version_match": "Exact"}
         return msgspec.structs.replace(request, options=msgspec.structs.replace(request.options, **old))
 
     def refused(self, request: Request, error: ForbiddenError) -> None:
-        """Fails the run if the operator's rules do not allow a request."""
-        if LACKS_RIGHTS.search(error.message):
+        """Fails the run if the operator's RBAC rules deny a request."""
+        if RBAC_DENIAL.search(error.message):
             what = f"{request.verb} {request.resource.qualified}: {error.message}"
-            self._fail(BrokenInvariantError(f"{self.name} may not {what}"))
+            self._fail(BrokenInvariantError(f"{self.name} is not allowed to {what}"))
 
-    def _happens(self, verb: str, number: int, what: str = "") -> Fault | None:
-        """The fault that is planned here. It is traced, with what it happens to."""
+    def _planned_fault(self, verb: str, number: int, what: str = "") -> Fault | None:
+        """Returns the fault that is planned at this point, and records it in the trace."""
         fault = self._faults.get((verb, number))
         if fault is not None:
             self.cluster.sim.trace.emit("fault", verb=f"{fault}:" if what else str(fault), name=what)
-            self.steps.tell(f"{fault}: {what}" if what else str(fault))
+            self.steps.record(f"{fault}: {what}" if what else str(fault))
         return fault
 
     def _catch_up(self) -> None:
         self._old_revision = 0
 
-    async def _die(self, replica: str, seconds: float) -> None:
-        """Crashes the replica whose own task is here, which ends with it."""
+    async def _crash_and_block(self, replica: str, seconds: float) -> None:
+        """Crashes the replica that the calling task belongs to. Never returns."""
         self._crash(replica, seconds)
         await asyncio.get_running_loop().create_future()
 
@@ -300,15 +307,15 @@ class OperatorProcess:
         self.cluster.faults.crash(replica)
         self._restart_after(seconds, replica)
 
-    def _return(self) -> None:
-        """Starts the operator again, if it was to be gone."""
+    def _restart_if_down(self) -> None:
+        """Restarts the operator if it is down until the next step."""
         if self._gone:
             self.cluster.faults.restart(self._gone)
             self._gone = ""
 
     def _restart_after(self, seconds: float, name: str) -> None:
         self.cluster.sim.loop.call_later(seconds, self.cluster.faults.restart, name)
-        self._whole_at = max(self._whole_at, self.cluster.sim.clock.now() + seconds)
+        self._recovered_at = max(self._recovered_at, self.cluster.sim.clock.now() + seconds)
 
 
 def name_of(request: Request) -> str:
@@ -316,20 +323,20 @@ def name_of(request: Request) -> str:
     return request.name or name_in(request.body)
 
 
-def names_a_version(request: Request) -> bool:
-    """Whether a write may be refused because another client was quicker."""
+def has_resource_version(request: Request) -> bool:
+    """Whether a write has a resourceVersion, and so can conflict."""
     if request.verb not in ("update", "patch") or not isinstance(request.body, dict):
         return False
     return bool((request.body.get("metadata") or {}).get("resourceVersion"))
 
 
 def has_owner(body: object) -> bool:
-    """Whether an object that is about to be made belongs to another."""
+    """Whether an object has owner references."""
     return isinstance(body, dict) and bool((body.get("metadata") or {}).get("ownerReferences"))
 
 
 def is_over(obj: Object) -> bool:
-    """Whether an object has done its work: a Pod that has succeeded, a ReplicaSet of an old revision."""
+    """Whether an object is finished, such as a succeeded Pod or the ReplicaSet of an old revision."""
     if (obj.get("spec") or {}).get("replicas") == 0:
         return True
     status = obj.get("status") or {}
@@ -337,47 +344,16 @@ def is_over(obj: Object) -> bool:
     return status.get("phase") in ("Succeeded", "Failed") or not conditions.isdisjoint(("Complete", "Failed"))
 
 
-# Which replica of an operator leads, as the Leases say that its replicas write.
-
-
-class Leadership:
-    """A replica that has led may not write while another one leads; `fail` is told of one that does."""
-
-    def __init__(self, fail: Callable[[BrokenInvariantError], None]) -> None:
-        self._fail = fail
-        self._leaders: dict[str, str] = {}  # Lease -> the replica that wrote it last.
-        self._former: dict[str, set[str]] = {}  # Lease -> all replicas that have ever held it.
-
-    @property
-    def is_used(self) -> bool:
-        """Whether the operator elects a leader at all."""
-        return bool(self._leaders)
-
-    def wrote(self, replica: str, lease: Stored) -> None:
-        """A replica has taken, renewed or given back a Lease."""
-        if (lease.object.get("spec") or {}).get("holderIdentity"):
-            self._leaders[lease.key] = replica
-            self._former.setdefault(lease.key, set()).add(replica)
-
-    def check(self, replica: str, what: str) -> None:
-        """A replica is about to write something else."""
-        for key, leader in self._leaders.items():
-            if replica != leader and replica in self._former[key]:
-                self._fail(
-                    BrokenInvariantError(f"{replica} writes ({what}) although {leader} has taken over the Lease {key}")
-                )
-
-
-# What stands between the operator under test and the apiserver: it reports writes and disturbs watches.
+# The transport between the operator under test and the API server, which reports writes and injects watch faults.
 
 UNCOUNTED = frozenset({"events", "leases"})
 
 
 class WatchFaults:
-    """What goes wrong with the operator's watches and with the time that its requests take."""
+    """The faults that affect the operator's watches and the latency of its requests."""
 
     def __init__(self, sim: Simulation, planned: Sequence[Fault]) -> None:
-        self.resources: set[Resource] = set()  # All that were ever watched. Only asked for membership.
+        self.resources: set[Resource] = set()  # All that were ever watched. Only used for membership tests.
         self._late = [fault for fault in planned if fault.verb in (verbs.LATE, verbs.LATE_ONE)]
         self.repeats = any(fault.verb == verbs.REPEAT for fault in planned)
         self._uneven = next((fault for fault in planned if fault.verb == verbs.UNEVEN), None)
@@ -389,7 +365,7 @@ class WatchFaults:
         self.streams: dict[OperatorStream, None] = {}  # The open watches.
 
     def expire(self) -> None:
-        """All watches break: what comes next is lost, and so is the revision to go on from."""
+        """Expires all open watches, so that the operator has to relist."""
         for stream in tuple(self.streams):
             stream.is_expired = True
 
@@ -398,13 +374,13 @@ class WatchFaults:
         self._held_until = seconds
 
     async def delay_events(self, resource: Resource) -> None:
-        """How long an event is on its way."""
+        """Waits for the planned delay of a watch event."""
         late_seconds = sum(fault.seconds for fault in self._late if fault.name in ("", resource.qualified))
         if (wait_seconds := max(late_seconds, self._held_until - self._clock.now())) > 0:
             await asyncio.sleep(wait_seconds)
 
     async def delay_request(self) -> None:
-        """How long a request is on its way, or its answer."""
+        """Waits for the planned delay of a request or a response."""
         if self._uneven is not None:
             await asyncio.sleep(self._random.random() * self._uneven.seconds / 2)
 
@@ -412,14 +388,14 @@ class WatchFaults:
 class OperatorTransport:
     """Between one replica of the operator and the apiserver."""
 
-    def __init__(self, process: OperatorProcess, replica: str, way: Transport, watches: WatchFaults) -> None:
+    def __init__(self, process: OperatorProcess, replica: str, transport: Transport, watches: WatchFaults) -> None:
         self._process = process
         self._replica = replica
-        self._way = way
+        self._transport = transport
         self._watches = watches
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch."""
+        """Sends a request with any verb except watch."""
         await self._watches.delay_request()
         try:
             response = await self._answer(request)
@@ -436,29 +412,29 @@ class OperatorTransport:
 
     async def _answer(self, request: Request) -> Response:
         if request.verb in WRITES and request.resource.plural not in UNCOUNTED:
-            return await self._process.write(self._replica, request, self._way)
-        response = await self._way.request(self._process.listed(request) if request.verb == "list" else request)
+            return await self._process.write(self._replica, request, self._transport)
+        response = await self._transport.request(self._process.listed(request) if request.verb == "list" else request)
         if request.resource == LEASES and request.verb in WRITES and response.stored is not None:
             self._process.elected(self._replica, response.stored)
         return response
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
+        """Starts a watch."""
         self._watches.resources.add(request.resource)
-        stream = await self._way.watch(request)
+        stream = await self._transport.watch(request)
         if not self._watches.are_any:
-            return stream  # In the very turn of the loop in which it would arrive without us.
+            return stream  # Unwrapped, so that events arrive in the same loop iteration as usual.
         disturbed = OperatorStream(stream, request.resource, self._watches)
         self._watches.streams[disturbed] = None
         return disturbed
 
     async def connect(self, request: Request) -> Session:
         """Connects to a process behind the apiserver."""
-        return await self._way.connect(request)
+        return await self._transport.connect(request)
 
 
 class OperatorStream:
-    """A watch of the operator. What comes while an event is on its way arrives together with it."""
+    """A watch of the operator, with injected faults."""
 
     def __init__(self, stream: WatchStream, resource: Resource, faults: WatchFaults) -> None:
         self.is_expired = False
@@ -473,7 +449,10 @@ class OperatorStream:
         if self.is_expired:
             raise ExpiredError("too old resource version")
         if self._faults.repeats:
-            return [each for event in events for each in (event,) * (1 + (event.type != BOOKMARK))]
+            repeated: list[WatchEvent] = []
+            for event in events:
+                repeated += [event] if event.type == BOOKMARK else [event, event]
+            return repeated
         return events
 
     def close(self) -> None:

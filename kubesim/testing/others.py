@@ -1,6 +1,6 @@
-"""The other components of a cluster under `simulate`: which of them matter to a test, and one of them away or slow.
+"""Finds the other components that matter to a `simulate` test, and makes one of them unavailable or slow.
 
-An operator that counts on the garbage collector, the scheduler or a kubelet to be quick passes every other test.
+This catches operators that rely on the garbage collector, the scheduler or a kubelet being fast.
 """
 
 from __future__ import annotations
@@ -19,37 +19,37 @@ CONFIGURATIONS = [
     BY_PLURAL["admissionregistration.k8s.io/v1", f"{phase}webhookconfigurations"]
     for phase in ("mutating", "validating")
 ]
-LATENCY_SECONDS = 0.4  # Each way: a webhook may be given only a second.
-RETURN_SECONDS = 20.0  # Until a component that is back has its Lease and has retried.
+LATENCY_SECONDS = 0.4  # Each way; a webhook's timeout can be as short as one second.
+RETURN_SECONDS = 20.0  # The time for a restarted component to acquire its Lease and retry.
 
 
-class PatientCluster(SimCluster):
-    """A cluster in which the test's waiting begins to count at `whole_at`, when all other components work again."""
+class RecoveringCluster(SimCluster):
+    """A cluster that extends the test's waits until `recovered_at`, when all other components work again."""
 
-    whole_at = 0.0
+    recovered_at = 0.0
 
     async def run_for(self, seconds: float) -> None:
-        """Lets `seconds` pass in which the other components work."""
+        """Runs for `seconds` after the other components have recovered."""
         await super().run_for(seconds + self._lost_seconds())
 
     async def run_until(self, holds: Callable[[], bool], *, timeout_seconds: float = 600, **options: Any) -> None:
-        """As that of `SimCluster`."""
+        """Like `SimCluster.run_until`, with an extended timeout."""
         await super().run_until(holds, timeout_seconds=timeout_seconds + self._lost_seconds(), **options)
 
     async def settle(self, quiet_seconds: float = 30, *, timeout_seconds: float = 3600) -> None:
-        """A cluster that is quiet because a component is away has not settled."""
+        """Waits for recovery first: a cluster that is quiet because a component is down has not settled."""
         if self._lost_seconds():
             await self.run_for(0)
         await super().settle(quiet_seconds, timeout_seconds=timeout_seconds)
 
     def _lost_seconds(self) -> float:
-        return max(0.0, self.whole_at - self.sim.clock.now())
+        return max(0.0, self.recovered_at - self.sim.clock.now())
 
 
-class Others:
-    """Knows the components besides `own`, and disturbs one."""
+class OtherComponents:
+    """Tracks the components other than `own`, and injects faults into them."""
 
-    def __init__(self, cluster: PatientCluster, own: Collection[str]) -> None:
+    def __init__(self, cluster: RecoveringCluster, own: Collection[str]) -> None:
         self.changed: set[str] = set()  # The resources in which anything has changed.
         self._cluster = cluster
         self._own = own
@@ -59,26 +59,26 @@ class Others:
         cluster.observer.listen(self._see)
 
     def names(self) -> tuple[str, ...]:
-        """Those that had work, and those that the test has added."""
+        """The components that did any work, and those that the test added."""
         targets = self._cluster.faults.targets()
         added = [name for name in targets if name not in self._before and name not in self._cluster.faults.hosts]
         known = [name for name in self._names if name in targets or name == WEBHOOKS]
         return tuple(name for name in (*known, *added) if name not in self._own)
 
     def before_step(self) -> None:
-        """Webhooks answer the test's own writes, which it does not retry."""
+        """Repairs the webhooks, because the test does not retry its own writes."""
         if self._webhooks():
             self._names[WEBHOOKS] = None
-        self._mend()
+        self._repair()
 
     def disturb(self, fault: Fault) -> None:
-        """Begins a fault, which ends by itself."""
+        """Injects a fault that ends by itself."""
         faults = self._cluster.faults
         later = self._cluster.sim.loop.call_later
-        self._cluster.whole_at = self._cluster.sim.clock.now() + fault.seconds + RETURN_SECONDS
+        self._cluster.recovered_at = self._cluster.sim.clock.now() + fault.seconds + RETURN_SECONDS
         if fault.name == WEBHOOKS:
             self._disturb_webhooks(fault)
-            later(fault.seconds, self._mend)
+            later(fault.seconds, self._repair)
         elif fault.name not in faults.targets() or self._cluster.running(fault.name) is None:
             return  # None is named, or the test adds it later, or has stopped it.
         elif fault.verb == OTHER_SLOW:
@@ -89,7 +89,7 @@ class Others:
             later(fault.seconds, faults.restart, fault.name)
 
     def _disturb_webhooks(self, fault: Fault) -> None:
-        """Through the links to the nodes' Pods. Without a webhook that may be ignored, other objects would be right."""
+        """Partitions or slows the links to the Pods. With failurePolicy Ignore it only slows, to keep the result."""
         network = self._cluster.sim.network
         is_slow = fault.verb == OTHER_SLOW or any(hook.get("failurePolicy") == "Ignore" for hook in self._webhooks())
         self._cut = [network.link("apiserver", f"net/{node.name}") for node in self._cluster.nodes]
@@ -98,7 +98,7 @@ class Others:
             link.latency_seconds = 2 * LATENCY_SECONDS
         network.tidy()
 
-    def _mend(self) -> None:
+    def _repair(self) -> None:
         while self._cut:
             link = self._cut.pop()
             link.partitioned = False

@@ -1,4 +1,4 @@
-"""The apiserver's HTTP for an operator in a `Container`: over pairs of sockets, in virtual time, with its faults."""
+"""Serves the API over HTTP to an operator in a `Container`, using socket pairs and virtual time."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ from kubesim.sim.wall_timers import WallTimer, WallTimers
 server_context = cache(certificates.server_context)
 
 
-class PairedFront:
-    """Makes requests of `client` from what arrives at the sockets that it accepts."""
+class SocketPairServer:
+    """Turns the HTTP requests on its sockets into requests by `client`."""
 
     def __init__(self, cluster: SimCluster, client: Client) -> None:
         self._loop = loop = cluster.sim.loop
         loop.polls_first = True
-        self._through = ServerThrough(cluster, client.transport)
+        self._through = ServerProxy(cluster, client.transport)
         server = cast("ApiServer", self._through)
         self._timers = VirtualTimers(loop)
         self._handler = RequestHandler(server, lambda _: client.credential, self._timers, Metrics(server, loop.time))
@@ -51,7 +51,7 @@ class PairedFront:
         )
 
     def accept(self, end: socket.socket, certificates_folder: Path | None) -> None:
-        """Answers at this socket; with certificates through TLS."""
+        """Serves a socket, with TLS if certificates are given."""
         context = None if certificates_folder is None else server_context(certificates_folder)
 
         async def connect() -> None:
@@ -62,7 +62,7 @@ class PairedFront:
         self._accepting.spawn(connect(), "accept")
 
     async def stop(self) -> None:
-        """Hangs up."""
+        """Closes all connections."""
         await asyncio.sleep(0)  # The last connections are still to be accepted.
         await self._accepting.stop()
         for connection in self._connections.connections:
@@ -82,19 +82,19 @@ class PairedFront:
             return hang_up(request)
 
 
-class ServerThrough:
-    """The apiserver that runs now, reached through a transport. What is lost on that way breaks the connection."""
+class ServerProxy:
+    """The current API server, reached through a transport. A transport error resets the HTTP connection."""
 
     def __init__(self, cluster: SimCluster, transport: Transport) -> None:
         self._cluster = cluster
         self._transport = transport
-        self.under_way: list[Any] = []  # Tasks: the write of a client that has crashed would wait for ever.
+        self.under_way: list[Any] = []  # Tasks to cancel at the end: a crashed client's write waits forever.
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._cluster.apiserver, name)
 
     async def handle(self, request: Request) -> Response:
-        """Any verb but watch."""
+        """Sends a request with any verb except watch."""
         self.under_way.append(task := asyncio.current_task())
         try:
             return await self._transport.request(request)
@@ -104,7 +104,7 @@ class ServerThrough:
             self.under_way.remove(task)
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
+        """Starts a watch."""
         try:
             return await self._transport.watch(request)
         except TransportError as error:

@@ -1,17 +1,13 @@
-"""A pytest plugin: tests on virtual time, with a simulated cluster to test controllers against.
+"""The pytest plugin: runs tests in virtual time against a simulated cluster.
 
-    async def test_a_dead_node_is_marked(cluster):
-        cluster.faults.crash("node-2")
-        await cluster.run_for(60)
+A test that uses the `cluster` or `sim` fixture, directly or through another fixture, gets its own virtual-time loop,
+and its async fixtures run there too. Other async plugins (pytest-asyncio, anyio) still run all other tests. After the
+test, the invariants of `kubesim.testing.checks` are checked. `@pytest.mark.cluster(nodes=5, seed=3)` passes arguments
+to SimCluster. With `kubesim_async = auto` in the configuration, every async test runs in virtual time.
 
-A test that asks for `cluster` or `sim`, itself or through a fixture, has a loop of its own in virtual time; its async
-fixtures run there, too. Other plugins for coroutines (pytest-asyncio, anyio) keep all other tests. After the test the
-invariants of `kubesim.testing.checks` must hold. `@pytest.mark.cluster(nodes=5, seed=3)` passes arguments to
-SimCluster. With `kubesim_async = auto` in the configuration every coroutine test runs on virtual time.
+`kubesim_server` serves a cluster to external programs, at ten times real time.
 
-`kubesim_server` is a cluster for programs outside of the test, on a clock that runs ten times as fast as the wall's.
-
-With `@given` every example has a fresh cluster. A test that is not async lets time pass with
+With `@given`, every example gets a new cluster. A synchronous test advances time with
 `cluster.run(cluster.run_for(60))`.
 """
 
@@ -41,20 +37,20 @@ WORLD: pytest.StashKey[World] = pytest.StashKey()
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Adds the `kubesim_async` setting and `--kubesim-report`."""
-    parser.addoption("--kubesim-report", metavar="FILE", type=Path, help="write what `simulate` has covered, as JSON")
-    parser.addini("kubesim_async", "auto: every coroutine test runs on kubesim's virtual time", default="strict")
+    parser.addoption("--kubesim-report", metavar="FILE", type=Path, help="write the coverage of `simulate` as JSON")
+    parser.addini("kubesim_async", "auto: run every async test in kubesim's virtual time", default="strict")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Makes the marker known."""
-    config.addinivalue_line("markers", "cluster(**arguments): arguments of the SimCluster behind `cluster`")
+    """Registers the `cluster` marker."""
+    config.addinivalue_line("markers", "cluster(**arguments): SimCluster arguments for the `cluster` fixture")
 
 
 @pytest.fixture
 def _kubesim_world(request: pytest.FixtureRequest) -> Iterator[World | None]:
-    """The loop of this test and what lives on it; None if every example of `@given` has its own."""
+    """The test's loop and cluster; None with `@given`, where every example has its own."""
     if is_given(request.node):
-        refuse_what_builds_on_it(request.node)
+        reject_dependent_fixtures(request.node)
         yield None
         return
     world = request.node.stash[WORLD] = make_world(request.node)
@@ -67,13 +63,13 @@ def _kubesim_world(request: pytest.FixtureRequest) -> Iterator[World | None]:
 
 @pytest.fixture
 def cluster(_kubesim_world: World | None) -> SimCluster | None:
-    """A booted SimCluster on virtual time, whose invariants are checked after the test."""
+    """A running SimCluster in virtual time. Its invariants are checked after the test."""
     return None if _kubesim_world is None else _kubesim_world.cluster
 
 
 @pytest.fixture
 def sim(_kubesim_world: World | None, request: pytest.FixtureRequest) -> Simulation | None:
-    """A fresh Simulation, or that of `cluster`."""
+    """A new Simulation, or the one that `cluster` uses."""
     if _kubesim_world is None:
         return None
     return _kubesim_world.cluster.sim if "cluster" in request.fixturenames else _kubesim_world.sim
@@ -81,7 +77,7 @@ def sim(_kubesim_world: World | None, request: pytest.FixtureRequest) -> Simulat
 
 @pytest.fixture
 def kubesim_server(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Server]:
-    """A cluster for programs of any language: `kubesim_server.kubeconfig` is their file. Time runs by itself."""
+    """A cluster served over HTTPS to programs in any language; see its `kubeconfig`. Time advances by itself."""
     from kubesim.testing.server import Server
 
     marker = request.node.get_closest_marker("cluster")
@@ -124,7 +120,7 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
     world = item.stash.get(WORLD, None)
     with ExitStack() as undoing:
         if is_given(item):
-            undoing.enter_context(a_world_for_each_example(item))
+            undoing.enter_context(world_per_example(item))
         elif is_async:
             undoing.callback(setattr, item, "obj", item.obj)
             item.obj = synchronous(item.obj, world)
@@ -141,7 +137,7 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Adds to a failure what happened last in the cluster."""
+    """Adds the cluster's last events to a failure report."""
     report = yield
     world = item.stash.get(WORLD, None)
     if call.when == "call" and report.failed and world is not None and (story := world.story()):
@@ -151,7 +147,7 @@ def pytest_runtest_makereport(
 
 @pytest.hookimpl(wrapper=True)
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, object]:
-    """Keeps what a test that `simulate` has decorated says of its coverage."""
+    """Collects the coverage of a `simulate` test."""
     if not hasattr(pyfuncitem.obj, "is_simulated"):
         return (yield)
     from kubesim.testing.coverage import COVERED
@@ -164,7 +160,7 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, o
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
-    """Says what the green runs of `simulate` have covered."""
+    """Prints the coverage of the passing `simulate` tests, and writes `--kubesim-report`."""
     passed = terminalreporter.stats.get("passed", ())
     found = [value for report in passed for name, value in report.user_properties if name == COVERAGE]
     if found:
@@ -184,7 +180,7 @@ def has_world(item: pytest.Item) -> bool:
 
 
 def make_world(item: pytest.Item) -> World:
-    """A world as the marker of a test wants it."""
+    """Creates a test's environment from its `cluster` marker."""
     from kubesim.testing.sweep_runs import swept
     from kubesim.testing.world import World
 
@@ -193,7 +189,7 @@ def make_world(item: pytest.Item) -> World:
 
 
 def run_fixture(function: Callable[..., Any], world: World, request: pytest.FixtureRequest, **arguments: Any) -> Any:
-    """Runs an async fixture, and what is behind its `yield` when it ends."""
+    """Runs an async fixture, and registers the code after its `yield` as a finalizer."""
     if inspect.iscoroutinefunction(function):
         return world.run(function(**arguments))
     generator = function(**arguments)
@@ -236,20 +232,20 @@ def inner_of(item: pytest.Function) -> Callable[..., Any]:
     return inner
 
 
-def refuse_what_builds_on_it(item: pytest.Function) -> None:
-    """A fixture is made once, so it cannot build on a cluster that is new for every example."""
+def reject_dependent_fixtures(item: pytest.Function) -> None:
+    """Rejects fixtures that depend on the cluster: they are created once, but each example has a new cluster."""
     for name, definitions in item._fixtureinfo.name2fixturedefs.items():
         if name not in ON_LOOP and set(ON_LOOP) & set(definitions[-1].argnames):
             pytest.fail(
-                f"with @given every example has a cluster of its own, so the fixture {name} cannot build on one: "
-                f"call what it does from the test",
+                f"with @given every example gets a new cluster, so the fixture {name} cannot depend on it: "
+                "move its code into the test",
                 pytrace=False,
             )
 
 
 @contextmanager
-def a_world_for_each_example(item: pytest.Function) -> Iterator[None]:
-    """Lets every example of a `@given` test have a fresh world, and no limit of real time."""
+def world_per_example(item: pytest.Function) -> Iterator[None]:
+    """Gives every example of a `@given` test a new environment, and disables the deadline."""
     from hypothesis import HealthCheck, settings
 
     test = getattr(item.obj, "__func__", item.obj)

@@ -1,10 +1,9 @@
-"""A Python program as an operator: unchanged, with whatever client it has, and in virtual time.
+"""Runs an unmodified Python program as the operator, with any client library, in virtual time.
 
-    simulate(operator="kopf run -A my_operator.py", explore="all")
-    cluster.add("my-operator", program("python -m my_operator"))
+Use `simulate(operator="kopf run -A my_operator.py")` or `cluster.add("mine", program("python -m my_operator"))`.
 
-It has a main thread of its own in a `Container`. Every start reads its files anew, so a crash empties its memory. When
-it ends it is started again, as a kubelet would do: to exit is a right way to deal with an error.
+The program runs in its own main thread in a `Container`. Its modules are reloaded at every start, so a crash clears its
+memory. When it exits it is restarted, as by a kubelet: exiting is a valid way to handle an error.
 """
 
 from __future__ import annotations
@@ -40,7 +39,7 @@ if TYPE_CHECKING:
     import kopf
 
 RESTART_SECONDS = 10.0
-# So many in a row are a crash loop.
+# SHORT_LIVES_MAX consecutive failures, each within SHORT_SECONDS of the start, are a crash loop.
 SHORT_SECONDS = 5.0
 SHORT_LIVES_MAX = 4
 ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=.*", re.DOTALL)
@@ -49,14 +48,14 @@ Make = Callable[..., "Program"]
 
 
 def program(command: str | Sequence[str] | Callable[[], object], *, env: Mapping[str, str] | None = None) -> Make:
-    """The operator that a command starts, or a function without parameters.
+    """Creates an operator from a command or from a function without parameters. `env` adds environment variables.
 
-    A command is `python FILE`, `python -m MODULE`, or a script of an installed package such as `kopf run`.
+    A command is `python FILE`, `python -m MODULE`, or the script of an installed package, such as `kopf run`.
     """
     variables = dict(env or {})
     if callable(command):
         name = getattr(command, "__name__", "operator")
-        return maker(name, command, [name], variables)
+        return operator_factory(name, command, [name], variables)
     words = shlex.split(command) if isinstance(command, str) else list(map(str, command))
     while words and ASSIGNMENT.fullmatch(words[0]):
         name, _, variables[name] = words.pop(0).partition("=")
@@ -72,16 +71,16 @@ def program(command: str | Sequence[str] | Callable[[], object], *, env: Mapping
         main = partial(lambda script: script.load()(), next(iter(scripts)))
     else:
         raise MistakeError(
-            f'"{command}" is no Python program: name `python FILE.py`, `python -m MODULE` or the script of an '
+            f'"{command}" is not a Python program: use `python FILE.py`, `python -m MODULE` or the script of an '
             "installed package; other programs can use the fixture kubesim_server"
         )
-    return maker(
+    return operator_factory(
         next(iter([*(file.stem for file in files), *modules[-1:], Path(words[0]).name])), main, words, variables
     )
 
 
 def kopf_operator(handlers: str | Path | kopf.OperatorRegistry, **options: Any) -> Make:
-    """The operator whose handlers are in a file or a registry; `options` are those of `kopf.operator`."""
+    """Creates an operator from the kopf handlers in a file or a registry. `options` are passed to `kopf.operator`."""
     import kopf
 
     files = [str(Path(handlers).resolve())] if isinstance(handlers, str | Path) else []
@@ -95,11 +94,11 @@ def kopf_operator(handlers: str | Path | kopf.OperatorRegistry, **options: Any) 
             runpy.run_path(file)
         return kopf.operator(**{"standalone": True, **where, **options})
 
-    return maker(Path(files[0]).stem if files else "kopf-operator", main, ["kopf", "run", *files], {})
+    return operator_factory(Path(files[0]).stem if files else "kopf-operator", main, ["kopf", "run", *files], {})
 
 
-def maker(name: str, main: Callable[[], object], words: Sequence[str], variables: Mapping[str, str]) -> Make:
-    """What `simulate` and `SimCluster.add` call for each start: the client comes last."""
+def operator_factory(name: str, main: Callable[[], object], words: Sequence[str], variables: Mapping[str, str]) -> Make:
+    """Returns the factory that `simulate` and `SimCluster.add` call at each start, with the client as last argument."""
 
     def operator(*arguments: Simulation | Client) -> Program:
         client = arguments[-1]
@@ -111,7 +110,7 @@ def maker(name: str, main: Callable[[], object], words: Sequence[str], variables
 
 
 class Program:
-    """Runs a program, again whenever it ends, until it is cancelled."""
+    """Runs a program and restarts it whenever it exits, until cancelled."""
 
     def __init__(
         self, client: Client, main: Callable[[], object], words: Sequence[str], variables: Mapping[str, str]
@@ -125,7 +124,7 @@ class Program:
         self._variables = variables
 
     async def run(self) -> None:
-        """Raises the program's error if it ends before its first request, or again and again."""
+        """Raises the program's error if it exits before its first request, or is in a crash loop."""
         HANDLERS.set(self.handlers)
         clock = self._cluster.sim.clock
         short_lives = 0
@@ -134,14 +133,14 @@ class Program:
             began = clock.now()
             container.arguments = [*self._words[self._words[0] == "-m" :]]
             container.environment.update(self._variables)
-            error = await self._live(container)
+            error = await self._run_once(container)
             short_lives = short_lives + 1 if error is not None and clock.now() - began < SHORT_SECONDS else 0
             if container.front is None or short_lives >= SHORT_LIVES_MAX:
-                raise error or MistakeError(f"{self._client.name} ends without a request: does it only define things?")
+                raise error or MistakeError(f"{self._client.name} exited without a request; is its main code missing?")
             await asyncio.sleep(RESTART_SECONDS)
 
-    async def _live(self, container: Container) -> Exception | None:
-        """One run, to the error that ends it."""
+    async def _run_once(self, container: Container) -> Exception | None:
+        """Runs the program once, and returns the error that ended it."""
 
         def main() -> None:
             if (library := sys.modules.get("kubernetes")) is not None:  # Its default may be the test's real cluster.
@@ -153,7 +152,7 @@ class Program:
                 container.join()
             container.end(error)
 
-        with read_anew(self._words, self._variables.get("PYTHONPATH", "")):
+        with isolated_imports(self._words, self._variables.get("PYTHONPATH", "")):
             async with container.entered(OF_LIBRARIES | (OF_KOPF if "kopf" in sys.modules else {})):
                 Thread(target=main, name="MainThread").start()
                 return await container.ended
@@ -182,8 +181,8 @@ def sources_of(words: Sequence[str]) -> tuple[list[Path], list[str]]:
 
 
 @contextmanager
-def read_anew(words: Sequence[str], python_path: str) -> Iterator[None]:
-    """Afterwards Python has forgotten the program's own modules, its kopf handlers and how it has set up logging."""
+def isolated_imports(words: Sequence[str], python_path: str) -> Iterator[None]:
+    """On exit, unloads the program's modules and resets its kopf handlers and logging configuration."""
     files, modules = sources_of(words)
     folders = [str(file.parent) for file in files] + [str(Path.cwd())] * bool(modules)
     folders += [str(Path(each).resolve()) for each in python_path.split(os.pathsep) if each]
@@ -203,20 +202,19 @@ def read_anew(words: Sequence[str], python_path: str) -> Iterator[None]:
             yield
         finally:
             for name in sys.modules.keys() - known:
-                top, file = name.partition(".")[0], getattr(sys.modules[name], "__file__", None) or ""
+                top = name.partition(".")[0]
+                file = getattr(sys.modules[name], "__file__", None) or ""
                 is_beside = file.startswith(tuple(folders)) and "-packages" not in file and top != "kubesim"
                 if top in packages or (is_beside and not file.startswith(sys.base_prefix)):
                     del sys.modules[name]
 
 
 class KopfHandlers:
-    """kopf logs what a handler raises and tries again for ever, which would let any handler pass a test."""
+    """Tracks failing handlers. kopf logs their exceptions and retries forever, so they would not fail a test."""
 
     def __init__(self) -> None:
-        self.failing: dict[
-            str, Exception
-        ] = {}  # The last error of each handler that has never done anything but raise.
-        self._answered: set[str] = set()  # Only asked for membership.
+        self.failing: dict[str, Exception] = {}  # The last error of each handler that has never succeeded.
+        self._answered: set[str] = set()  # Only used for membership tests.
 
     async def invoke(self, real: Call, **named: Any) -> Any:
         """Calls a handler as kopf does, and notes how that went."""
@@ -235,13 +233,13 @@ class KopfHandlers:
 
 
 def connector(container: Container, real: Call, made: object, *arguments: Any, **named: Any) -> None:
-    """A pool of aiohttp's ends with its process, and does not warn in some later test that it was never closed."""
+    """Closes an aiohttp pool with its process, so that it does not cause a warning in a later test."""
     real(made, *arguments, **named)
     container.at_end.callback(setattr, made, "_closed", True)
 
 
 def register(container: Container, real: Call, registry: Any, metric: object) -> None:
-    """So does a metric, which the next start defines again."""
+    """Unregisters a metric with its process, because the next start defines it again."""
     real(registry, metric)
     container.at_end.callback(lambda: metric in registry._collector_to_names and registry.unregister(metric))
 

@@ -1,7 +1,6 @@
 """Hypothesis strategies from the structural schemas of CustomResourceDefinitions.
 
-What only expressions (x-kubernetes-validations) say is not looked at: filter such objects out, or the apiserver
-refuses them.
+CEL rules (x-kubernetes-validations) are ignored: filter out objects that violate them, or the API server rejects them.
 """
 
 from __future__ import annotations
@@ -69,7 +68,7 @@ def numbers_of(schema: Object) -> SearchStrategy[int]:
 
 
 def texts_of(schema: Object) -> SearchStrategy[str]:
-    """Words, or what a pattern or a format wants."""
+    """Short strings, or strings that match the schema's pattern or format."""
     if "pattern" in schema:
         return st.from_regex(str(schema["pattern"])).filter(str.isprintable)
     if schema.get("format") in FORMATS:

@@ -1,7 +1,7 @@
-"""A cluster for programs outside of the test: any language, over HTTPS, on a clock that runs by itself.
+"""Serves a cluster over HTTPS to external programs in any language, with time advancing by itself.
 
-The cluster lives on a loop in a thread of its own. The test talks to it as its programs do, or has something done on
-that loop with `run`.
+The cluster runs on a loop in a separate thread. A test uses the API like any other client, or runs a coroutine on that
+loop with `run`.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ Result = TypeVar("Result")
 
 
 class Server:
-    """A served cluster; `kubeconfig` is the file that programs need; in `environment` they find it.
+    """A served cluster. `kubeconfig` is its kubeconfig file, and `environment` has KUBECONFIG set to it.
 
-    `speed` virtual seconds pass in a real one; `options` are those of SimCluster.
+    `speed` is the number of virtual seconds per real second. `options` are passed to SimCluster.
     """
 
     def __init__(self, folder: Path, speed: float = SPEED, **options: Any) -> None:
@@ -47,11 +47,11 @@ class Server:
         self._ready.result()
 
     def run(self, work: Coroutine[Any, Any, Result]) -> Result:
-        """Does something with the cluster on its loop: `server.run(server.cluster.run_for(60))`."""
+        """Runs a coroutine on the cluster's loop: `server.run(server.cluster.run_for(60))`."""
         return asyncio.run_coroutine_threadsafe(work, self.cluster.sim.loop).result()
 
     def stop(self) -> None:
-        """Hangs up and ends the cluster. Raises the error of a component that has failed meanwhile."""
+        """Stops the cluster. Raises the error of any component that has failed."""
         if self._thread.is_alive():
             self.cluster.sim.loop.call_soon_threadsafe(self._ready.result().set)
             self._thread.join()

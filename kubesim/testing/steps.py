@@ -1,6 +1,6 @@
-"""The test as its cluster sees it: each of its writes is a step, and faults can happen at one.
+"""The test as the cluster sees it: each of its writes is a step at which faults can be injected.
 
-A transport stands between the test and the apiserver, so the test knows nothing of it.
+A transport between the test and the API server does this transparently.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ Place = tuple[Resource, str]
 
 
 class Steps:
-    """What the test writes. `around` encloses each step, `happens` says whether a fault does."""
+    """Records the test's writes. `around` wraps each step, and `happens` returns the fault planned for it."""
 
     def __init__(
         self,
@@ -40,16 +40,16 @@ class Steps:
         self.seen: list[Step] = []
         self.kind = ""  # Of the last step.
         self.made: dict[Place, Stored] = {}  # What the test has created, as it was then.
-        self.told: list[tuple[int, str]] = []  # When, and what: steps and faults.
+        self.log: list[tuple[int, str]] = []  # When, and what: steps and faults.
         self._cluster = cluster
         self._around = around
         self._happens = happens
-        self._way = cluster.client.transport
-        cluster.client.transport = StepTransport(self, self._way)
+        self._transport = cluster.client.transport
+        cluster.client.transport = StepTransport(self, self._transport)
 
     @property
     def roots(self) -> dict[Place, Stored]:
-        """What the operator is asked for."""
+        """The objects that the test created for the operator to reconcile."""
         return {place: stored for place, stored in self.made.items() if place[0] not in SCAFFOLDING}
 
     def has_made(self, resource: Resource, key: str) -> bool:
@@ -57,44 +57,44 @@ class Steps:
         return any(made.qualified == resource.qualified and known == key for made, known in self.made)
 
     def without_roots(self, name: str) -> str:
-        """A name without that of the object it was made for: `dns-…` for `dns-blog`."""
+        """Removes the name of the test's object from a name: `dns-blog` becomes `dns-…`."""
         for _, key in self.roots:
             name = name.replace(key.rpartition("/")[2], "…")
         return name
 
-    def tell(self, what: str) -> None:
+    def record(self, what: str) -> None:
         """Adds a line to the list of steps."""
-        self.told.append((self._cluster.sim.clock.now_ns(), what))
+        self.log.append((self._cluster.sim.clock.now_ns(), what))
 
     async def write(self, request: Request) -> Response:
-        """Carries out one step, perhaps by a detour."""
+        """Performs one step, with a detour if one is planned."""
         number = len(self.seen) + 1
         makes = request.verb == "create" and not request.subresource
         is_custom = makes and request.resource.custom
         self.kind = f"{request.verb} {request.resource.qualified}"
         self.seen.append(Step(number, self.kind, is_custom, is_custom and smaller(request.body) is not None))
         with self._around(number):
-            response = await self._carry_out(request, number, is_custom=is_custom)
+            response = await self._perform(request, number, is_custom=is_custom)
         if makes and response.stored is not None:
             self.made[request.resource, response.stored.key] = response.stored
         return response
 
-    async def _carry_out(self, request: Request, number: int, *, is_custom: bool) -> Response:
-        self.tell(f"{request.verb} {request.resource.kind} {request.name or name_in(request.body)}".rstrip())
+    async def _perform(self, request: Request, number: int, *, is_custom: bool) -> Response:
+        self.record(f"{request.verb} {request.resource.kind} {request.name or name_in(request.body)}".rstrip())
         if is_custom and self._happens(AGAIN, number, ""):
-            await self._make_and_delete(request)
+            await self._create_and_delete(request)
         if is_custom and (fault := self._happens(GROWN, number, "")):
-            return await self._make_and_grow(request, fault.seconds)
-        return await self._way.request(request)
+            return await self._create_and_scale_up(request, fault.seconds)
+        return await self._transport.request(request)
 
-    async def _make_and_delete(self, request: Request) -> None:
-        response = await self._way.request(request)
+    async def _create_and_delete(self, request: Request) -> None:
+        response = await self._transport.request(request)
         assert response.stored is not None, "it was created"
         await asyncio.sleep(DETOUR_SECONDS)
         await self.delete(request.resource, response.stored)
         await asyncio.sleep(DETOUR_SECONDS)
 
-    async def _make_and_grow(self, request: Request, wait_seconds: float) -> Response:
+    async def _create_and_scale_up(self, request: Request, wait_seconds: float) -> Response:
         small = smaller(request.body)
         wanted = request.body
         assert small is not None, "its size can be smaller"
@@ -102,7 +102,7 @@ class Steps:
         try:
             stored = await client.create(request.resource, small)
         except InvalidError:  # The kind allows no smaller size.
-            return await self._way.request(request)
+            return await self._transport.request(request)
         await asyncio.sleep(wait_seconds)
         sizes = {name: value for name, value in wanted["spec"].items() if small["spec"][name] != value}
         grown = await client.merge_patch(request.resource, stored.name, {"spec": sizes}, stored.namespace)
@@ -119,35 +119,35 @@ class Steps:
                     return
         except NotFoundError:
             return
-        raise still_there(resource, stored)
+        raise stuck_deletion_error(resource, stored)
 
     def _client(self) -> Client:
-        """What it writes is no step."""
-        return Client(self._way, self._cluster.client.name, ADMIN)
+        """A client whose writes do not count as steps."""
+        return Client(self._transport, self._cluster.client.name, ADMIN)
 
 
 class StepTransport:
     """Between the test and the apiserver."""
 
-    def __init__(self, steps: Steps, way: Transport) -> None:
+    def __init__(self, steps: Steps, transport: Transport) -> None:
         self._steps = steps
-        self._way = way
+        self._transport = transport
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch."""
-        return await (self._steps.write(request) if request.verb in WRITES else self._way.request(request))
+        """Sends a request with any verb except watch."""
+        return await (self._steps.write(request) if request.verb in WRITES else self._transport.request(request))
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch."""
-        return await self._way.watch(request)
+        """Starts a watch."""
+        return await self._transport.watch(request)
 
     async def connect(self, request: Request) -> Session:
         """Connects to a process behind the apiserver."""
-        return await self._way.connect(request)
+        return await self._transport.connect(request)
 
 
 def smaller(body: object) -> Object | None:
-    """The same object with each of its sizes one smaller; None if there is none to be."""
+    """The object with each size field reduced by one; None if no size can be reduced."""
     spec = body.get("spec") if isinstance(body, dict) else None
     if not isinstance(spec, dict):
         return None
@@ -155,15 +155,13 @@ def smaller(body: object) -> Object | None:
     return {**body, "spec": {**spec, **sizes}} if sizes else None  # type: ignore[dict-item]
 
 
-def still_there(resource: Resource, stored: Stored) -> BrokenInvariantError:
-    """What is wrong with an object that was deleted and does not go."""
+def stuck_deletion_error(resource: Resource, stored: Stored) -> BrokenInvariantError:
+    """The error for a deleted object that still exists."""
     finalizers = ", ".join(stored.object["metadata"].get("finalizers") or ())
-    return BrokenInvariantError(
-        f"{resource.kind} {stored.key} was deleted and is still there (finalizers: {finalizers})"
-    )
+    return BrokenInvariantError(f"{resource.kind} {stored.key} was deleted but still exists (finalizers: {finalizers})")
 
 
 def name_in(body: object) -> str:
-    """The name of an object that is about to be made."""
+    """The name or generateName of an object that is about to be created."""
     metadata: Object = (body.get("metadata") or {}) if isinstance(body, dict) else {}
     return str(metadata.get("name") or metadata.get("generateName") or "")

@@ -1,7 +1,6 @@
-"""Hypothesis strategies: nodes, Pods, Deployments and schedules of faults, all of them valid.
+"""Hypothesis strategies for valid nodes, Pods, Deployments and fault schedules.
 
-@given(deployments(), fault_schedules(nodes=3))
-def test_my_controller_survives(deployment, faults): ...
+Use them with `@given(deployments(), fault_schedules(nodes=3))`.
 """
 
 from __future__ import annotations
@@ -24,14 +23,14 @@ EFFECTS = st.sampled_from(["NoSchedule", "PreferNoSchedule", "NoExecute"])
 
 
 class FaultAt(NamedTuple):
-    """A fault verb on a target, at a virtual second."""
+    """A fault to inject into a target at a virtual second."""
 
     seconds: float
     verb: str
     target: str
 
     def inject(self, faults: Faults) -> None:
-        """Makes it happen now."""
+        """Injects the fault now."""
         if self.verb == "partition":
             faults.partition(self.target, "control-plane")
         elif self.verb == "repair":
@@ -51,7 +50,7 @@ def quantities() -> SearchStrategy[dict[str, str]]:
 
 
 def tolerations() -> SearchStrategy[list[Object]]:
-    """Tolerations for the taints that `nodes` makes."""
+    """Tolerations for the taints that `nodes` generates."""
     one = st.builds(lambda value: {"key": "dedicated", "operator": "Equal", "value": value}, NAMES)
     everything = st.just({"operator": "Exists"})
     return st.lists(st.one_of(one, everything), max_size=1)
@@ -66,7 +65,7 @@ def pods(draw: st.DrawFn, *, name: str | None = None) -> Object:
 
 @st.composite
 def pod_specs(draw: st.DrawFn) -> Object:
-    """The spec of such a Pod."""
+    """The spec of a Pod with one or two containers."""
     containers = [
         {"name": f"c{number}", "image": "nginx", "resources": {"requests": draw(quantities())}}
         for number in range(draw(st.integers(1, 2)))
@@ -121,7 +120,7 @@ def fault_schedules(
     faults_max: int = 4,
     processes: Sequence[str] = (),
 ) -> list[FaultAt]:
-    """Nodes that crash or are cut off, `processes` that crash, and all come back, in order of time."""
+    """Schedules of node crashes, partitions and crashes of `processes`, sorted by time. Every fault is repaired."""
     schedule: list[FaultAt] = []
     times = st.floats(0, until_seconds, allow_nan=False).map(lambda seconds: round(seconds, 1))
     targets = [*(f"node-{number}" for number in range(1, nodes + 1)), *processes]

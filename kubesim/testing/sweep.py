@@ -1,7 +1,7 @@
-"""Plays the runs of a sweep: one scenario or test with many seeds and settings. `kubesim sweep` is its command.
+"""Executes the runs of `kubesim sweep`: one scenario or test with many seeds and settings.
 
-What a run gives depends only on its seed and settings, so it does not matter which process or machine plays it. See
-`kubesim.testing.sweep_runs` for the workers, and `kubesim.testing.sweep_results` for what is made of it.
+A run's result depends only on its seed and settings, so any process or machine can execute it. See
+`kubesim.testing.sweep_runs` for the workers and `kubesim.testing.sweep_results` for the analysis.
 """
 
 from __future__ import annotations
@@ -17,17 +17,17 @@ from kubesim.testing.sweep_runs import Outcome, Planned
 
 
 def is_test(target: str) -> bool:
-    """Whether a target is a test, by pytest's way to name one; else it is a scenario."""
+    """Whether a target is a pytest node ID. Otherwise it is a scenario."""
     return "::" in target or target.endswith(".py")
 
 
 def play(target: str, runs: Sequence[Planned]) -> list[Outcome]:
-    """Plays some runs, one after the other, in this process."""
+    """Executes runs sequentially in this process."""
     return play_test(target, runs) if is_test(target) else [play_scenario(target, each) for each in runs]
 
 
 def play_scenario(target: str, planned: Planned) -> Outcome:
-    """Plays a scenario. Its figures are the seconds after which each expectation was met."""
+    """Runs a scenario. Its figures are the times at which its expectations were met."""
     loaded = load_scenario(find_scenario(target), overrides_of(planned))
     try:
         result = run(lambda: run_scenario(loaded, lambda _: None, seed=planned.seed))
@@ -48,15 +48,15 @@ def overrides_of(planned: Planned) -> list[str]:
 
 
 def play_test(target: str, runs: Sequence[Planned]) -> list[Outcome]:
-    """Runs a test in one session of pytest. Its figures are the numbers that it gives to `record_property`."""
+    """Runs a test in one pytest session. Its figures are the numbers that it passes to `record_property`."""
     import pytest
 
     from kubesim.testing.sweep_session import Session
 
     session = Session(runs)
-    told = io.StringIO()
-    with redirect_stdout(told), redirect_stderr(told):
+    output = io.StringIO()
+    with redirect_stdout(output), redirect_stderr(output):
         pytest.main(["-q", "-p", "no:cacheprovider", "-p", "no:xdist", "--capture=no", target], plugins=[session])
     if len(session.outcomes) < len(runs):
-        raise ValueError(f"{target}: pytest cannot run this as one test\n{told.getvalue().strip()}")
+        raise ValueError(f"{target}: pytest cannot run this as one test\n{output.getvalue().strip()}")
     return session.outcomes

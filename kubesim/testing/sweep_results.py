@@ -1,4 +1,4 @@
-"""The results of a sweep: a file with a line of JSON for each run, and what is said of them at the end."""
+"""The results of a sweep: a file with one JSON line per run, and their summary and plot."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from kubesim.testing.sweep_runs import Outcome
 
 
 def read_results(path: Path) -> list[Outcome]:
-    """All whole lines; the last one may have been cut off. ValueError if it is no such file."""
+    """Reads a results file, ignoring a truncated last line. Raises ValueError if the file is invalid."""
     outcomes = []
     lines = path.read_bytes().splitlines(keepends=True)
     for number, line in enumerate(lines, 1):
@@ -23,12 +23,12 @@ def read_results(path: Path) -> list[Outcome]:
         except msgspec.DecodeError as error:
             if number == len(lines) and not line.endswith(b"\n"):
                 break
-            raise ValueError(f"{path}: line {number} is no result of a sweep ({error})") from None
+            raise ValueError(f"{path}: line {number} is not a sweep result ({error})") from None
     return outcomes
 
 
 def write_results(path: Path, outcomes: Iterable[Outcome]) -> None:
-    """Writes the whole file anew."""
+    """Rewrites the whole file."""
     path.write_bytes(b"".join(as_line(outcome) for outcome in outcomes))
 
 
@@ -38,14 +38,14 @@ def as_line(outcome: Outcome) -> bytes:
 
 
 class Cause(NamedTuple):
-    """Failures that are the same but for numbers and drawn names. `simplest` is the shortest one of the lowest seed."""
+    """Failures that differ only in numbers and generated names. `simplest` is the shortest, with the lowest seed."""
 
     times: int
     simplest: Outcome
 
 
 def causes_of(outcomes: Iterable[Outcome]) -> list[Cause]:
-    """What went wrong, the most frequent first."""
+    """Groups the failures by cause, the most frequent first."""
     by_cause: dict[str, list[Outcome]] = {}
     for outcome in outcomes:
         if outcome.failure:
@@ -55,7 +55,7 @@ def causes_of(outcomes: Iterable[Outcome]) -> list[Cause]:
 
 
 def size_of(outcome: Outcome) -> tuple[int, int, list[tuple[int, str]], int]:
-    """Short stories come before long ones, then small settings and low seeds."""
+    """The sort key for simplicity: short failure messages first, then small settings and low seeds."""
     settings = [(len(value), value) for _, value in sorted(outcome.settings.items())]
     return len(outcome.failure.splitlines()), len(outcome.settings), settings, outcome.seed
 
@@ -78,7 +78,7 @@ def summaries_of(outcomes: Sequence[Outcome]) -> list[Summary]:
     return [Summary(name, min(found), median(found), max(found)) for name, found in values.items()]
 
 
-# A figure of a sweep as a picture: a dot for each run, a column for each combination of settings.
+# The plot of a figure has one dot per run and one column per combination of settings.
 
 COLUMN = 120
 HEIGHT = 300
@@ -89,14 +89,14 @@ LINES = 5
 
 
 def plot(outcomes: Sequence[Outcome], figure: str) -> str:
-    """An SVG; runs without that figure are left out, and ValueError if that is all of them."""
+    """Plots a figure as SVG, skipping the runs that lack it. Raises ValueError if no run has it."""
     columns: dict[str, list[Outcome]] = {}
     for outcome in sorted(outcomes, key=lambda each: each.seed):
         if figure in outcome.figures:
             columns.setdefault(name_of(outcome), []).append(outcome)
     if not columns:
         known = sorted({name for outcome in outcomes for name in outcome.figures})
-        raise ValueError(f'no run has a figure "{figure}"; there is {", ".join(known) or "none at all"}')
+        raise ValueError(f'no run has a figure "{figure}"; available figures: {", ".join(known) or "none"}')
     values = [outcome.figures[figure] for column in columns.values() for outcome in column]
     least = min(values)
     most = max(values)
@@ -132,5 +132,5 @@ def plot(outcomes: Sequence[Outcome], figure: str) -> str:
 
 
 def name_of(outcome: Outcome) -> str:
-    """What stands below a column."""
+    """The label of a column."""
     return ", ".join(f"{key}={value}" for key, value in sorted(outcome.settings.items())) or "all seeds"

@@ -1,4 +1,4 @@
-"""The runs of a sweep, what comes of each, and the workers that play them."""
+"""The planned runs of a sweep, their outcomes, and the workers that execute them."""
 
 from __future__ import annotations
 
@@ -17,25 +17,25 @@ from kubesim.sim.blocking_work import process_pool
 
 RUNS_OF_A_CHUNK = 10  # pytest starts once for them.
 CAUSE_LINES = 2
-# What differs between two failures that have one cause: numbers, and suffixes that are drawn.
+# What differs between two failures with the same cause: numbers and random suffixes.
 VARYING = re.compile(r"(?<=-)[bcdfghjklmnpqrstvwxz2456789]{4,10}\b|\d+(\.\d+)?")
-EXAMPLES = re.compile(r"(?<= match);.*")  # The objects that a failed expectation lists, in the order of drawn names.
+EXAMPLES = re.compile(r"(?<= match);.*")  # The objects that a failed expectation lists, ordered by their random names.
 
 
 class Planned(msgspec.Struct, frozen=True):
-    """One run to come."""
+    """One planned run."""
 
     seed: int
     settings: Mapping[str, str] = {}
 
     @property
     def key(self) -> tuple[int, tuple[tuple[str, str], ...]]:
-        """What tells it from other runs, in their order."""
+        """The identity and sort key of the run."""
         return self.seed, tuple(sorted(self.settings.items()))
 
 
 class Outcome(msgspec.Struct, frozen=True, kw_only=True):
-    """What came of one run: a line of the results. `failure` is empty if all was well."""
+    """The result of one run, and one line of the results file. `failure` is empty if it passed."""
 
     seed: int
     settings: Mapping[str, str]
@@ -44,7 +44,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def key(self) -> tuple[int, tuple[tuple[str, str], ...]]:
-        """That of the run that it came from."""
+        """The key of the planned run."""
         return Planned(self.seed, self.settings).key
 
     @property
@@ -61,18 +61,18 @@ def plan(seeds: Sequence[int], varied: Mapping[str, Sequence[str]]) -> Iterator[
 
 
 def chunks_of(runs: Iterator[Planned]) -> Iterator[tuple[Planned, ...]]:
-    """The runs that one worker plays in a row."""
+    """Splits the runs into batches for the workers."""
     while chunk := tuple(islice(runs, RUNS_OF_A_CHUNK)):
         yield chunk
 
 
-# How the seed and the settings of a sweep reach the cluster of a test: through the environment.
+# The seed and settings reach a test's cluster through the environment.
 
-SWEEP = "KUBESIM_SWEEP"  # Arguments of SimCluster, as JSON, that go before those of a test.
+SWEEP = "KUBESIM_SWEEP"  # SimCluster arguments as JSON, which override those of the test.
 
 
 def swept() -> dict[str, Any]:
-    """The arguments of SimCluster that the present run of a sweep wants."""
+    """The SimCluster arguments of the current sweep run."""
     text = os.environ.get(SWEEP)
     return msgspec.json.decode(text) if text else {}
 
@@ -85,21 +85,19 @@ def as_environment(seed: int, settings: Mapping[str, str]) -> str:
     return msgspec.json.encode({"seed": seed, **values}).decode()
 
 
-# The workers of a sweep: processes of this machine, or the workers of a Dask cluster.
-#
-# A worker that dies costs nothing but time: what it had is played again, and a run that kills its worker every time is
-# reported as a failure.
+# Workers are local processes or the workers of a Dask cluster. If one dies, its runs are retried. A run that kills its
+# worker every time is reported as a failure.
 
 Chunk = tuple[Planned, ...]
 Work = Callable[[Sequence[Planned]], list[Outcome]]
 
 CHUNKS_AHEAD = 2  # For each worker.
-TRIES = 2  # Of a run by itself, before it is to blame for the death of its worker.
+TRIES = 2  # Attempts in isolation before a run is blamed for killing its worker.
 DIED = "the worker process died"
 
 
 def in_processes(work: Work, chunks: Iterable[Chunk], jobs: int) -> Iterator[list[Outcome]]:
-    """Plays chunks in `jobs` processes, and yields each when it is done."""
+    """Executes chunks in `jobs` processes, and yields the results of each as it finishes."""
     if jobs == 1:
         yield from map(work, chunks)
         return
@@ -114,18 +112,18 @@ def in_processes(work: Work, chunks: Iterable[Chunk], jobs: int) -> Iterator[lis
                         if (chunk := next(waiting, None)) is None:
                             is_over = True
                         else:
-                            running[submitted(pool, work, chunk)] = chunk
+                            running[submit_chunk(pool, work, chunk)] = chunk
                     for future in wait(running, return_when=FIRST_COMPLETED).done:
                         yield future.result()
                         del running[future]
         except BrokenProcessPool:
             for chunk in running.values():
                 for planned in chunk:
-                    yield [alone(work, planned)]
+                    yield [run_isolated(work, planned)]
 
 
-def submitted(pool: ProcessPoolExecutor, work: Work, chunk: Chunk) -> Future[list[Outcome]]:
-    """The future of a chunk, also if the pool has just broken."""
+def submit_chunk(pool: ProcessPoolExecutor, work: Work, chunk: Chunk) -> Future[list[Outcome]]:
+    """Submits a chunk. If the pool has just broken, returns a failed future."""
     try:
         return pool.submit(work, chunk)
     except BrokenProcessPool as error:
@@ -134,8 +132,8 @@ def submitted(pool: ProcessPoolExecutor, work: Work, chunk: Chunk) -> Future[lis
         return future
 
 
-def alone(work: Work, planned: Planned) -> Outcome:
-    """Plays a run that may have killed its worker, in a process of its own."""
+def run_isolated(work: Work, planned: Planned) -> Outcome:
+    """Retries a run that may have killed its worker, in a separate process."""
     for _ in range(TRIES):
         try:
             with process_pool(1) as pool:
@@ -146,7 +144,7 @@ def alone(work: Work, planned: Planned) -> Outcome:
 
 
 def on_dask(work: Work, chunks: Iterable[Chunk], address: str) -> Iterator[list[Outcome]]:
-    """Plays chunks on the workers of a Dask cluster, which need kubesim and what is played."""
+    """Executes chunks on a Dask cluster, whose workers need kubesim and the scenario or test."""
     from distributed import Client, KilledWorker
 
     with Client(address) as client:

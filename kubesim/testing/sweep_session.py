@@ -1,4 +1,4 @@
-"""A plugin for one session of pytest that runs one test again and again, each time with another seed."""
+"""A pytest plugin that runs one test repeatedly in a single session, each time with another seed."""
 
 from __future__ import annotations
 
@@ -20,19 +20,19 @@ class Session:
         self._runs = runs
 
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
-        """Refuses a name that stands for several tests."""
+        """Rejects a target that does not select exactly one test."""
         if len(items) != 1:
-            raise pytest.UsageError(f"a sweep plays one test, and this names {len(items)}")
+            raise pytest.UsageError(f"a sweep runs exactly one test, but this selects {len(items)}")
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Function) -> bool:
-        """Runs the test as often as wanted."""
+        """Runs the test once for each planned run."""
         before = os.environ.get(SWEEP)
         try:
             for planned in self._runs:
                 os.environ[SWEEP] = as_environment(planned.seed, planned.settings)
                 item.user_properties.clear()
-                item._initrequest()  # Fixtures of its own for every run.
+                item._initrequest()  # New fixtures for every run.
                 self.outcomes.append(outcome_of(planned, runtestprotocol(item, log=False, nextitem=None)))
         finally:
             if before is None:
@@ -51,6 +51,6 @@ def outcome_of(planned: Planned, reports: Sequence[pytest.TestReport]) -> Outcom
 
 
 def message_of(failure: Any) -> str:
-    """What the error says, without its traceback."""
+    """The error's message, without its traceback."""
     crash = getattr(failure, "reprcrash", None)
     return str(crash.message if crash is not None else failure) or "the test failed"

@@ -1,7 +1,6 @@
-"""Hypothesis strategies: workloads of every kind, budgets, and what people do to them; and whether they have arrived.
+"""Hypothesis strategies for workloads, PodDisruptionBudgets and user actions, and checks that they have converged.
 
-@given(workloads(), fault_schedules(nodes=3))
-def test_they_converge(wanted, faults): ...
+Use them with `@given(workloads(), fault_schedules(nodes=3))`.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ GRACE_SECONDS = 1
 
 
 class Deed(NamedTuple):
-    """What a user does at a virtual second: evict, delete or scale something of a workload."""
+    """A user action on a workload at a virtual second: evict, delete, scale or change the image."""
 
     seconds: float
     verb: str
@@ -31,7 +30,7 @@ class Deed(NamedTuple):
 
 
 def template(name: str) -> Object:
-    """A small Pod of an application."""
+    """A small Pod template for an application."""
     container = {"name": "c", "image": "nginx", "resources": {"requests": {"cpu": CPU}}}
     spec = {"containers": [container], "terminationGracePeriodSeconds": GRACE_SECONDS}
     return {"metadata": {"labels": {"app": name}}, "spec": spec}
@@ -75,7 +74,7 @@ def daemon_sets(draw: st.DrawFn, name: str) -> Object:
 
 @st.composite
 def jobs(draw: st.DrawFn, name: str) -> Object:
-    """A Job whose Pods end by themselves, and that may fail as often as trouble wants."""
+    """A Job whose Pods exit by themselves, with a backoff limit high enough for any fault schedule."""
     pod = template(name)["spec"]
     behaviour = f'{{"runSeconds": {draw(st.sampled_from([1, 7, 40]))}}}'
     metadata = {"annotations": {"kubesim.dev/behavior": behaviour}}
@@ -105,7 +104,7 @@ def budgets(draw: st.DrawFn, name: str) -> Object:
 
 @st.composite
 def workloads(draw: st.DrawFn) -> list[Object]:
-    """One to three workloads of any kind, each with or without a budget."""
+    """One to three workloads of any kind, each with or without a PodDisruptionBudget."""
     kinds = [deployments, stateful_sets, daemon_sets, jobs]
     found: list[Object] = []
     for number in range(draw(st.integers(1, 3))):
@@ -118,7 +117,7 @@ def workloads(draw: st.DrawFn) -> list[Object]:
 
 
 def deeds(until_seconds: float = 120, deeds_max: int = 6) -> SearchStrategy[list[Deed]]:
-    """What people do meanwhile, in order of time."""
+    """Lists of user actions, sorted by time."""
     seconds = st.floats(0, until_seconds, allow_nan=False).map(lambda found: round(found, 1))
     names = st.sampled_from(["w0", "w1", "w2"])
     one = st.builds(
@@ -128,7 +127,7 @@ def deeds(until_seconds: float = 120, deeds_max: int = 6) -> SearchStrategy[list
 
 
 def is_as_wanted(cluster: SimCluster) -> bool:
-    """Whether every workload has what its spec wants, every Job is over, and every node is well."""
+    """Whether every workload has reached its desired state, every Job is complete and every node is healthy."""
     return (
         all(is_complete(found.object, found.object["spec"].get("replicas", 1)) for found in cluster.all(DEPLOYMENTS))
         and all(
@@ -142,7 +141,7 @@ def is_as_wanted(cluster: SimCluster) -> bool:
 
 
 def is_complete(workload: Object, wanted: int) -> bool:
-    """Whether a Deployment or StatefulSet has as many new, available Pods as it wants, and no other."""
+    """Whether a Deployment or StatefulSet has exactly `wanted` Pods, all of them updated and available."""
     status = workload.get("status") or {}
     counts = {status.get(name, 0) for name in ("replicas", "readyReplicas", "updatedReplicas", "availableReplicas")}
     return status.get("observedGeneration") == workload["metadata"]["generation"] and counts == {wanted}
@@ -157,5 +156,5 @@ def is_rolled_out(daemon: Object, nodes: int) -> bool:
 
 
 def is_well(node: Object) -> bool:
-    """Whether a node is Ready and bears no taints."""
+    """Whether a node is Ready and has no taints."""
     return condition(node, "Ready").get("status") == "True" and not node["spec"].get("taints")

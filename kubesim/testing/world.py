@@ -1,6 +1,6 @@
-"""The world of one test: a virtual loop on which its fixtures, its body and its checks run, one after the other.
+"""The environment of one test: a virtual-time loop that runs its fixtures, its body and its checks in turn.
 
-Between two of these time stands still, so a fixture may build on a cluster, and a test need not be async to have one.
+Time stops between them, so a fixture can build on the cluster, and a test does not have to be async.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ Result = TypeVar("Result")
 
 
 class World:
-    """Has a simulation or a cluster, as soon as it is needed. `options` are the arguments of SimCluster."""
+    """Creates a test's simulation or cluster on first use. `options` are passed to SimCluster."""
 
     def __init__(self, options: dict[str, Any]) -> None:
         self._options = dict(options)
@@ -56,15 +56,15 @@ class World:
         return self._sim
 
     def check(self) -> None:
-        """The invariants of the cluster must have held."""
+        """Checks the cluster's invariants."""
         if self._invariants is not None:
             self.run(self._invariants.check(settle=self._settles))
 
     def story(self) -> str:
-        """The seed and what happened last in the cluster, if there is one."""
+        """The seed and the cluster's last events; "" if there is no cluster."""
         if self._story is None:
             return ""
-        with suppress(Exception):  # What fails now has failed before.
+        with suppress(Exception):  # The test has already failed; do not report the error twice.
             self.run(self._story.catch_up())
         return str(self._story)
 

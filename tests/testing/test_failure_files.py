@@ -43,9 +43,9 @@ def test_a_recorded_failure_is_reproduced_even_if_a_search_would_only_ask(replay
 
 def test_a_replay_that_misses_the_bug_searches_again(replay: Any) -> None:
     """Teaches: the faulty operator still fails, and the new file reproduces that directly."""
-    with pytest.raises(AssertionError, match=f"(?s){NOT_REACHED}.*A new search found.*without a pause"):
+    with pytest.raises(AssertionError, match=f"(?s){NOT_REACHED}.*A new search found.*without backoff"):
         replay(STORED / "RetriesAtOnce.json", mistakes.RetriesAtOnce, runs=150)
-    with pytest.raises(AssertionError, match=r"^retries-at-once tries again without a pause"):
+    with pytest.raises(AssertionError, match=r"^retries-at-once retries without backoff"):
         replay(Path(".kubesim/test_gen.py-test_RetriesAtOnce-new.json"), mistakes.RetriesAtOnce, runs=3)
 
 

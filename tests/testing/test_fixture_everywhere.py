@@ -164,7 +164,7 @@ def test_a_failure_tells_what_happened(pytester: pytest.Pytester) -> None:
     found, printed = outcomes(pytester, text)
     assert found == {"failed": 2}
     assert "timed out after 60 virtual seconds waiting for seven Pods" in printed
-    story = printed.partition("seed 7; what happened last:\n")[2].splitlines()[:12]
+    story = printed.partition("seed 7; last events:\n")[2].splitlines()[:12]
     assert story[0].split() == ["0:00.000", "fault", "crash", "node-2"]
     assert "in 300 s Pod web-" in story[-1]
     assert "Deployment app is created" in printed, "though the instant was not over"

@@ -1,6 +1,6 @@
 """Ten failures of Kubernetes' own control plane: `simulate` finds each in a controller with the same mistake.
 
-docs/history.md has the report of each, and what prevents it today.
+docs/known-controller-bugs.md has the report of each, and what prevents it today.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ STORIES: dict[Any, tuple[Any, Exploration | None, str]] = {
     history.OrphanedFinalizers: (usual, None, r"leaves behind ConfigMap default/pod-"),
     history.VolumeBinder: (one_volume_each, faults.late_events(), r"this should always hold: are apart"),
     history.Provisioner: (usual, faults.crash_after_each_write(), r"ConfigMap disk-blog-…: there are 2 instead of 1"),
-    history.DaemonSetController: (usual, faults.refused_writes(), r"tries again without a pause"),
+    history.DaemonSetController: (usual, faults.refused_writes(), r"retries without backoff"),
     history.NodeController: (a_silent_apiserver, None, r"never all Pods are deleted"),
 }
 

@@ -163,13 +163,13 @@ def test_a_handler_that_always_raises_fails_the_test():
 
         return kopf_operator(registry)
 
-    with pytest.raises(AssertionError, match="the handler publish raises whenever it is called: FileNotFoundError"):
+    with pytest.raises(AssertionError, match="the handler publish raises on every call: FileNotFoundError"):
         simulate(operator=operator(1000), kinds=[DEFINITION])(nothing)()
     simulate(operator=operator(2), kinds=[DEFINITION])(nothing)()
 
 
 def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
-    """Teaches: a fault of kopf itself; docs/history.md tells it. When kopf is locked anew, see whether it is mended."""
+    """Teaches: a fault of kopf itself; docs/known-controller-bugs.md tells it. When kopf is locked anew, see whether it is mended."""
     assert kopf.__version__ == "1.45.2"
     registry = kopf.OperatorRegistry()
     kopf.on.create("sites", registry=registry, id="made")(lambda patch, **_: patch.status.update(made=True))
@@ -179,7 +179,7 @@ def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
         await cluster.apply(site("blog"))
         await eventually(lambda c: c.count(SITES, made=True) == 1, within=1000)
 
-    with pytest.raises(AssertionError, match=r"waiting for .*\nwith lose the answer of write 1,"):
+    with pytest.raises(AssertionError, match=r"waiting for .*\nwith lost response to write 1,"):
         simulate(operator=kopf_operator(registry), explore=faults.lost_answers(), runs=3, kinds=[DEFINITION])(
             one_site
         )()

@@ -18,7 +18,7 @@ from kubesim.client.informer import MISSED
 from kubesim.cluster import SimCluster
 from kubesim.sim import CAUSES, Simulation, Tasks
 from kubesim.testing import always, crd, eventually, fault, faults, simulate
-from kubesim.testing.fault import Fault, Faults, Seen
+from kubesim.testing.fault import Fault, Faults, InjectionPoints
 from kubesim.testing.faults import Exploration
 from tests.testing.mistakes import StepsDown
 from tests.testing.operators import DEFINITION, FINALIZER, SITES, SiteController, site
@@ -156,9 +156,9 @@ def _elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 MISTAKES = {
     CountsItsCache: r"Pod blog-…: there are \d+ instead of \d\nwith late events \(2 s\)",
     DrawsNames: r"otherwise than without faults:\n  ConfigMap disk-blog-…: there are 2 instead of 1\nwith .*write \d",
-    LetsGoFirst: r"lets-go-first leaves behind ConfigMap default/dns-(blog|shop), made for Site (blog|shop)",
+    LetsGoFirst: r"lets-go-first leaves behind ConfigMap default/dns-(blog|shop), created for Site (blog|shop)",
     ForgetsConflicts: r"ConfigMap index: data\.(blog|shop) is",
-    HasNoOwner: r"leaves behind Service default/blog, made for Site blog.*\nwith no fault at all, found in run \d+\n",
+    HasNoOwner: r"leaves behind Service default/blog, created for Site blog.*\nwith no faults, found in run \d+\n",
     CountsItself: r"wrote Site default/blog 40 times .* \(status.looks is 40 instead of 39\)",
     GivesUp: r"Deployment blog: there are 0 instead of 1\n(.*\n)*with refuse all writes for 10 s from write 1",
 }
@@ -169,7 +169,7 @@ def test_a_mistake_is_found_without_a_line_of_ones_own(operator: Any) -> None:
     """Teaches: seven mistakes that real operators had, each found by itself."""
     said = found(operator)
     assert re.search(MISTAKES[operator], said), said
-    assert "\nplay it again: kubesim replay-test .kubesim/" in said
+    assert "\nto replay: kubesim replay-test .kubesim/" in said
 
 
 def test_a_right_operator_passes() -> None:
@@ -216,7 +216,7 @@ def test_a_request_that_the_rules_do_not_allow_is_found() -> None:
     """Teaches: the ClusterRole that is shipped with an operator is tested with it."""
     everything = {"apiGroups": ["example.com", "apps"], "resources": ["*"], "verbs": ["*"]}
     said = found(SiteController, rules=[everything], explore=None)
-    assert "site-controller may not list services: services is forbidden" in said
+    assert "site-controller is not allowed to list services: services is forbidden" in said
     services = {"apiGroups": [""], "resources": ["services"], "verbs": ["list", "watch", "create"]}
     simulate(operator=SiteController, rules=[everything, services], kinds=[SITE])(nothing)()
 
@@ -256,7 +256,7 @@ class WaitsForTheEvent(SiteController):
 def test_an_event_that_a_broken_watch_has_lost_is_missed() -> None:
     """Teaches: after a new list nobody is told how something went; it is only not there any more."""
     said = found(WaitsForTheEvent, explore=faults.missed_events())
-    assert re.search(r"leaves behind ConfigMap default/dns-.*\nwith miss the events of step \d of the test", said), said
+    assert re.search(r"leaves behind ConfigMap default/dns-.*\nwith missed watch events at test step \d", said), said
 
 
 def test_a_right_operator_survives_a_node() -> None:
@@ -317,7 +317,7 @@ def test_each_object_that_is_left_is_looked_at_after_a_loss() -> None:
 class OneAfterTheOther(Exploration):
     """The second replica takes over, and crashes itself."""
 
-    def faults_of(self, seen: Seen) -> Iterator[Faults]:
+    def faults_of(self, seen: InjectionPoints) -> Iterator[Faults]:
         yield Fault(fault.REPLICA, 6, 60), Fault(fault.GONE, 10)
 
 

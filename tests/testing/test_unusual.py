@@ -135,7 +135,7 @@ class RendersInThreads(SiteController):
 
 
 ASKED = {
-    KeepsABackup: "Is ConfigMap default/backup-blog, made for Site blog, meant to stay? If not: keeps=[]",
+    KeepsABackup: "Should ConfigMap default/backup-blog, created for Site blog, be kept? If not, set keeps=[]",
     OnlyOnce: "If not: explore=faults.everything() | faults.detours()",
     KeepsRevisions: "If not: explore=faults.everything() | faults.detours()",
     BacksUpEveryMinute: "If not: rests=True",
@@ -170,7 +170,7 @@ def test_a_right_operator_passes_with_the_defaults(operator, capsys):
     [
         (KeepsABackup, {"keeps": []}, "leaves behind ConfigMap default/backup-"),
         (OnlyOnce, {"explore": faults.everything() | faults.detours()}, r"data.copies is \d instead of 2"),
-        (BacksUpEveryMinute, {"rests": True}, "it does not rest"),
+        (BacksUpEveryMinute, {"rests": True}, "the operator does not become idle"),
         (CountsItsChecks, {"rests": True}, "the cluster is never quiet"),
     ],
 )
@@ -262,13 +262,13 @@ class WatchesSights(SiteController):
         (WatchesSights, nothing, "waits for sights.example.com, which this cluster does not serve"),
         (lambda sim, client, config: None, nothing, "missing a required argument: 'config'"),
         ("python missing.py", nothing, "there is no file"),
-        ("go run .", nothing, "is no Python program"),
+        ("go run .", nothing, "is not a Python program"),
         ("schedular", nothing, "neither a Python command nor a process"),
     ],
 )
 def test_a_mistake_of_the_test_is_called_that(operator, test, said):
     """Teaches: it is not "found in run 3"."""
-    with pytest.raises(MistakeError, match=f"^a mistake of the test: .*{said}"):
+    with pytest.raises(MistakeError, match=f"^test setup error: .*{said}"):
         play(operator, test)
 
 

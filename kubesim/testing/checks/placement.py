@@ -1,8 +1,8 @@
-"""May this Pod be on that node? The hard constraints of the API, checked plainly on objects.
+"""Checks whether a Pod may run on a node, directly from the API objects.
 
-Nothing of the scheduler is used here: it is the second opinion that property tests hold the scheduler against. It knows
-resources, taints, cordons, nodeSelector and required node affinity, host ports, required pod (anti-)affinity both ways
-and topologySpreadConstraints with DoNotSchedule. Left out: volumes.
+It shares no code with the scheduler, so property tests can use it as an independent oracle. It covers resources,
+taints, cordons, nodeSelector, required node affinity, host ports, required Pod affinity and anti-affinity, and
+topologySpreadConstraints with DoNotSchedule. Left out: volumes.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 def placement_problems(
     pod: Object, node: Object, others: Placed, nodes: Sequence[Object], namespaces: Mapping[str, Mapping[str, str]]
 ) -> list[str]:
-    """What speaks against `pod` on `node`, while `others` are where they are; `namespaces` are labels by name."""
+    """The constraints that `pod` would violate on `node`. `namespaces` maps each namespace to its labels."""
     here = [other for other, where in others if _name(where) == _name(node)]
     problems = [*_resources(pod, node, here), *_taints(pod, node), *_ports(pod, here)]
     if not matches_node(pod, node):
@@ -33,12 +33,12 @@ def placement_problems(
 
 
 def requests(spec: Mapping[str, Any]) -> Counter[str]:
-    """What the Pod needs: the sum of what runs together, or the worst moment of its start."""
-    total = _sum(_asked(container) for container in spec["containers"])
+    """The Pod's effective requests: the sum over its containers, or the peak during initialization."""
+    total = _sum(_container_requests(container) for container in spec["containers"])
     sidecars: Counter[str] = Counter()
     worst: Counter[str] = Counter()
     for container in spec.get("initContainers") or ():
-        asked = _asked(container)
+        asked = _container_requests(container)
         if container.get("restartPolicy") == "Always":
             sidecars = _sum((sidecars, asked))
             worst |= sidecars
@@ -46,12 +46,12 @@ def requests(spec: Mapping[str, Any]) -> Counter[str]:
             worst |= _sum((sidecars, asked))
     total = _sum((total, sidecars)) | worst
     for name, amount in _amounts((spec.get("resources") or {}).get("requests")).items():
-        total[name] = amount  # The Pod's own word stands for that of its containers.
+        total[name] = amount  # Pod-level requests override those of the containers.
     return _sum((total, _amounts(spec.get("overhead"))))
 
 
 def matches_node(pod: Object, node: Object) -> bool:
-    """nodeSelector, and one of the required terms."""
+    """Whether the node matches the Pod's nodeSelector and required node affinity."""
     labels = _labels(node)
     spec = pod["spec"]
     if any(labels.get(key) != value for key, value in (spec.get("nodeSelector") or {}).items()):
@@ -112,24 +112,26 @@ def _host_ports(pod: Object) -> list[tuple[str, str, int]]:
 
 def _affinity(pod: Object, node: Object, others: Placed, namespaces: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
     near = _terms(pod, "podAffinity")
-    company = [
-        (other, where) for other, where in others if all(_means(term, pod, other, namespaces) for term in near)
+    matching = [
+        (other, where) for other, where in others if all(_term_matches(term, pod, other, namespaces) for term in near)
     ]  # fmt: skip
     for term in near:
         if term["topologyKey"] not in _labels(node):
-            yield "no such domain"
-        elif not any(_together(term, node, where) for _, where in company):
-            # The first of its kind may go anywhere; but only while no Pod of its kind is in any domain.
-            is_first = not any(each["topologyKey"] in _labels(where) for each in near for _, where in company)
-            if not (is_first and all(_means(each, pod, pod, namespaces) for each in near)):
-                yield "no company"
+            yield "node lacks the topology key of a Pod affinity term"
+        elif not any(_same_domain(term, node, where) for _, where in matching):
+            # The first Pod of a group with affinity to itself may go anywhere.
+            is_first = not any(each["topologyKey"] in _labels(where) for each in near for _, where in matching)
+            if not (is_first and all(_term_matches(each, pod, pod, namespaces) for each in near)):
+                yield "Pod affinity"
     for term in _terms(pod, "podAntiAffinity"):
-        if any(_together(term, node, where) and _means(term, pod, other, namespaces) for other, where in others):
-            yield "bad company"
+        if any(
+            _same_domain(term, node, where) and _term_matches(term, pod, other, namespaces) for other, where in others
+        ):
+            yield "Pod anti-affinity"
     for other, where in others:
         for term in _terms(other, "podAntiAffinity"):
-            if _together(term, node, where) and _means(term, other, pod, namespaces):
-                yield "not welcome"
+            if _same_domain(term, node, where) and _term_matches(term, other, pod, namespaces):
+                yield "anti-affinity of an existing Pod"
 
 
 def _terms(pod: Object, kind: str) -> Sequence[Mapping[str, Any]]:
@@ -137,8 +139,10 @@ def _terms(pod: Object, kind: str) -> Sequence[Mapping[str, Any]]:
     return found
 
 
-def _means(term: Mapping[str, Any], owner: Object, other: Object, namespaces: Mapping[str, Mapping[str, str]]) -> bool:
-    """Whether a term of `owner` speaks of `other`."""
+def _term_matches(
+    term: Mapping[str, Any], owner: Object, other: Object, namespaces: Mapping[str, Mapping[str, str]]
+) -> bool:
+    """Whether an affinity term of `owner` matches `other`."""
     listed = term.get("namespaces") or []
     selector = term.get("namespaceSelector")
     if not listed and selector is None:
@@ -148,7 +152,7 @@ def _means(term: Mapping[str, Any], owner: Object, other: Object, namespaces: Ma
     return of_namespace and selects(term.get("labelSelector"), _labels(other))
 
 
-def _together(term: Mapping[str, Any], node: Object, other: Object) -> bool:
+def _same_domain(term: Mapping[str, Any], node: Object, other: Object) -> bool:
     key = term["topologyKey"]
     return key in _labels(node) and _labels(node).get(key) == _labels(other).get(key)
 
@@ -172,7 +176,7 @@ def _spread(pod: Object, node: Object, others: Placed, nodes: Sequence[Object]) 
         fewest = min(domains.values(), default=0) if len(domains) >= constraint.get("minDomains", 1) else 0
         mine = _labels(node).get(key)
         if mine is None:
-            yield "no such domain to spread over"
+            yield "node lacks the topology key of a spread constraint"
         elif domains.get(mine, 0) + selects(selector, _labels(pod)) - fewest > constraint["maxSkew"]:
             yield "skew"
 
@@ -197,7 +201,7 @@ def _counts(constraint: Mapping[str, Any], pod: Object, node: Object) -> bool:
 
 
 def selects(selector: Mapping[str, Any] | None, labels: Mapping[str, str]) -> bool:
-    """A label selector; none at all selects nothing, an empty one everything."""
+    """Whether a label selector matches. A missing selector matches nothing, an empty one everything."""
     if selector is None:
         return False
     wanted = (selector.get("matchLabels") or {}).items()
@@ -233,7 +237,7 @@ def _holds(expression: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
             return int(value) > int(values[0]) if operator == "Gt" else int(value) < int(values[0])
 
 
-def _asked(container: Mapping[str, Any]) -> Counter[str]:
+def _container_requests(container: Mapping[str, Any]) -> Counter[str]:
     return _amounts((container.get("resources") or {}).get("requests"))
 
 

@@ -1,6 +1,6 @@
-"""Invariants of a cluster in which nothing moves: caches equal the store, and no object outlives its owner.
+"""Invariants of a settled cluster: caches match the store, and workloads, endpoints and proxies have converged.
 
-Called at the end of a run (or after `settle`); they read the store's own history beside what watchers saw.
+They are checked at the end of a run or after `settle`, and compare etcd's history with what the watchers received.
 """
 
 from __future__ import annotations
@@ -26,16 +26,16 @@ SHOWN_MAX = 5
 
 
 async def check_settled(cluster: SimCluster) -> list[Violation]:
-    """Everything that must hold once nothing moves any more."""
+    """Checks all invariants of a settled cluster, and returns the violations."""
     found: list[Violation] = []
     now = cluster.sim.clock.now()
     for owner, selection, informer in cluster.live_informers():
         found += [
-            Violation(now, "an informer's cache equals the store when nothing moves", owner, text)
+            Violation(now, "an informer's cache matches the store in a settled cluster", owner, text)
             for text in await compare_with_store(cluster, selection, informer)
         ]
     found += [
-        Violation(now, "dependants end with their owner", f"{stored.object.get('kind')} {stored.key}", text)
+        Violation(now, "dependents are deleted with their owner", f"{stored.object.get('kind')} {stored.key}", text)
         for stored, text in ownerless(cluster)
     ]
     broken = (*check_replica_sets(cluster), *check_endpoints(cluster), *check_proxies(cluster))
@@ -64,22 +64,22 @@ async def compare_with_store(cluster: SimCluster, selection: Selection, informer
 
 
 def ownerless(cluster: SimCluster) -> Iterable[tuple[Stored, str]]:
-    """Objects whose owners are all gone, and that are not on their way out."""
+    """Objects that are not being deleted although all their owners are gone."""
     everything = [stored for known in cluster.observer.latest.values() for stored in known.values()]
     uids = {stored.uid for stored in everything}
     kinds = set(cluster.observer.latest)
     for stored in sorted(everything, key=lambda item: item.revision):
         owners: list[Object] = stored.object["metadata"].get("ownerReferences") or []
         known = [owner for owner in owners if owner["kind"] in kinds]
-        is_leaving = bool(stored.object["metadata"].get("deletionTimestamp"))
-        if known and not is_leaving and not any(owner["uid"] in uids for owner in owners):
+        is_terminating = bool(stored.object["metadata"].get("deletionTimestamp"))
+        if known and not is_terminating and not any(owner["uid"] in uids for owner in owners):
             yield stored, f"its owner {known[0]['kind']} {known[0]['name']} is gone"
 
 
 async def compare_with_history(cluster: SimCluster) -> list[tuple[str, str]]:
-    """Every revision that the store wrote since the observer's list must have arrived at it, and once.
+    """Checks that the observer received every revision since its list exactly once.
 
-    Only of what came between a broken watch and the list after it the outcome alone is enough.
+    Revisions between a broken watch and the following relist may be missing.
     """
     observer = cluster.observer
     informers = {etcd_prefix(resource): observer.informers.of(resource) for resource in observer.resources}
@@ -116,21 +116,21 @@ async def events_since(cluster: SimCluster, revision: int) -> list[Event]:
 
 
 def is_within(gaps: Sequence[tuple[int, int]], revision: int) -> bool:
-    """Whether a revision lies in one of these ranges, whose beginnings are not part of them."""
+    """Whether a revision is in one of these ranges, which exclude their start."""
     return any(after < revision <= until for after, until in gaps)
 
 
-# Invariants of kube-proxies: where nothing moves, every node that is connected has rules for what there is.
+# Invariants of kube-proxy in a settled cluster: every connected node has up-to-date rules.
 #
-# So no Pod is served by a proxy after it was removed, however its node was cut off in between.
+# So no proxy routes traffic to a deleted Pod, even after a network partition.
 
-CURRENT = "a connected kube-proxy has rules for the Services and endpoints that there are"
+CURRENT = "a connected kube-proxy has rules for all current Services and endpoints"
 SERVED = "no Pod is served by a proxy after it was removed"
 PROXIES_SHOWN_MAX = 5
 
 
 def check_proxies(cluster: SimCluster) -> Iterator[tuple[str, str, str]]:
-    """The invariant that is broken, where, and how."""
+    """Yields the invariant, the kube-proxy and the details of each violation."""
     known: list[Table] = []
     for node, kernel in cluster.pod_network.kernels.items():
         table = kernel.table
@@ -139,12 +139,12 @@ def check_proxies(cluster: SimCluster) -> Iterator[tuple[str, str, str]]:
         known.append(table)
         for text in list(differences(cluster, table))[:PROXIES_SHOWN_MAX]:
             yield CURRENT, f"kube-proxy/{node}", text
-        for text in list(ghosts(cluster, table))[:PROXIES_SHOWN_MAX]:
+        for text in list(stale_endpoints(cluster, table))[:PROXIES_SHOWN_MAX]:
             yield SERVED, f"kube-proxy/{node}", text
 
 
 def is_connected(cluster: SimCluster, node: str) -> bool:
-    """Whether a node's kube-proxy runs and can hear the apiserver."""
+    """Whether a node's kube-proxy is running and can reach the API server."""
     name = f"kube-proxy/{node}"
     network = cluster.sim.network
     process = cluster.pod_network.proxy_process(node)
@@ -168,8 +168,8 @@ def differences(cluster: SimCluster, table: Table) -> Iterator[str]:
                 yield f"{resource.plural} {key}: known at {found.get(key)}, stored at {wanted.get(key)}"
 
 
-def ghosts(cluster: SimCluster, table: Table) -> Iterator[str]:
-    """Endpoints of Pods that do not exist and that no slice lists: whoever makes slices may be down."""
+def stale_endpoints(cluster: SimCluster, table: Table) -> Iterator[str]:
+    """Endpoints whose Pod is gone and that no EndpointSlice lists (the EndpointSlice controller may be down)."""
     listed = {
         (stored.namespace, (entry.get("targetRef") or {}).get("name", ""))
         for stored in cluster.all(ENDPOINT_SLICES)
@@ -185,21 +185,20 @@ def ghosts(cluster: SimCluster, table: Table) -> Iterator[str]:
 
 
 def is_ours(stored: Stored) -> bool:
-    """Whether kube-proxy looks at an object; it ignores slices without a Service's name."""
+    """Whether kube-proxy handles an object. It ignores EndpointSlices without a Service name."""
     labels = stored.object["metadata"].get("labels") or {}
     if SERVICE_PROXY_NAME in labels or HEADLESS_SERVICE in labels:
         return False
     return stored.object.get("kind") != "EndpointSlice" or bool(labels.get("kubernetes.io/service-name"))
 
 
-# -- workloads -----------------------------------------------------------------------------------------
-# Invariants of workloads in a cluster in which nothing moves: not too many Pods, and no endpoint without one.
+# Invariants of workloads in a settled cluster: no surplus Pods, and no endpoint without a Pod.
 
 Broken = tuple[str, str, str]  # Invariant, about, text.
 
 
 def check_replica_sets(cluster: SimCluster) -> Iterator[Broken]:
-    """A ReplicaSet may lack Pods (no room, no node), but it keeps none too many."""
+    """A ReplicaSet may have too few Pods, for lack of capacity, but never too many."""
     active: dict[str, int] = {}
     for pod in cluster.all(PODS):
         owner = controller_of(pod.object)
@@ -210,7 +209,7 @@ def check_replica_sets(cluster: SimCluster) -> Iterator[Broken]:
         count = active.get(replica_set.uid, 0)
         if count > wanted:
             about = f"ReplicaSet {replica_set.key}"
-            yield "a settled ReplicaSet keeps no more Pods than it wants", about, f"{count} instead of {wanted}"
+            yield "a settled ReplicaSet has no more Pods than spec.replicas", about, f"{count} instead of {wanted}"
 
 
 def check_endpoints(cluster: SimCluster) -> Iterator[Broken]:
@@ -226,9 +225,9 @@ def check_endpoints(cluster: SimCluster) -> Iterator[Broken]:
             for pod in cluster.all(PODS)
             if pod.namespace == service.namespace and is_ready(pod.object) and is_selected(selector, pod.object)
         }
-        told = set(ready_endpoints(cluster, service.namespace, service.name))
-        if told != ready:
-            text = f"ready Pods: {listed(ready)}; ready endpoints: {listed(told)}"
+        published = set(ready_endpoints(cluster, service.namespace, service.name))
+        if published != ready:
+            text = f"ready Pods: {listed(ready)}; ready endpoints: {listed(published)}"
             yield "the endpoints of a settled Service are its ready Pods", f"Service {service.key}", text
 
 
@@ -243,13 +242,13 @@ def ready_endpoints(cluster: SimCluster, namespace: str, service: str) -> Iterat
 
 
 def is_active(pod: Object) -> bool:
-    """Whether a Pod counts for its ReplicaSet: neither ended nor asked to."""
+    """Whether a Pod counts for its ReplicaSet: it is neither finished nor terminating."""
     has_ended = (pod.get("status") or {}).get("phase") in TERMINAL_PHASES
     return not has_ended and not pod["metadata"].get("deletionTimestamp")
 
 
 def is_ready(pod: Object) -> bool:
-    """Whether a Pod takes traffic: ready, and not asked to end."""
+    """Whether a Pod is Ready and not terminating."""
     return is_active(pod) and condition(pod, "Ready").get("status") == "True"
 
 
@@ -265,6 +264,6 @@ def listed(names: Iterable[str]) -> str:
 
 
 def is_running(cluster: SimCluster, process: str) -> bool:
-    """Whether a process of the control plane works now."""
+    """Whether a control plane process is running."""
     found = cluster.faults.hosts[CONTROL_PLANE].processes.get(process)
     return found is not None and found.is_running

@@ -1,6 +1,6 @@
-"""Invariants that are watched while a cluster runs, on every change.
+"""Invariants that are checked on every change while a cluster runs.
 
-They read only what any client can see, so they hold for a recording of a real cluster, too.
+They use only what any client can see, so they also apply to a recording of a real cluster.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ SCHEDULER = "scheduler"
 
 
 class Invariant(Protocol):
-    """Sees every change in order of revision and complains."""
+    """Receives every change in revision order, and reports violations."""
 
     name: str
 
     def see(self, change: Change) -> str | None:
-        """What is wrong with this change, or None."""
+        """Returns a description of the violation, or None."""
         ...
 
 
@@ -53,7 +53,7 @@ class BoundOnce:
 
 
 class RevisionsRise:
-    """What a watcher sees of one object only ever gets newer, unless an old snapshot of etcd was restored."""
+    """The resourceVersion of a watched object only increases, unless etcd was restored from a snapshot."""
 
     name = "resourceVersions never go backwards for a watcher"
 
@@ -69,7 +69,7 @@ class RevisionsRise:
             before = max(before, change.old.revision)
         self._seen[key] = change.revision
         if change.verb == DELETED and change.revision == before:
-            return None  # Found to be gone by a new list: its last known state is all there is.
+            return None  # A relist found the object missing and reported its last known state.
         if change.revision <= before and not self._is_restored():
             return f"revision {change.revision} came after {before}"
         return None
@@ -78,7 +78,7 @@ class RevisionsRise:
 class GenerationRises:
     """metadata.generation counts the changes of a spec, so it never falls."""
 
-    name = "generation never falls"
+    name = "generation never decreases"
 
     def see(self, change: Change) -> str | None:
         """Compares the generation before and after."""
@@ -89,9 +89,9 @@ class GenerationRises:
 
 
 class UidStays:
-    """An object keeps its uid; another one may take its name only after it was deleted."""
+    """An object keeps its UID. Its name can be reused only after it has been deleted."""
 
-    name = "a name changes hands only after a deletion"
+    name = "a name is reused only after a deletion"
 
     def __init__(self) -> None:
         self._uids: dict[tuple[str, str], str] = {}
@@ -106,7 +106,7 @@ class UidStays:
 
 
 class WithinCapacity:
-    """The scheduler never binds more to a node than it can hold of CPU, memory and Pods."""
+    """The scheduler never exceeds a node's allocatable CPU, memory or number of Pods."""
 
     name = "the scheduler never binds beyond the capacity that it knew"
 
@@ -117,7 +117,7 @@ class WithinCapacity:
         self._counted: dict[str, tuple[str, dict[str, int]]] = {}  # Pod's key -> (node, its requests).
 
     def see(self, change: Change) -> str | None:
-        """Keeps the books, and complains about a binding that overdraws them."""
+        """Tracks the requests on each node, and reports a binding that exceeds its allocatable resources."""
         if change.resource is NODES:
             allocatable = (change.object.get("status") or {}).get("allocatable") or {}
             self._capacity[change.new.name] = {name: milli(quantity) for name, quantity in allocatable.items()}
@@ -135,27 +135,27 @@ class WithinCapacity:
         self._count(node, requests)
         origin = self._origin(change.revision)
         is_new = was is None and origin is not None and origin.by == SCHEDULER
-        return self._overdrawn(node, requests) if is_new else None
+        return self._check_capacity(node, requests) if is_new else None
 
     def _count(self, node: str, requests: dict[str, int], sign: int = 1) -> None:
         used = self._used.setdefault(node, {})
         for name, amount in requests.items():
             used[name] = used.get(name, 0) + sign * amount
 
-    def _overdrawn(self, node: str, requests: dict[str, int]) -> str | None:
+    def _check_capacity(self, node: str, requests: dict[str, int]) -> str | None:
         capacity = self._capacity.get(node, {})
         for name in requests:
             used = self._used[node][name]
             if used > capacity.get(name, 0):
-                return f"{node} has {capacity.get(name, 0)} thousandths of {name}, and {used} are asked for"
+                return f"{node} has {capacity.get(name, 0)} milli-units of {name}, but {used} are requested"
         return None
 
 
 class Watching:
-    """Shows every change to every invariant and keeps what they complain about.
+    """Checks every change against all invariants, and collects the violations.
 
-    `runs(node, uid)` says whether containers of a Pod run on a node now, whatever the API says; `has_gaps` whether
-    changes of Pods may have been missed; `is_restored` whether etcd went back to a snapshot.
+    `runs(node, uid)` tells whether a Pod's containers are actually running on a node, `has_gaps` whether Pod changes
+    may have been missed, and `is_restored` whether etcd was restored from a snapshot.
     """
 
     def __init__(
@@ -180,7 +180,7 @@ class Watching:
 
     @classmethod
     def of(cls, cluster: SimCluster) -> Watching:
-        """With what can be known of a simulated cluster, and of no recording."""
+        """Creates a checker that also uses the internal state of a simulated cluster."""
 
         def runs(node: str, uid: str) -> bool:
             runtime = cluster.runtimes.get(node)
@@ -210,14 +210,14 @@ def node_of(pod: Object) -> str:
 
 
 def container_requests(container: Container) -> Mapping[str, str | float]:
-    """What one container asks for."""
+    """The resource requests of one container."""
     return container.resources.requests if container.resources is not None else {}
 
 
 def requests_of(pod: Pod) -> dict[str, int]:
-    """What the containers of a Pod ask for together, in thousandths; and one place for a Pod.
+    """The Pod's effective requests in milli-units, plus one Pod slot.
 
-    The largest init container counts where it asks for more than all containers, as upstream has it.
+    As upstream, the largest init container counts if it requests more than all containers together.
     """
     together: dict[str, int] = {}
     for container in pod.spec.containers:
@@ -232,17 +232,17 @@ def requests_of(pod: Pod) -> dict[str, int]:
     return together
 
 
-# Invariants of what controllers do, watched on every change: Jobs count once, budgets hold, names run once.
+# Invariants of Jobs, PodDisruptionBudgets, volumes and StatefulSets, checked on every change.
 #
-# Each keeps books of its own kinds only, so that a change of another kind costs one comparison.
+# Each tracks only the kinds that it needs, so any other change costs one comparison.
 
 EVICTED = "EvictionByEvictionAPI"
 
 
 class JobsCountOnce:
-    """A Job's counts never exceed the Pods that ended, and never fall; no Pod waits twice to be counted.
+    """A Job's counts never decrease or exceed its finished Pods, and no Pod is counted twice.
 
-    `has_gaps`: whether the onlooker may have missed Pods, having lost its watch for a while.
+    `has_gaps` tells whether the observer may have missed Pods because its watch broke.
     """
 
     name = "a Job counts each of its Pods once"
@@ -253,7 +253,7 @@ class JobsCountOnce:
         self._counts: dict[str, tuple[int, int]] = {}  # The highest counts of successes and failures.
 
     def see(self, change: Change) -> str | None:
-        """Notes what ended, and compares when a Job counts."""
+        """Tracks finished Pods, and checks each update of a Job's status."""
         if change.resource is PODS:
             owner = controller_of(change.object)
             if owner is not None and owner["kind"] == "Job" and (is_ended(change.object) or change.verb == DELETED):
@@ -284,7 +284,7 @@ class JobsCountOnce:
 
 
 class EvictionsKeepBudgets:
-    """When a Pod is evicted, as many healthy ones as its budget wants are left."""
+    """After an eviction, at least as many healthy Pods remain as the PodDisruptionBudget requires."""
 
     name = "an eviction never violates a PodDisruptionBudget"
 
@@ -293,17 +293,17 @@ class EvictionsKeepBudgets:
         self._budgets: dict[str, Stored] = {}
 
     def see(self, change: Change) -> str | None:
-        """Keeps both kinds, and judges evictions."""
+        """Tracks Pods and PDBs, and checks each eviction."""
         if change.resource is POD_DISRUPTION_BUDGETS:
             keep(self._budgets, change)
         elif change.resource is PODS:
             evicted = is_evicted(change.object) and not (change.old is not None and is_evicted(change.old.object))
             keep(self._pods, change)
             if evicted and change.old is not None and is_healthy(change.old.object):
-                return self._judge(change.new)
+                return self._check_eviction(change.new)
         return None
 
-    def _judge(self, evicted: Stored) -> str | None:
+    def _check_eviction(self, evicted: Stored) -> str | None:
         for budget in self._budgets.values():
             selector = label_selector(budget.object["spec"].get("selector"))
             if budget.namespace != evicted.namespace or not selector.matches(labels_of(evicted)):
@@ -314,12 +314,12 @@ class EvictionsKeepBudgets:
             )
             wanted = (budget.object.get("status") or {}).get("desiredHealthy", 0)
             if healthy < wanted:
-                return f"{healthy} healthy Pods are left, and the budget {budget.name} wants {wanted}"
+                return f"{healthy} healthy Pods are left, but the PDB {budget.name} requires {wanted}"
         return None
 
 
 class VolumesHaveOneClaim:
-    """A volume is bound to one claim."""
+    """A PersistentVolume is bound to at most one PVC."""
 
     name = "a volume is bound to one claim"
 
@@ -344,12 +344,12 @@ class VolumesHaveOneClaim:
 
 
 class IdentitiesRunOnce:
-    """Of a StatefulSet's Pods, two of one name never run at once, unless one was deleted by force.
+    """Two StatefulSet Pods with the same name never run at once, unless one was force-deleted.
 
-    A kubelet removes its Pod from the API once its containers have ended; whoever else does that says that they have.
+    A kubelet deletes its Pod only after the containers have stopped. A force deletion skips that check.
     """
 
-    name = "a StatefulSet's Pod runs once, unless somebody forced a deletion"
+    name = "a StatefulSet's Pod runs once, unless it was force-deleted"
 
     def __init__(self, origin: Callable[[int], Origin | None], runs: Callable[[str, str], bool]) -> None:
         self._origin = origin
@@ -357,7 +357,7 @@ class IdentitiesRunOnce:
         self._former: dict[str, list[tuple[str, str]]] = {}  # Pod's key → (node, uid) that its kubelet removed.
 
     def see(self, change: Change) -> str | None:
-        """Notes Pods that their kubelets removed, and looks for them when another of the name begins to run."""
+        """Tracks the Pods that kubelets deleted, and checks that they have stopped when a successor starts."""
         if change.resource is not PODS:
             return None
         owner = controller_of(change.object)
@@ -379,7 +379,7 @@ class IdentitiesRunOnce:
 
 
 def keep(known: dict[str, Stored], change: Change) -> None:
-    """Follows one kind."""
+    """Applies a change to a cache of objects."""
     if change.verb == DELETED:
         known.pop(change.new.key, None)
     else:
@@ -397,12 +397,12 @@ def phase_of(pod: Object) -> str:
 
 
 def is_ended(pod: Object) -> bool:
-    """Whether a Pod ended, or was asked to."""
+    """Whether a Pod is finished or terminating."""
     return phase_of(pod) in TERMINAL_PHASES or "deletionTimestamp" in pod["metadata"]
 
 
 def is_healthy(pod: Object) -> bool:
-    """Whether it counts for a budget: ready, and not being deleted."""
+    """Whether a Pod counts as healthy for a PDB: Ready and not being deleted."""
     is_leaving = "deletionTimestamp" in pod["metadata"] or is_evicted(pod)
     return not is_leaving and condition(pod, "Ready").get("status") == "True"
 
@@ -412,11 +412,8 @@ def is_evicted(pod: Object) -> bool:
     return condition(pod, "DisruptionTarget").get("reason") == EVICTED
 
 
-# A broken invariant: something that no correct cluster ever does.
-
-
 class Violation(msgspec.Struct, frozen=True):
-    """What was broken, when (virtual seconds), by which object, and how."""
+    """A violated invariant, with the virtual time, the object and the details."""
 
     seconds: float
     invariant: str

@@ -1,7 +1,6 @@
-"""How a run ends, so that two runs can be compared: names, times, places and identities left out.
+"""Captures and compares the final states of runs, ignoring generated names, times, placement and UIDs.
 
-A controller works from the state that it finds, so whatever happened on the way, the same is wanted and the same is
-there at the end.
+A level-triggered controller reaches the same final state regardless of the faults along the way.
 """
 
 from __future__ import annotations
@@ -15,10 +14,10 @@ import msgspec
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
-from kubesim.testing.drawn import Drawn, Ending, is_drawable
+from kubesim.testing.varying import FinalState, VaryingValues, may_be_random
 
-# What another run has otherwise: identities, addresses, places and times.
-OTHERWISE = re.compile(
+# Fields that legitimately differ between runs: UIDs, addresses, placement and times.
+VOLATILE_FIELDS = re.compile(
     "uid|.*-uid|resourceVersion|managedFields|(observedG|g)eneration|.*IPs?|ip|addresses|nodeName|zone|containerID"
     "|started?At|finishedAt|.*[tT]ime(stamp)?|.*-time|last[A-Z].*|nodePort|healthCheckNodePort|finalizers"
     "|deployment.kubernetes.io/revision|kubectl.kubernetes.io/last-applied-configuration"
@@ -29,8 +28,8 @@ UID = re.compile("[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
 SHOWN_MAX = 3
 
 
-def ending_of(cluster: SimCluster, made: Iterable[tuple[Resource, str]], roots: Iterable[Resource]) -> Ending:
-    """What an operator has made and is still there, and the objects that it was asked for."""
+def final_state_of(cluster: SimCluster, made: Iterable[tuple[Resource, str]], roots: Iterable[Resource]) -> FinalState:
+    """The final state: the objects that the test created, and the remaining objects that the operator created."""
     kept = dict.fromkeys(roots)
     found = [(resource, stored) for resource in kept for stored in cluster.all(resource)]
     for resource, key in made:
@@ -44,13 +43,13 @@ def ending_of(cluster: SimCluster, made: Iterable[tuple[Resource, str]], roots: 
 
 
 def head_of(stored: Stored) -> str:
-    """Kind and name, without what is drawn in a name."""
+    """Kind and name, without a random suffix."""
     prefix = stored.object["metadata"].get("generateName")
     return f"{stored.object['kind']} {f'{prefix}…' if prefix else plain(stored.name, '-…')}"
 
 
 def described(resource: Resource, stored: Stored) -> Any:
-    """What an object says. The status only of what has no other writer."""
+    """The comparable contents of an object. The status is included only for custom resources."""
     whole = plain(stored.object)
     return {
         key: value
@@ -60,9 +59,9 @@ def described(resource: Resource, stored: Stored) -> Any:
 
 
 def plain(value: Any, drawn: str = "") -> Any:
-    """An object without what another run has otherwise. `drawn` takes the place of a drawn suffix."""
+    """Removes the fields that differ between runs. `drawn` replaces a random suffix."""
     if isinstance(value, dict):
-        return {name: plain(each) for name, each in value.items() if each and not OTHERWISE.fullmatch(name)}
+        return {name: plain(each) for name, each in value.items() if each and not VOLATILE_FIELDS.fullmatch(name)}
     if isinstance(value, list):
         return sorted(map(plain, value), key=str)
     if isinstance(value, str):
@@ -70,10 +69,10 @@ def plain(value: Any, drawn: str = "") -> Any:
     return value
 
 
-def compare(undisturbed: Ending, disturbed: Ending, drawn: Drawn) -> str:
-    """How the end of a run with faults differs from that of one without; "" if it does not."""
-    before = drawn.left_out(undisturbed)
-    after = drawn.left_out(disturbed)
+def compare(undisturbed: FinalState, disturbed: FinalState, drawn: VaryingValues) -> str:
+    """Describes how the final state with faults differs from the one without; "" if they match."""
+    before = drawn.mask(undisturbed)
+    after = drawn.mask(disturbed)
     lines: dict[str, str] = {}
     found: list[tuple[str, Difference]] = []
     for head in sorted({*before, *after}):
@@ -84,18 +83,18 @@ def compare(undisturbed: Ending, disturbed: Ending, drawn: Drawn) -> str:
         else:
             found += [(head, each) for pair in zip(old, new, strict=True) for each in differences(*pair)]
     for head, each in found:
-        if not is_dealt(head, each, found):
+        if not is_permutation(head, each, found):
             lines.setdefault(head, str(each))
     return "\n".join(f"  {head}: {lines[head]}" for head in sorted(lines)[:SHOWN_MAX])
 
 
-def is_dealt(head: str, difference: Difference, found: Sequence[tuple[str, Difference]]) -> bool:
-    """Whether objects of one kind have the same texts or large numbers there, only dealt out in another order."""
+def is_permutation(head: str, difference: Difference, found: Sequence[tuple[str, Difference]]) -> bool:
+    """Whether objects of one kind have the same values in this field, only assigned in a different order."""
     kind = head.partition(" ")[0]
     alike = [each for name, each in found if name.partition(" ")[0] == kind and each.path == difference.path]
     olds = [each.old for each in alike]
     news = [each.new for each in alike]
-    return all(map(is_drawable, (*olds, *news))) and sorted(map(str, olds)) == sorted(map(str, news))
+    return all(map(may_be_random, (*olds, *news))) and sorted(map(str, olds)) == sorted(map(str, news))
 
 
 class Difference(NamedTuple):
@@ -129,18 +128,18 @@ def shown(value: Any) -> str:
     return "missing" if value is None else str(value)
 
 
-class Left(msgspec.Struct, frozen=True):
-    """An object that has outlived the one that it was made for."""
+class LeftoverObject(msgspec.Struct, frozen=True):
+    """An object that has outlived the object for which it was created."""
 
     resource: Resource
     text: str
-    is_stuck: bool  # It was deleted, and a finalizer holds it.
+    is_stuck: bool  # It was deleted, but a finalizer blocks its removal.
 
 
 def left_behind(
     cluster: SimCluster, made: Mapping[tuple[Resource, str], Stored], roots: Iterable[Stored]
-) -> list[Left]:
-    """What an operator has made for an object that is gone, and that is still there."""
+) -> list[LeftoverObject]:
+    """The objects that the operator created for a deleted object and that still exist."""
     gone = list(roots)
     found = []
     for (resource, key), first in made.items():
@@ -149,8 +148,8 @@ def left_behind(
             continue
         owner = next((root for root in gone if is_made_for(stored.object, root)), None)
         if owner is not None:
-            text = f"{resource.kind} {key}, made for {owner.object['kind']} {owner.name}"
-            found.append(Left(resource, text, "deletionTimestamp" in stored.object["metadata"]))
+            text = f"{resource.kind} {key}, created for {owner.object['kind']} {owner.name}"
+            found.append(LeftoverObject(resource, text, "deletionTimestamp" in stored.object["metadata"]))
     return found
 
 

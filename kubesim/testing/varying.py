@@ -1,10 +1,8 @@
-"""What differs between two runs without faults that draw other random numbers: passwords, tokens, names with a suffix.
+"""Finds the values that vary between fault-free runs, so that comparisons of final states can ignore them.
 
-An operator may draw what it likes, so these texts are left out when a run with faults is compared with one without.
-Sizes and missing fields are never left out: they do not depend on chance.
-
-What goes on changing in a run without faults is left out, too: a backup every minute, a counter of checks. It depends
-on how long a run has lasted.
+Random values such as passwords, tokens and name suffixes are found by comparing two runs with different seeds. Sizes
+and missing fields are never ignored. Values that keep changing, such as a periodic backup or a counter, are also
+ignored, because they depend on how long a run lasted.
 """
 
 from __future__ import annotations
@@ -13,39 +11,37 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import takewhile
 from typing import Any, NamedTuple
 
-Ending = Mapping[str, Sequence[Any]]  # "Kind name" -> what each object of that name says.
+FinalState = Mapping[str, Sequence[Any]]  # A final state: "Kind name" -> the contents of each object with that name.
 Path = tuple[str | int, ...]
 
-LARGE = 1000  # A number from here on is a port or an id, not a size.
+LARGE = 1000  # Numbers this large are ports or IDs, not sizes.
 DRAWN = "…"
 
 
-class Drawn(NamedTuple):
-    """What one run draws otherwise than another."""
+class VaryingValues(NamedTuple):
+    """The names, fields and kinds that vary between fault-free runs."""
 
-    names: tuple[str, ...] = ()  # What comes before the drawn part of "Kind name".
+    names: tuple[str, ...] = ()  # The prefixes of "Kind name" that have a random suffix.
     texts: frozenset[tuple[str, Path]] = frozenset()  # Fields, by the object's "Kind name".
     known: frozenset[str] = frozenset()  # Names that are the same in both runs.
     periodic: frozenset[str] = frozenset()  # Kinds whose objects come and go with time.
 
-    def left_out(self, ending: Ending) -> Ending:
-        """The same ending without them."""
+    def mask(self, ending: FinalState) -> FinalState:
+        """Returns the final state with the varying parts masked."""
         found: dict[str, list[Any]] = {}
         for head, values in ending.items():
             if head.partition(" ")[0] in self.periodic:
                 continue
-            name = (
-                head
-                if head in self.known
-                else next((f"{each}{DRAWN}" for each in self.names if is_of(head, each)), head)
-            )
+            name = head
+            if head not in self.known:
+                name = next((f"{each}{DRAWN}" for each in self.names if is_of(head, each)), head)
             paths = {path for owner, path in self.texts if owner in (head, name)}
             found.setdefault(name, []).extend(masked(value, paths) for value in values)
         return {head: sorted(values, key=str) for head, values in found.items()}
 
 
-def drawn_between(first: Ending, second: Ending) -> Drawn:
-    """Learns from two endings what is drawn."""
+def find_random_values(first: FinalState, second: FinalState) -> VaryingValues:
+    """Finds the random values by comparing the final states of two runs."""
     common = first.keys() & second.keys()
     names: dict[str, None] = {}
     for head in sorted(first.keys() - common):
@@ -55,9 +51,9 @@ def drawn_between(first: Ending, second: Ending) -> Drawn:
         prefix = max((shared_start(head, other) for other in others), key=len, default="")
         if len(prefix) > len(head.partition(" ")[0]):
             names[prefix] = None
-    by_name = Drawn(tuple(sorted(names, key=len, reverse=True)), frozenset(), frozenset(common))
-    first = by_name.left_out(first)
-    second = by_name.left_out(second)
+    by_name = VaryingValues(tuple(sorted(names, key=len, reverse=True)), frozenset(), frozenset(common))
+    first = by_name.mask(first)
+    second = by_name.mask(second)
     texts = {
         (head, path)
         for head in first.keys() & second.keys()
@@ -67,12 +63,12 @@ def drawn_between(first: Ending, second: Ending) -> Drawn:
     return by_name._replace(texts=frozenset(texts))
 
 
-def with_periodic(drawn: Drawn, early: Ending, late: Ending) -> Drawn:
-    """Learns from two moments of one run what changes as time passes."""
+def with_periodic(drawn: VaryingValues, early: FinalState, late: FinalState) -> VaryingValues:
+    """Adds the values that change over time, by comparing two moments of one run."""
     heads = {head for head in (*early, *late) if len(early.get(head, ())) != len(late.get(head, ()))}
     drawn = drawn._replace(periodic=frozenset(head.partition(" ")[0] for head in heads))
-    early = drawn.left_out(early)
-    late = drawn.left_out(late)
+    early = drawn.mask(early)
+    late = drawn.mask(late)
     fields = {
         (head, path)
         for head in early
@@ -83,7 +79,7 @@ def with_periodic(drawn: Drawn, early: Ending, late: Ending) -> Drawn:
 
 
 def differing_fields(one: Any, other: Any, path: Path = ()) -> Iterator[Path]:
-    """Where they differ in any way; of a map that has other keys, the whole map."""
+    """The paths at which two values differ. Maps with different keys count as one difference."""
     if isinstance(one, dict) and isinstance(other, dict) and (not path or one.keys() == other.keys()):
         for key in sorted({*one, *other}):
             yield from differing_fields(one.get(key), other.get(key), (*path, key))
@@ -92,34 +88,34 @@ def differing_fields(one: Any, other: Any, path: Path = ()) -> Iterator[Path]:
 
 
 def shared_start(one: str, other: str) -> str:
-    """With what both begin."""
+    """The common prefix of two strings."""
     return "".join(a for a, b in takewhile(lambda pair: pair[0] == pair[1], zip(one, other, strict=False)))
 
 
 def is_of(head: str, prefix: str) -> bool:
-    """Whether a name begins like this and goes on."""
+    """Whether a name has this prefix and is longer than it."""
     return head.startswith(prefix) and head != prefix
 
 
 def differing_texts(one: Any, other: Any, path: Path = ()) -> Iterator[Path]:
-    """Where both have a text, or both a large number, and not the same."""
+    """The paths at which both values have a string or a large number, but not the same one."""
     if isinstance(one, dict) and isinstance(other, dict):
         for key in sorted(one.keys() & other.keys()):
             yield from differing_texts(one[key], other[key], (*path, key))
     elif isinstance(one, list) and isinstance(other, list):
         for index, pair in enumerate(zip(one, other, strict=False)):
             yield from differing_texts(*pair, (*path, index))
-    elif one != other and is_drawable(one) and is_drawable(other):
+    elif one != other and may_be_random(one) and may_be_random(other):
         yield path
 
 
-def is_drawable(value: Any) -> bool:
-    """Whether a value is a text or a large number, which an operator may draw or deal out."""
+def may_be_random(value: Any) -> bool:
+    """Whether a value is a string or a large number, which an operator may generate or allocate."""
     return isinstance(value, str) or (isinstance(value, int) and value >= LARGE)
 
 
 def masked(value: Any, paths: set[Path], path: Path = ()) -> Any:
-    """A value without what is drawn in it."""
+    """Returns a value with the given paths masked."""
     if path in paths:
         return DRAWN
     if isinstance(value, dict):

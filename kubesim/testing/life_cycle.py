@@ -1,0 +1,47 @@
+"""The default life cycle, for a test that creates nothing: create two objects of each custom kind and scale one up."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from kubesim.api.errors import InvalidError
+from kubesim.api.stored import Object
+from kubesim.cluster import SimCluster
+from kubesim.testing.custom_kind import SIZES, CustomKind
+from kubesim.testing.errors import MistakeError
+
+LIFE = "usual life"  # The key of `default_life_cycle`'s arguments in a run's arguments and in failure files.
+NAMES = ("blog", "shop")
+STEP_SECONDS = 60
+
+
+async def default_life_cycle(
+    cluster: SimCluster, kinds: Sequence[CustomKind], *, names: Sequence[str] = NAMES, grows: bool = True
+) -> None:
+    """Creates objects with these names, and scales up the first. The caller deletes them later."""
+    if not kinds:
+        raise MistakeError("the test creates nothing and has no custom kind: load one with `crd`")
+    for kind in kinds:
+        for name in names:
+            try:
+                await cluster.client.create(kind.row, kind.example(name))
+            except InvalidError as error:
+                raise MistakeError(f"the test must create a {kind.kind}; the default one is invalid: {error}") from None
+    await cluster.run_for(STEP_SECONDS)
+    for kind in kinds:
+        spec: Object = kind.example(names[0])["spec"]
+        grown = {name: spec[name] + 1 for name in SIZES if isinstance(spec.get(name), int)}
+        if grown and grows:
+            namespace = "default" if kind.namespaced else ""
+            await cluster.client.merge_patch(kind.row, names[0], {"spec": grown}, namespace)
+            await cluster.run_for(STEP_SECONDS)
+
+
+def simpler_life_cycles(life: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+    """Yields simpler variants of a life cycle, for shrinking."""
+    names = life.get("names", NAMES)
+    if len(names) > 1:
+        yield from ({**life, "names": [name]} for name in names)
+    if life.get("grows", True):
+        yield {**life, "grows": False}
