@@ -1,6 +1,6 @@
 """Failures of Kubernetes' own control plane, each retold as a small controller with the same mistake.
 
-`test_history.py` finds them with `simulate`; docs/known-controller-bugs.md tells what happened and what prevents it today. A Site
+`test_history.py` finds them with `simulate`; docs/known-controller-bugs.md describes each bug and its fix. A Site
 stands for the object that the real controller looks after, its Pods and ConfigMaps for what that makes.
 """
 

@@ -61,5 +61,5 @@ async def test_something_holds_until_something_else_happens(cluster: SimCluster)
 
 def test_without_a_cluster_there_is_nothing_to_say() -> None:
     """Teaches: the message says what to ask for."""
-    with pytest.raises(LookupError, match="ask for the fixture `cluster`, or decorate the test with"):
+    with pytest.raises(LookupError, match="use the `cluster` fixture, or decorate the test with"):
         always(lambda _: True)

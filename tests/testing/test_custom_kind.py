@@ -66,7 +66,7 @@ def test_a_definition_is_read_from_a_file(tmp_path: Path) -> None:
     assert {site: "found"}[site.row] == "found"
     assert site.example("blog")["spec"] == {"replicas": 2}
     (tmp_path / "other.yaml").write_text(yaml.safe_dump(site.object("blog", replicas=1)))
-    with pytest.raises(ValueError, match=r"other\.yaml: there are 0 CustomResourceDefinitions in it; one is needed"):
+    with pytest.raises(ValueError, match=r"other\.yaml: expected one CustomResourceDefinition, found 0"):
         crd(tmp_path / "other.yaml")
 
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from kubesim.testing import crd, simulate
-from kubesim.testing.failure_file import REPLAY, read_failure
+from kubesim.testing.failure_file import DIFFERENCE, REPLAY, read_failure
 from tests.testing import mistakes
 from tests.testing.operators import DEFINITION
 
@@ -77,3 +77,13 @@ def test_an_unknown_fault_is_refused(replay: Any) -> None:
     """Teaches: a file of a later release is not replayed without its fault."""
     with pytest.raises(ValueError, match='has no fault "flood"; search again'):
         replay(with_fault({"verb": "flood"}), mistakes.RetriesLater, runs=3)
+
+
+def test_a_format_1_reason_matches_despite_its_old_wording() -> None:
+    """Teaches: a difference is compared by its details, and an error only by being an error."""
+    difference = read_failure(STORED / "NumbersFromMemory.json")
+    assert difference.has_reason(f"{DIFFERENCE}  Site blog: status.port is 8002 instead of 8001")
+    assert not difference.has_reason(f"{DIFFERENCE}  Site blog: status.port is 8003 instead of 8001")
+    error = read_failure(STORED / "RetriesAtOnce.json")
+    assert error.has_reason("retries-at-once retries without backoff")
+    assert not error.has_reason(f"{DIFFERENCE}  Site blog: status.port is 8002 instead of 8001")

@@ -119,7 +119,7 @@ def test_every_example_of_hypothesis_has_a_cluster_of_its_own(pytester: pytest.P
     """
     found, printed = outcomes(pytester, text, "-p", "hypothesispytest")
     assert found == {"passed": 2, "errors": 1}
-    assert "so the fixture prepared cannot build on one" in printed
+    assert "so the fixture prepared cannot depend on it" in printed
 
 
 def test_tests_on_anyio_and_on_virtual_time_live_side_by_side(pytester: pytest.Pytester) -> None:

@@ -24,12 +24,14 @@ STEPS_MAX = 6
 SAID = {
     mistakes.NumbersFromMemory: r"Site \w+: status.port is \d+ instead of \d+",
     mistakes.RemembersNames: r"there are 0 instead of 1",
-    mistakes.IgnoresLosses: r"Service blog-admin: there are 0 instead of 1\nwith deletion of the object created by write \d+",
+    mistakes.IgnoresLosses: (
+        r"Service blog-admin: there are 0 instead of 1\nwith deletion of the object created by write \d+"
+    ),
     mistakes.RetriesAtOnce: r"retries without backoff: 600 failures at the same instant",
     mistakes.WritesWhatItRead: r"lost update: writes-what-it-read overwrites another client's change",
     mistakes.NeverStepsDown: r"never-steps-down writes \(.*\) although never-steps-down-2 has taken over the Lease",
     mistakes.CountsEvents: r"ConfigMap total: data.sites is \d instead of \d",
-    mistakes.DeletesOnlyOnce: r"Site default/\w+ was deleted and is still there",
+    mistakes.DeletesOnlyOnce: r"Site default/\w+ was deleted but still exists",
 }
 
 

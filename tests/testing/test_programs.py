@@ -169,7 +169,7 @@ def test_a_handler_that_always_raises_fails_the_test():
 
 
 def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
-    """Teaches: a fault of kopf itself; docs/known-controller-bugs.md tells it. When kopf is locked anew, see whether it is mended."""
+    """Teaches: a bug in kopf (docs/known-controller-bugs.md). Check whether it is fixed when upgrading kopf."""
     assert kopf.__version__ == "1.45.2"
     registry = kopf.OperatorRegistry()
     kopf.on.create("sites", registry=registry, id="made")(lambda patch, **_: patch.status.update(made=True))

@@ -105,5 +105,5 @@ def test_failures_with_one_cause_are_counted_together() -> None:
     ]
     assert [(cause.times, cause.simplest.seed) for cause in causes_of(outcomes)] == [(2, 2), (1, 9)]
     assert summaries_of(outcomes) == [("s", 2, 3.5, 9)]
-    with pytest.raises(ValueError, match='no run has a figure "t"; there is s'):
+    with pytest.raises(ValueError, match='no run has a figure "t"; available figures: s'):
         plot(outcomes, "t")

@@ -136,10 +136,10 @@ class RendersInThreads(SiteController):
 
 ASKED = {
     KeepsABackup: "Should ConfigMap default/backup-blog, created for Site blog, be kept? If not, set keeps=[]",
-    OnlyOnce: "If not: explore=faults.everything() | faults.detours()",
-    KeepsRevisions: "If not: explore=faults.everything() | faults.detours()",
-    BacksUpEveryMinute: "If not: rests=True",
-    CountsItsChecks: "If not: rests=True",
+    OnlyOnce: "If not, set explore=faults.everything() | faults.detours()",
+    KeepsRevisions: "If not, set explore=faults.everything() | faults.detours()",
+    BacksUpEveryMinute: "If not, set rests=True",
+    CountsItsChecks: "If not, set rests=True",
 }
 
 
@@ -214,7 +214,7 @@ class CountsOnOthers(SiteController):
     ("operator", "family", "said"),
     [
         (TrustsTwoCaches, faults.each_resource_late(), r"with events of pods \d+ s late, all others on time"),
-        (CountsOnOthers, faults.others_away(), "with controller-manager away for 35 s after step 1"),
+        (CountsOnOthers, faults.others_away(), "with controller-manager down for 35 s after test step 1"),
     ],
 )
 def test_an_operator_may_not_count_on_the_pace_of_anything_else(operator, family, said):
@@ -255,7 +255,7 @@ class WatchesSights(SiteController):
 @pytest.mark.parametrize(
     ("operator", "test", "said"),
     [
-        (SiteController, only_waits, "it has created nothing"),
+        (SiteController, only_waits, "the test created nothing"),
         (SiteController, misspells, "Sight"),
         (SiteController, has_no_cluster, "no parameter `cluster`"),
         (SiteController, lambda cluster: None, "no coroutine function"),

@@ -84,7 +84,7 @@ def test_an_eviction_below_the_budget_is_found() -> None:
     begin = [change(PODS, first), change(PODS, second)]
     evicted = change(PODS, pod(4, "a", conditions=[READY, EVICTED]), first)
     assert complaints([*begin, budget(3, 1), evicted]) == []
-    assert complaints([*begin, budget(3, 2), evicted]) == ["1 healthy Pods are left, and the budget web wants 2"]
+    assert complaints([*begin, budget(3, 2), evicted]) == ["1 healthy Pods are left, but the PDB web requires 2"]
     unready = pod(1, "a", conditions=[])
     broken = change(PODS, pod(4, "a", conditions=[EVICTED]), unready)
     assert complaints([change(PODS, unready), change(PODS, second), budget(3, 1), broken]) == []

@@ -61,7 +61,7 @@ async def test_a_cache_that_missed_a_change_is_found(cluster: SimCluster) -> Non
     informer._items[key] = Stored(stored.revision - 1, stored.object)
     informer._listing = None
     assert await findings(cluster) == [
-        f"an informer's cache equals the store when nothing moves: {owner}: "
+        f"an informer's cache matches the store in a settled cluster: {owner}: "
         f"pods {key}: cached at {stored.revision - 1}, stored at {stored.revision}"
     ]
     informer._items[key] = stored
@@ -116,7 +116,7 @@ async def test_a_dependant_that_outlives_its_owner_is_found(cluster: SimCluster)
     doctor(cluster, REPLICA_SETS, replica_set.key, None)
     orphans = [text for text in await findings(cluster) if text.startswith("dependants")]
     assert orphans == [
-        f"dependants end with their owner: Pod {pod.key}: its owner ReplicaSet {replica_set.name} is gone"
+        f"dependents are deleted with their owner: Pod {pod.key}: its owner ReplicaSet {replica_set.name} is gone"
         for pod in sorted(cluster.all(PODS), key=lambda pod: pod.revision)
     ]
     doctor(cluster, REPLICA_SETS, replica_set.key, replica_set)
@@ -140,7 +140,7 @@ async def test_one_pod_too_many_is_found(cluster: SimCluster) -> None:
     replica_set = cluster.all(REPLICA_SETS)[0]
     doctor(cluster, REPLICA_SETS, replica_set.key, with_spec(replica_set, {"replicas": 1}))
     assert await findings(cluster) == [
-        f"a settled ReplicaSet keeps no more Pods than it wants: ReplicaSet {replica_set.key}: 2 instead of 1"
+        f"a settled ReplicaSet has no more Pods than spec.replicas: ReplicaSet {replica_set.key}: 2 instead of 1"
     ]
     doctor(cluster, REPLICA_SETS, replica_set.key, replica_set)
 

@@ -116,7 +116,7 @@ def test_a_binding_beyond_the_cpu_of_a_node_is_found() -> None:
     """Teaches: the third Pod of 1 CPU does not fit on a node of 2."""
     changes = [change(node(1), resource=NODES), *bound(2, "a"), *bound(4, "b"), *bound(6, "c")]
     assert complaints(changes, by=SCHEDULER) == [
-        "Pod default/c: node-1 has 2000 thousandths of cpu, and 3000 are asked for"
+        "Pod default/c: node-1 has 2000 milli-units of cpu, but 3000 are requested"
     ]
 
 
@@ -124,7 +124,7 @@ def test_a_binding_beyond_the_number_of_pods_is_found() -> None:
     """Teaches: places for Pods are a resource as well."""
     changes = [change(node(1, pods="1"), resource=NODES), *bound(2, "a", cpu="0"), *bound(4, "b", cpu="0")]
     assert complaints(changes, by=SCHEDULER) == [
-        "Pod default/b: node-1 has 1000 thousandths of pods, and 2000 are asked for"
+        "Pod default/b: node-1 has 1000 milli-units of pods, but 2000 are requested"
     ]
 
 
