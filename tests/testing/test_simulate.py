@@ -160,7 +160,9 @@ MISTAKES = {
     ForgetsConflicts: r"ConfigMap index: data\.(blog|shop) is",
     HasNoOwner: r"leaves behind Service default/blog, created for Site blog.*\nwith no faults, found in run \d+\n",
     CountsItself: r"wrote Site default/blog 40 times .* \(status.looks is 40 instead of 39\)",
-    GivesUp: r"Deployment blog: there are 0 instead of 1\n(.*\n)*with server errors for all writes for 10 s from write 1",
+    GivesUp: (
+        r"Deployment blog: there are 0 instead of 1\n(.*\n)*with server errors for all writes for 10 s from write 1"
+    ),
 }
 
 
