@@ -70,7 +70,7 @@ def with_fault(fault: dict[str, Any]) -> Path:
 def test_a_fault_that_is_not_injected_is_named(replay: Any, capsys: pytest.CaptureFixture[str]) -> None:
     """Teaches: a fault at a write that the operator no longer makes tests nothing."""
     replay(with_fault({"verb": "refuse", "number": 999}), mistakes.RetriesLater, runs=3)
-    assert "was not injected, because the run did not reach it: refuse write 999" in capsys.readouterr().out
+    assert "was not injected, because the run did not reach it: server error at write 999" in capsys.readouterr().out
 
 
 def test_an_unknown_fault_is_refused(replay: Any) -> None:

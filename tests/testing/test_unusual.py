@@ -257,8 +257,8 @@ class WatchesSights(SiteController):
     [
         (SiteController, only_waits, "the test created nothing"),
         (SiteController, misspells, "Sight"),
-        (SiteController, has_no_cluster, "no parameter `cluster`"),
-        (SiteController, lambda cluster: None, "no coroutine function"),
+        (SiteController, has_no_cluster, "no `cluster` parameter"),
+        (SiteController, lambda cluster: None, "the test is not async"),
         (WatchesSights, nothing, "waits for sights.example.com, which this cluster does not serve"),
         (lambda sim, client, config: None, nothing, "missing a required argument: 'config'"),
         ("python missing.py", nothing, "there is no file"),
