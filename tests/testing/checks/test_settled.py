@@ -114,7 +114,7 @@ async def test_a_dependant_that_outlives_its_owner_is_found(cluster: SimCluster)
     await settled(cluster)
     replica_set = cluster.all(REPLICA_SETS)[0]
     doctor(cluster, REPLICA_SETS, replica_set.key, None)
-    orphans = [text for text in await findings(cluster) if text.startswith("dependants")]
+    orphans = [text for text in await findings(cluster) if text.startswith("dependents")]
     assert orphans == [
         f"dependents are deleted with their owner: Pod {pod.key}: its owner ReplicaSet {replica_set.name} is gone"
         for pod in sorted(cluster.all(PODS), key=lambda pod: pod.revision)
