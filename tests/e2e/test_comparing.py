@@ -35,7 +35,7 @@ def test_one_command_plays_on_both_sides_and_compares(behavior: str, cluster: Se
     options = ("--scenario", "scale-up-and-down", "--context", "demo", "--keep", str(runs), "--report", str(page))
     done = cluster.try_(*KUBESIM, "compare", *options, "--tolerance", "6s", "--slack", "5", seconds=200)
     assert done.code == 0, done.output
-    assert "nothing differs" in done.output
+    assert "✔ no differences" in done.output
     assert [path.name for path in sorted(runs.rglob("*.gz"))] == ["1.jsonl.gz", "1.jsonl.gz"]
     assert "The two runs match." in page.read_text()
 

@@ -71,10 +71,10 @@ def test_a_recorded_run_is_the_simulated_run(
     driver.write_text(f"node:\n  crash: {' '.join(KUBESIM)} node stop {{node}} -p demo\n"
                       f"  restart: {' '.join(KUBESIM)} node start {{node}} -p demo\n")  # fmt: skip
     told = replayed(cluster, scenario, speeds[0], slack, driver, simulated)
-    if "nothing differs" not in told:
+    if "✔ no differences" not in told:
         cluster.kubesim("delete", "-p", "demo")  # Its nodes have the images now, and the simulated ones have none.
         told = replayed(cluster, scenario, speeds[1], slack, driver, simulated)
-    assert "nothing differs" in told, told
+    assert "✔ no differences" in told, told
     nodes = json.loads(cluster.kubesim("node", "list", "-p", "demo", "-o", "json"))
     assert {node["machine"] for node in nodes} == {"running"}
     assert "kubesim-" not in cluster.kubectl("get", "namespaces", "-o", "name")
