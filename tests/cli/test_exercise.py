@@ -50,5 +50,5 @@ def test_bad_input_is_one_sentence(call: Call) -> None:
     assert 'there is no exercise named "service-without-answer"; did you mean' in (
         call("exercise", "start", "service-without-answer").err
     )
-    assert 'called "xyz"; `kubesim exercise list` lists the exercises\n' in call("exercise", "start", "xyz").err
+    assert 'named "xyz"; `kubesim exercise list` lists the exercises\n' in call("exercise", "start", "xyz").err
     assert call("exercise", "test", "pending-for-lack-of-memory").out.startswith("✔")

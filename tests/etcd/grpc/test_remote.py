@@ -96,7 +96,7 @@ async def test_a_start_looks_first_what_is_there(serve, sim, tmp_path: Path) -> 
         await client.put(PutRequest(NAMESPACE, b"k8s\0"))
         with pytest.raises(ServiceError, match="the data of a real API server"):
             await RemoteState(settings).reach()
-    with pytest.raises(ServiceError, match=r"no certificates.*missing\.crt"):
+    with pytest.raises(ServiceError, match=r"invalid certificates.*missing\.crt"):
         RemoteState(msgspec.structs.replace(settings, etcd_cafile="missing.crt"))
 
 

@@ -90,7 +90,9 @@ async def test_preemption_says_who_leaves_who_stays_and_why_there(cluster: SimCl
 @pytest.mark.cluster(nodes=1, seed=1)
 async def test_what_cannot_be_explained_is_said(cluster: SimCluster) -> None:
     """Teaches: no such Pod, no such attempt, and a Pod that was never tried are three things."""
-    with pytest.raises(NotFoundError, match='there is no Pod "x" in the namespace "default", and none was ever tried'):
+    with pytest.raises(
+        NotFoundError, match='there is no Pod "x" in the namespace "default", and no scheduling attempt'
+    ):
         await explain_schedule(cluster, "default", "x")
     await cluster.apply(pod("gated", schedulingGates=[{"name": "example.com/quota"}]))
     await cluster.apply(pod("web"))

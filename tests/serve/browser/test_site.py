@@ -35,7 +35,7 @@ from kubesim.serve.browser.site.compiling import try_tabs
 from kubesim.cli import in_tab, main
 import kubesim.kubectl as verbs, kubesim.interop.compose, kubesim.serve.service.saved_scenario
 try_tabs()
-for command in in_tab.HERE:
+for command in set(in_tab.HERE) - main.ALIASES.keys():
     importlib.import_module(main.COMMANDS[command.split()[0]].partition(":")[0])
 for module in pkgutil.walk_packages(verbs.__path__, "kubesim.kubectl."):
     importlib.import_module(module.name)

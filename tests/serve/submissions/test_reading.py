@@ -20,7 +20,7 @@ from kubesim.serve.service.grading import Solution
 from kubesim.serve.submissions.grading import Submission, read_submissions
 
 Files = Mapping[str, bytes]
-STORED = Path(__file__).parents[2] / "browser" / "stored"
+STORED = Path(__file__).parents[1] / "browser" / "stored"
 DOWNLOAD = (STORED / "wrong-port.tab.json").read_bytes()
 SCRIPT = b"kubectl expose deploy api --port=80\n"
 MANIFEST = b"apiVersion: v1\nkind: Service\n"
