@@ -80,3 +80,18 @@ def test_printed_commands_reach_the_cluster_that_they_are_about() -> None:
         == "kubesim exercise check; kubesim ssh -p exercise node-1 ls; kubesim run drain"
     )
     assert with_profile_flag(text, "b") == "kubesim exercise check -p b; kubesim ssh -p b node-1 ls; kubesim run drain"
+
+
+def test_every_step_has_tags() -> None:
+    items = [item for topic in overview(CourseProgress())["topics"] for item in topic["items"]]
+    assert [item["id"] for item in items if len(item["tags"]) < 3] == []
+
+
+def test_a_search_finds_steps_by_tag_in_any_letter_case(call: Call) -> None:
+    found = json.loads(call("exercise", "list", "--search", "crashloopbackoff", "-o", "json").out)
+    assert "crash-loop-after-a-move" in [item["name"] for item in found]
+    assert all("CrashLoopBackOff" in item["tags"] for item in found)
+    listed = call("scenarios", "list", "--search", "raft quorum").out
+    assert "etcd loses quorum [" in listed
+    assert "node-failure" not in listed
+    assert 'No lesson matches "zzz"' in call("scenarios", "list", "--search", "zzz").out
