@@ -125,8 +125,7 @@ def run(
     A scenario can include Python scheduler plugins and read files outside its directory. You are asked to allow this
     once per directory.
 
-    A NAME.tab.json file, saved with "Download" in the browser version, is replayed keystroke by keystroke, and its
-    exercise is checked.
+    A NAME.tab.json file, saved with "Download" in the browser version, is replayed, and its exercise is checked.
 
     The exit code is 0 if all expectations pass, 1 if one fails, and 2 if the scenario is invalid.
 
