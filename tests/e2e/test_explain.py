@@ -37,7 +37,7 @@ def test_a_served_cluster_tells_why_a_pod_is_where_it_is(annotated: Served) -> N
     assert ["default/web", "1", node] in rows
     told = annotated.kubesim("explain-schedule", "web")
     assert "NODE" in told
-    assert f"chose {node}" in told or f"{node} is chosen" in told
+    assert f"{node} was picked at random" in told or f"{node} is chosen" in told
     story = json.loads(annotated.kubesim("explain-schedule", "web", "-o", "json"))
     assert (story["node"], story["attempts"][0]["chosen"]) == (node, node)
     notes = pod["metadata"]["annotations"]
@@ -56,7 +56,7 @@ def test_a_pod_that_waits_is_explained_in_numbers(annotated: Served) -> None:
     message = annotated.kubectl(
         "get", "pod", "big", "-o", 'jsonpath={.status.conditions[?(@.type=="PodScheduled")].message}'
     )
-    assert f"kube-scheduler says: {message}" in told
+    assert f"kube-scheduler reports: {message}" in told
     notes = json.loads(annotated.kubectl("get", "pod", "big", "-o", "jsonpath={.metadata.annotations}"))
     assert json.loads(notes[f"{SIMULATOR}/filter-result"])["node-1"]["NodeResourcesFit"] == "Insufficient cpu"
 
