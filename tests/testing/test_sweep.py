@@ -72,7 +72,7 @@ def test_a_test_is_swept_and_a_sweep_goes_on_where_it_was_interrupted(runner: Cl
     Path("r.jsonl").write_bytes(lines + b'{"seed":2,"sett')
     refused = runner.invoke(sweep, [*arguments, "--seeds=2"])
     assert refused.exit_code == 1
-    assert "r.jsonl has results already: add --resume" in refused.output
+    assert "r.jsonl already has results: add --resume" in refused.output
     second = runner.invoke(sweep, [*arguments, "--seeds=2", "--resume", "--plot=p.svg"], standalone_mode=False)
     assert second.return_value == 1
     assert "4 runs, 2 failed" in second.output
