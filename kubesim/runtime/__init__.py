@@ -17,7 +17,7 @@ from kubesim.runtime.registry import Registries
 from kubesim.runtime.runtimes import HOLLOW_VERSION, RUNTIMES, make_registries, make_runtime
 from kubesim.runtime.simulated_runtime import SimulatedRuntime
 
-ContainerRuntime = SimulatedRuntime  # By the name of the interface that it has.
+ContainerRuntime = SimulatedRuntime  # An alias named after the interface that it implements.
 
 __all__ = [
     "Behaviour",

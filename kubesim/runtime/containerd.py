@@ -37,7 +37,7 @@ class Containerd(SimulatedRuntime):
     pause_image = "registry.k8s.io/pause:3.10.2"
 
     def describe(self, manifest: Manifest) -> Image:
-        """Full names, compressed size."""
+        """Reports the image with fully qualified names and its compressed size."""
         ref = f"{repository_of(manifest.name)}@{manifest.digest}"
         return Image(manifest.name, ref, manifest.size_bytes, names_of(ref, manifest.name))
 
@@ -52,7 +52,7 @@ class Containerd(SimulatedRuntime):
         return CriError(code, f'failed to pull and unpack image "{name}": {step}')
 
     def check_small_sandbox(self, sandbox_id: str) -> None:
-        """`pause` is the first process in the Pod's cgroup, so the Pod stays ContainerCreating."""
+        """Fails because `pause`, the first process in the Pod's cgroup, is killed. The Pod stays ContainerCreating."""
         if not self.is_hollow:
             raise CriError("Unknown", f'failed to start sandbox "{sandbox_id}": {task_error(INIT_KILLED)}')
 
@@ -71,7 +71,7 @@ class Containerd(SimulatedRuntime):
         return CriError("Unknown", words)
 
     def exec_error(self, word: str, why: str, number: str) -> ExecError:
-        """The call itself fails."""
+        """containerd fails the exec call itself instead of returning an exit code."""
         return ExecError(
             f'failed to exec in container: failed to start exec "{number}": OCI runtime exec failed: exec failed: '
             f'unable to start container process: exec: "{word}": {why}'
@@ -87,7 +87,7 @@ def task_error(why: str) -> str:
 
 
 def names_of(ref: str, name: str) -> tuple[str, ...]:
-    """How a Node lists an image: by digest and, if it was pulled so, by tag."""
+    """The names under which a Node lists an image: its digest, and its tag if it was pulled by tag."""
     return (ref,) if "@" in name else (ref, name)
 
 

@@ -36,24 +36,24 @@ __all__ = [
     "Image", "KnownImage", "Listener", "Peak", "ExecProbeResult", "ProbeResponse", "Programs", "Resolver", "RuntimePod",
     "Sandbox", "SandboxConfig", "generated_file",
 ]  # fmt: skip
-NO_TLS_STATUS = -1  # Of a port that speaks no TLS and was asked with it.
-REGISTRY_UNAVAILABLE = "RegistryUnavailable"  # How the error of a pull begins when the registry does not answer.
+NO_TLS_STATUS = -1  # The result of a TLS request to a port that does not serve TLS.
+REGISTRY_UNAVAILABLE = "RegistryUnavailable"  # The prefix of a pull error if the registry is unreachable.
 Listener = Callable[[str, Container], None]
 EnvironmentOf = Callable[[str, Container], Awaitable[ContainerEnvironment | None]]
 
 
 class SandboxConfig(msgspec.Struct, frozen=True):
-    """What RunPodSandbox needs to know."""
+    """The parameters of RunPodSandbox."""
 
     pod_uid: str
     namespace: str
     name: str
     attempt: int = 0
     host_network: bool = False
-    limits: Mapping[str, str | float] = MappingProxyType({})  # Of the Pod as a whole.
+    limits: Mapping[str, str | float] = MappingProxyType({})  # The Pod-level limits.
     shares_processes: bool = False
-    has_own_account: bool = False  # Whether its ServiceAccount is another one than `default`.
-    memory_bytes: int = 0  # The limit of the Pod's cgroup; 0: it has none.
+    has_own_account: bool = False  # Whether the Pod uses a ServiceAccount other than `default`.
+    memory_bytes: int = 0  # The memory limit of the Pod's cgroup; 0 means no limit.
 
 
 class Image(msgspec.Struct, frozen=True):
@@ -62,7 +62,7 @@ class Image(msgspec.Struct, frozen=True):
     name: str
     ref: str
     size_bytes: int
-    names: tuple[str, ...] = ()  # As a Node lists it.
+    names: tuple[str, ...] = ()  # The names that the Node's status lists.
 
 
 class Credentials(NamedTuple):
@@ -73,7 +73,7 @@ class Credentials(NamedTuple):
 
 
 class ExecResult(NamedTuple):
-    """How a program ended, and what it has printed: ExecSyncResponse."""
+    """The exit code and output of a command (ExecSyncResponse)."""
 
     exit_code: int
     stdout: bytes
@@ -86,8 +86,8 @@ class ExecProbeResult(NamedTuple):
     code: int
     output: str
     seconds: float
-    error: str = ""  # Why it cannot be run, in the runtime's words.
-    is_waiting: bool = False  # For what the kubelet writes to the container's volumes.
+    error: str = ""  # The runtime's error message if the command cannot be run.
+    is_waiting: bool = False  # The result is pending until the volumes are written or the container has caught up.
 
 
 class ProbeResponse(NamedTuple):
@@ -122,7 +122,7 @@ class CriError(Exception):
     def __init__(self, code: str, description: str) -> None:
         super().__init__(f"rpc error: code = {code} desc = {description}")
         self.code = code
-        self.description = description  # Without gRPC's frame: kubelets drop it in some places.
+        self.description = description  # The message without gRPC's prefix, which the kubelet sometimes omits.
 
 
 @dataclass(slots=True)
@@ -134,9 +134,9 @@ class Sandbox:
     attempt: int
     ip: str
     ready: bool = True
-    namespace: str = ""  # Of the Pod.
+    namespace: str = ""  # The Pod's namespace.
     name: str = ""
-    limits: Mapping[str, str | float] = field(default_factory=dict)  # Of the Pod as a whole.
+    limits: Mapping[str, str | float] = field(default_factory=dict)  # The Pod-level limits.
     created_ns: int = 0  # In virtual time.
     shares_processes: bool = False
     has_own_account: bool = False
@@ -148,27 +148,27 @@ class RuntimePod:
 
     sandboxes: list[Sandbox] = field(default_factory=list)
     containers: list[Container] = field(default_factory=list)
-    volumes: dict[str, Folder] = field(default_factory=dict)  # What containers have written, by volume.
-    places: dict[str, str] = field(default_factory=dict)  # Where those volumes are that do not belong to the Pod.
+    volumes: dict[str, Folder] = field(default_factory=dict)  # The files that containers wrote, by volume.
+    places: dict[str, str] = field(default_factory=dict)  # The locations of volumes stored outside the Pod.
 
     def sandbox(self) -> Sandbox | None:
         """The latest sandbox."""
         return self.sandboxes[-1] if self.sandboxes else None
 
     def latest(self, name: str) -> Container | None:
-        """The latest start of the container called `name`."""
+        """The latest instance of the container called `name`."""
         for container in reversed(self.containers):
             if container.name == name:
                 return container
         return None
 
     def previous(self, name: str) -> Container | None:
-        """The start before the latest."""
+        """The previous instance of the container called `name`."""
         starts = [container for container in self.containers if container.name == name]
         return starts[-2] if len(starts) > 1 else None
 
     def running(self) -> list[Container]:
-        """The containers that run now."""
+        """The running containers."""
         return [container for container in self.containers if container.state is ContainerState.RUNNING]
 
     def is_finished(self) -> bool:

@@ -30,12 +30,15 @@ class CriO(SimulatedRuntime):
     pause_image = "registry.k8s.io/pause:3.10.2"
 
     def describe(self, manifest: Manifest) -> Image:
-        """Full names, unpacked size."""
+        """Reports the image with fully qualified names and its unpacked size."""
         ref = f"{repository_of(manifest.name)}@{manifest.digest}"
         return Image(manifest.name, ref, round(manifest.size_bytes * UNPACKED), names_of(ref, manifest.name))
 
     def pull_error(self, image: str, refusal: Refusal) -> CriError:
-        """It tries the name as image and as artifact and reports both errors; only one for an unreachable registry."""
+        """Reports CRI-O's errors for a pull as an image and as an artifact.
+
+        An unreachable registry causes only the first error.
+        """
         words = root_cause(image, refusal)
         as_image = f"initializing source docker://{familiar(image)}: {words}"
         if refusal.kind in UNREACHED:
@@ -48,7 +51,7 @@ class CriO(SimulatedRuntime):
         )
 
     def check_created(self, start_error: str) -> None:
-        """crun looks for the program before the container exists."""
+        """Fails if the program cannot start, because crun looks it up before it creates the container."""
         if start_error:
             raise CriError("Unknown", f"container create failed: {crun_message(start_error)}")
 

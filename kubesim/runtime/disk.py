@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 SYSTEM_BYTES = 2 << 30
-SYSTEM_SHARE = 0.2  # Of a small disk.
-UNPACKED = 2.7  # How much bigger an image is on the disk than on the wire.
+SYSTEM_SHARE = 0.2  # The operating system's share of a small disk.
+UNPACKED = 2.7  # The ratio of an image's size on disk to its compressed size.
 
 
 class Disk:
@@ -19,7 +19,7 @@ class Disk:
     def __init__(self, capacity_bytes: int, images: Callable[[], int]) -> None:
         self.capacity_bytes = capacity_bytes
         self.other_bytes = min(SYSTEM_BYTES, round(capacity_bytes * SYSTEM_SHARE))
-        self.container_bytes = 0  # What containers have written, as the kubelet last saw it.
+        self.container_bytes = 0  # The bytes written by containers, as last measured by the kubelet.
         self._images = images
 
     def image_bytes(self) -> int:
@@ -35,5 +35,5 @@ class Disk:
         return min(self.capacity_bytes, self.other_bytes + self.container_bytes + self.image_bytes())
 
     def available_bytes(self) -> int:
-        """What is left."""
+        """The free disk space."""
         return self.capacity_bytes - self.used_bytes()

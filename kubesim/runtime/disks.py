@@ -13,14 +13,14 @@ Disks = dict[str, Folder]  # Network disks by name, visible to all nodes.
 
 
 class WrittenVolumes:
-    """What the containers of one machine have written to volumes."""
+    """The files that the containers of one node have written to volumes."""
 
     def __init__(self, disks: Disks | None = None) -> None:
-        self.machine: Folder = {}  # Its own files.
+        self.machine: Folder = {}  # The node's own file system.
         self._disks = disks if disks is not None else {}
 
     def find(self, pod: RuntimePod, name: str, sub_path: str = "") -> tuple[Folder, str]:
-        """The files that a volume of `pod` is among, and the path there that a container mounts."""
+        """Returns the file store that backs a volume of `pod`, and the mounted path within that store."""
         place = pod.places.get(name, "")
         if place.startswith("/"):
             return self.machine, f"{place.strip('/')}/{sub_path}".strip("/")
@@ -28,7 +28,7 @@ class WrittenVolumes:
         return folder, sub_path.strip("/")
 
     def make_sub_paths(self, pod: RuntimePod, container: Container) -> None:
-        """What is mounted with `subPath` is a directory unless there is a file of that name."""
+        """Creates a directory for each writable `subPath` mount, unless a file with that name exists."""
         assert container.spec is not None, "a created container has a spec"
         for mount in container.spec.volume_mounts:
             folder, root = self.find(pod, mount.name)

@@ -31,18 +31,18 @@ class CriDockerd(SimulatedRuntime):
     keeps_containers = False
 
     def describe(self, manifest: Manifest) -> Image:
-        """Familiar names, unpacked size."""
+        """Reports the image with Docker's familiar names and its unpacked size."""
         name = familiar(manifest.name)
         ref = f"{repository(manifest.name)}@{manifest.digest}"
         size = round(manifest.size_bytes * UNPACKED)
         return Image(name, f"docker-pullable://{ref}", size, names_of(ref, name))
 
     def pull_error(self, image: str, refusal: Refusal) -> CriError:
-        """What `docker pull` would print."""
+        """The error that `docker pull` would print."""
         return CriError("Unknown", f"Error response from daemon: {root_cause(image, refusal)}")
 
     def no_image(self, image: str) -> CriError:
-        """Docker asks for a pull."""
+        """Docker's error for an image that has not been pulled."""
         return CriError("Unknown", f"Error response from daemon: No such image: {familiar(image)}")
 
     def not_started(self, container: Container, why: str) -> CriError:

@@ -47,7 +47,7 @@ async def exec_sync(
     inside: RunningContainer, words: Sequence[str], environment: ContainerEnvironment, sockets: Sockets,
     control: Callable[[Control], None],
 ) -> ExecResult:  # fmt: skip
-    """Runs a program to its end; ExecError if there is none of that name."""
+    """Runs a command to completion; raises ExecError if the program does not exist."""
     program = inside.program(words, environment, tty=False, unknown=SUCCEEDS)
     printed = {OUT: bytearray(), ERR: bytearray()}
 
@@ -63,7 +63,7 @@ async def exec_sync(
 def run_exec_probe(
     inside: RunningContainer, container: Container, sandbox: Sandbox, words: Sequence[str]
 ) -> ExecProbeResult | None:
-    """Runs a probe's program to its end at once; None if its end cannot be computed now."""
+    """Runs a probe's command to completion immediately; None if its result cannot be computed now."""
     spec = container.spec
     if spec is None or not words:
         return None
@@ -82,7 +82,8 @@ def run_exec_probe(
     known = container.main.known
     played = _played(inside, program, environment.pod_ip)
     if played is not None and played.code and inside.files.misses > misses and not inside.simulates_entrypoint():
-        return None if known is None or not known.is_complete else played  # Its own program may have written that file.
+        # The image's entrypoint may have written that file.
+        return None if known is None or not known.is_complete else played
     return played
 
 
@@ -127,7 +128,7 @@ def _played(inside: RunningContainer, program: Program, address: str) -> ExecPro
 
 
 def _own_reply(inside: RunningContainer, dial: Dial) -> Reply:
-    """What the container itself says to a program in it."""
+    """The container's reply to a connection from one of its own processes."""
     if isinstance(dial.data, bytes) and (server := inside.bytes_server(dial.port, dial.protocol)) is not None:
         return Reply(ANSWERED, body=run_immediately(server.answer(dial.data, dial.source)))
     page = inside.page(dial.port)

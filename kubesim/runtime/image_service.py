@@ -22,7 +22,7 @@ from kubesim.sim import Clock
 
 
 class ImageService:
-    """The images of one machine."""
+    """The images of one node."""
 
     socket: str = ""
 
@@ -48,24 +48,24 @@ class ImageService:
         return found
 
     def image_config(self, image: str) -> KnownImage | None:
-        """The row of an image: the one that was published with it, that of the scenario, or that of the table."""
+        """The image's configuration: from its publication, else from the scenario, else from the well-known images."""
         manifest = self.images.manifest(image)
         told = (manifest.behaviour if manifest is not None else None) or self._profile.told(image)
         return (custom_image(told) if isinstance(told, Behaviour) else None) or known_image(image)
 
     def image_user(self, image: str) -> str:
-        """The user that an image names; "0" is root, "" is not known."""
+        """The user that an image specifies; "0" is root, "" means unknown."""
         known = self.image_config(image)
         if known is None:
             return ""
         return "0" if known.user == "root" or (known.is_complete and not known.user) else known.user
 
     def image_files(self, image: str) -> Mapping[str, File]:
-        """The files of an image by path, for a volume that shows it."""
+        """The files of an image by path, for an image volume."""
         return files_of(self.image_config(image))
 
     def list_images(self) -> Sequence[Image]:
-        """All images on the node, in order of arrival."""
+        """All images on the node, in the order in which they were added."""
         return self.images.all()
 
     async def pull_image(self, image: str, credentials: Sequence[Credentials] = ()) -> Image:
@@ -85,7 +85,7 @@ class ImageService:
         return self.images.changes
 
     def image_fs_info(self) -> int:
-        """How many bytes all images take on the disk."""
+        """The total size of all images in bytes."""
         return self.images.used_bytes()
 
     def image_arrivals(self) -> Mapping[str, int]:
@@ -97,7 +97,7 @@ class ImageService:
         return self.images.uses
 
     def full_name(self, image: str) -> str:
-        """The name under which the node has an image."""
+        """The name under which the node stores an image."""
         manifest = self.images.manifest(image)
         return manifest.name if manifest is not None else image
 
@@ -106,7 +106,7 @@ class ImageService:
         self._check()
         self.images.remove(image)
 
-    # -- how this runtime puts it ---------------------------------------------------------------------------
+    # -- runtime-specific names and errors ------------------------------------------------------------------
 
     def describe(self, manifest: Manifest) -> Image:
         """The image as this runtime reports it."""
@@ -117,7 +117,7 @@ class ImageService:
         raise NotImplementedError
 
     def unavailable(self) -> CriError:
-        """Nothing listens at the runtime's socket."""
+        """The error for a call while the runtime's socket refuses connections."""
         return CriError(
             "Unavailable",
             'connection error: desc = "transport: Error while dialing: dial unix '

@@ -27,16 +27,16 @@ class ImageStore:
         self._clock = clock
         self._registries = registries
         self._describe = describe
-        self._manifests: dict[str, Manifest] = {}  # By full name, in order of arrival.
+        self._manifests: dict[str, Manifest] = {}  # By full name, in insertion order.
         self._images: dict[str, Image] = {}
         self._layers: dict[str, int] = {}  # Digest -> size.
-        self.uses: dict[str, int] = {}  # Name -> when a container was last made of it.
-        self.arrivals: dict[str, int] = {}  # Name -> when it came, in virtual nanoseconds.
+        self.uses: dict[str, int] = {}  # Name -> when a container was last created from it.
+        self.arrivals: dict[str, int] = {}  # Name -> when it was added, in virtual nanoseconds.
         for image in present:
             self.add(library_manifest(image))
 
     def add(self, manifest: Manifest) -> Image:
-        """Puts an image on the node; a tag that is there already moves."""
+        """Stores an image on the node. An existing tag then points to the new manifest."""
         before = self._manifests.get(manifest.name)
         self._manifests[manifest.name] = manifest
         self._layers.update((layer.digest, layer.size_bytes) for layer in manifest.layers)
@@ -52,7 +52,7 @@ class ImageStore:
         return self.add(library_manifest(image))
 
     def get(self, image: str) -> Image | None:
-        """The image, if it is here, by its name or its digest."""
+        """Looks up a stored image by name or digest."""
         manifest = self.manifest(image)
         return self._images[manifest.name] if manifest is not None else None
 
@@ -80,15 +80,15 @@ class ImageStore:
             self._drop_layers(manifest)
 
     def all(self) -> Sequence[Image]:
-        """All images, in order of arrival."""
+        """All images, in the order in which they were added."""
         return tuple(self._images.values())
 
     def manifests(self) -> Sequence[Manifest]:
-        """The manifests of all images, in order of arrival."""
+        """The manifests of all images, in the order in which they were added."""
         return tuple(self._manifests.values())
 
     def used_bytes(self) -> int:
-        """What all layers take, compressed; shared ones count once."""
+        """The compressed size of all layers. Shared layers are counted once."""
         return sum(self._layers.values())
 
     async def pull(self, image: str, credentials: Sequence[Credentials] = ()) -> Image:
@@ -104,7 +104,7 @@ class ImageStore:
         registries.count(image, credentials, self._clock.now_ns())
         await asyncio.sleep(registries.seconds_for(image, self.missing(manifest)))
         if kind := registries.trouble(image):
-            raise Refusal(kind)  # It went down while it was sending.
+            raise Refusal(kind)  # The registry went down during the download.
         return self.add(manifest)
 
     def missing(self, manifest: Manifest) -> list[Layer]:

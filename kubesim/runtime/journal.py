@@ -25,12 +25,12 @@ class Journal:
         self._clock = clock
         self._host = host
         self._entries: deque[tuple[int, Object | str]] = deque(maxlen=ENTRIES_MAX)
-        self.count = 0  # Of all entries so far.
+        self.count = 0  # The total number of entries, including dropped ones.
         self.is_active = False
         self.since_ns = clock.unix_ns()
 
     def log(self, event: Object) -> None:
-        """The kubelet reports an event."""
+        """Logs an event that the kubelet reports."""
         self._add(self._clock.unix_ns(), event)
 
     def complain(self, text: str) -> None:
@@ -38,12 +38,12 @@ class Journal:
         self._add(self._clock.unix_ns(), f"kubelet[{KUBELET_PID}]: {text}")
 
     def switch(self, *, is_active: bool) -> None:
-        """The kubelet was started, or has ended."""
+        """Records that the kubelet was started or stopped."""
         self.is_active, self.since_ns = is_active, self._clock.unix_ns()
         self._add(self.since_ns, f"systemd[1]: {'Started' if is_active else 'Stopped'} {UNIT}.")
 
     def lines(self, after: int = 0) -> list[str]:
-        """The entries as journalctl prints them, oldest first, without the first `after` of all."""
+        """The entries as journalctl prints them, oldest first, skipping the first `after` entries ever logged."""
         first = self.count - len(self._entries)
         return [self._line(*entry) for number, entry in enumerate(self._entries, first) if number >= after]
 

@@ -19,11 +19,11 @@ from kubesim.containers.known_images import ALPINE_BYTES, MB, known_image
 
 UNKNOWN_IMAGE_BYTES = 10 * MB
 BASES = {"debian": 28 * MB, "alpine": ALPINE_BYTES}
-REBUILT_BYTES = 2 * MB  # What is new in an image that was built again.
+REBUILT_BYTES = 2 * MB  # The size of the new layer of a rebuilt image.
 
 
 class Layer(msgspec.Struct, frozen=True):
-    """One layer: its digest, and its size as it is sent."""
+    """A layer's digest and compressed size."""
 
     digest: str
     size_bytes: int
@@ -36,17 +36,17 @@ class Manifest(msgspec.Struct, frozen=True):
     digest: str
     layers: tuple[Layer, ...]
     behaviour: Behaviour | None = None
-    version: int = 0  # How often the tag was published.
+    version: int = 0  # How many times the tag was published.
 
     @property
     def size_bytes(self) -> int:
-        """The sum of its layers, compressed."""
+        """The total compressed size of the layers."""
         return sum(layer.size_bytes for layer in self.layers)
 
 
 @lru_cache(maxsize=4096)
 def library_manifest(image: str) -> Manifest:
-    """An image that the user has not published: that of the library, or a small one."""
+    """The manifest of an image that the user has not published: a well-known image, or a small default."""
     name = normalised(image)
     tag = split_image(image)[2]
     known = known_image(image)

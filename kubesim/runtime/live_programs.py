@@ -41,13 +41,13 @@ class LivePrograms:
         self._tasks: dict[str, asyncio.Task[None]] = {}
 
     def changed(self, pod_uid: str, container: Container) -> None:
-        """A container has started or ended."""
+        """Starts or cancels a container's tasks when it starts or exits."""
         if container.state is ContainerState.EXITED:
             for key in (container.id, f"{container.id}/trap"):
                 if (task := self._tasks.pop(key, None)) is not None:
                     task.cancel()
         elif container.is_live or container.is_operator or reads_volumes(container):
-            # In a context of its own: what a kubelet starts does not die with it.
+            # An empty context keeps the task alive when the kubelet that started it crashes.
             work = self._run(pod_uid, container)
             task = asyncio.get_running_loop().create_task(work, name=f"process/{container.name}", context=Context())
             self._tasks[container.id] = task
@@ -101,7 +101,7 @@ class LivePrograms:
             self._runtime.exit(container, code)
 
     def _show(self, container: Container, problem: str) -> None:
-        """A web server that cannot read its configuration says so and ends."""
+        """If a web server's configuration is invalid, logs the error and terminates the container."""
         if problem and container.state is ContainerState.RUNNING:
             now_ns = self._sim.clock.unix_ns()
             date = date_of(now_ns)

@@ -43,7 +43,7 @@ class LogReader:
         self._wake: asyncio.Future[None] | None = None
 
     async def send(self, session: Session, *, follow: bool) -> None:
-        """Sends what is asked for; with `follow` until the container ends or the client is gone."""
+        """Sends the requested lines. With `follow`, continues until the container exits or the client disconnects."""
         session.incoming.listen(lambda frame: self._woken() if frame is None else None)
         log = self._read()
         unsubscribe = self._runtime.subscribe(
@@ -66,7 +66,7 @@ class LogReader:
             log.listeners.pop(self._woken, None)
 
     async def _begin(self, log: ContainerLog) -> None:
-        """Skips what is before the tail."""
+        """Skips the lines before the requested tail."""
         self._seen = log.dropped
         if self._tail is None:
             return

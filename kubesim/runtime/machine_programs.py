@@ -34,7 +34,7 @@ from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock
 from kubesim.sim.clock import format_seconds
 
-# Tables show the beginning.
+# Tables show only a prefix of each ID.
 ID = re.compile("[0-9a-f]{64}")
 ID_LENGTH = 13
 CELL_MIN = 20
@@ -122,7 +122,7 @@ def crictl_of(runtime: RuntimeService, clock: Clock) -> Tool:
 def _containers(
     runtime: RuntimeService, now_ns: int, pod_id: str, is_named: Callable[[str], bool], *, is_all: bool
 ) -> list[Row]:
-    """Newest first."""
+    """The rows of `crictl ps`, newest first."""
     found: list[tuple[int, Row]] = []
     for pod in map(runtime.pod_status, runtime.pods()):
         sandboxes = {each.id: each for each in pod.sandboxes}
@@ -142,7 +142,7 @@ def _containers(
 
 
 def _pods(runtime: RuntimeService, now_ns: int, is_named: Callable[[str], bool]) -> list[Row]:
-    """Newest first."""
+    """The rows of `crictl pods`, newest first."""
     sandboxes = [each for uid in runtime.pods() for each in runtime.pod_status(uid).sandboxes if is_named(each.name)]
     return [
         (
@@ -188,7 +188,7 @@ def _short(found: re.Match[str]) -> str:
 
 
 def table(rows: Sequence[Row]) -> str:
-    """Columns as Go's tabwriter sets them; the last one has no end."""
+    """Aligns columns like Go's tabwriter. The last column is not padded."""
     widths = [max(CELL_MIN, PADDING + max(map(len, column))) for column in zip(*rows, strict=True)]
     return "".join(
         "".join(cell.ljust(width) for cell, width in zip(row[:-1], widths, strict=False)) + row[-1] + "\n"
@@ -216,7 +216,7 @@ def human_duration(seconds: int) -> str:
 
 
 def human_size(size: float) -> str:
-    """Three digits, in powers of 1000."""
+    """Formats a size with three significant digits and decimal units."""
     for unit in ("B", "kB", "MB"):
         if size < 1000:
             return f"{size:.3g}{unit}"
@@ -296,7 +296,7 @@ def _status(journal: Journal, unix_ns: int) -> str:
 
 
 def _span(seconds: int) -> str:
-    """The two largest units, as systemd writes them."""
+    """Formats a duration with its two largest units, as systemd does."""
     parts = []
     for unit, size in (("day", 86400), ("h", 3600), ("min", 60), ("s", 1)):
         number, seconds = divmod(seconds, size)
@@ -306,7 +306,7 @@ def _span(seconds: int) -> str:
 
 
 def log_files(runtime: RuntimeService) -> dict[str, File]:
-    """The files by path."""
+    """The container log files under /var/log/pods, by path."""
     found: dict[str, File] = {}
     for uid in runtime.pods():
         pod = runtime.pod_status(uid)
@@ -319,7 +319,7 @@ def log_files(runtime: RuntimeService) -> dict[str, File]:
 
 
 def log_of(runtime: RuntimeService, pod: RuntimePod, container: Container) -> ContainerLog:
-    """What a container has printed until now."""
+    """A container's log up to the current time."""
     inside = runtime.running_container(container)
     sandbox = pod.sandbox()
     assert sandbox is not None, "a container is in one"
@@ -336,7 +336,7 @@ def _file(runtime: RuntimeService, pod: RuntimePod, container: Container) -> byt
 
 
 def _line(entry: Entry) -> bytes:
-    """The time, the stream, F for a full line or P for a part of one, and the text."""
+    """Formats a CRI log line: the time, the stream, F (full line) or P (partial line), and the text."""
     seconds, rest = divmod(entry.time_ns, NANOSECONDS_PER_SECOND)
     stream = "stdout" if entry.stream == STDOUT else "stderr"
     sign = "F" if entry.data.endswith(b"\n") else "P"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ipaddress import IPv4Network
 
-RESERVED = 2  # The network itself and the bridge.
+RESERVED = 2  # The network address and the bridge's address.
 
 
 class PodNetwork:
@@ -20,10 +20,10 @@ class PodNetwork:
         self._taken: dict[str, None] = {}
 
     def allocate(self) -> str:
-        """A free address."""
+        """Allocates the next free address."""
         for _ in range(self._size):
             number = self._next
-            self._next = number + 1 if number + 2 < self._size else RESERVED  # The last one is for broadcast.
+            self._next = number + 1 if number + 2 < self._size else RESERVED  # Skip the broadcast address.
             address = self._address(number)
             if address not in self._taken:
                 self._taken[address] = None
@@ -31,7 +31,7 @@ class PodNetwork:
         raise AssertionError("a node has no more Pods than addresses")
 
     def release(self, address: str) -> None:
-        """Gives an address back; "" (a Pod on the host's network) is fine."""
+        """Releases an address; "" (a host-network Pod) is ignored."""
         self._taken.pop(address, None)
 
     def release_all(self) -> None:

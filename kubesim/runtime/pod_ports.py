@@ -37,7 +37,7 @@ from kubesim.runtime.program_runner import run_program
 from kubesim.runtime.simulated_runtime import SimulatedRuntime
 from kubesim.sim import Simulation
 
-# What a web server answers to what is no HTTP.
+# A web server's response to data that is not HTTP.
 NO_HTTP = (
     b"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n400 Bad Request"
 )
@@ -48,7 +48,7 @@ ANY_ADDRESS = "0.0.0.0"
 
 
 class PodPorts:
-    """The ports of the Pods on the machine `node`; `address` is the machine's own, which host-network Pods share."""
+    """The ports of the Pods on `node`. `address` is the node's IP, which host-network Pods share."""
 
     def __init__(self, sim: Simulation, runtime: SimulatedRuntime, node: str, address: str) -> None:
         self._sim = sim
@@ -82,7 +82,7 @@ class PodPorts:
         return self._without(connection, REFUSED, words, uids[0] if uids else "")
 
     async def _in_time(self, connection: Connection, container: Container, reply: Reply) -> Reply:
-        """The reply when it is ready; a program that ends before resets the connection."""
+        """Returns the reply after the program's latency. If the program exits first, the connection is reset."""
         seconds = container.behaviour.answer_seconds
         if not seconds or connection.probing or reply.outcome != ANSWERED:
             return reply
@@ -92,7 +92,7 @@ class PodPorts:
         return self._without(connection, RESET, "the program exited before it responded")
 
     def _by_host_port(self, connection: Connection) -> Connection:
-        """A port of the machine that a Pod has taken (`hostPort`) leads to that Pod, as the CNI plugin portmap does."""
+        """Redirects a connection to a `hostPort` to the Pod that declares it, like the CNI plugin portmap."""
         for uid in self._runtime.pods():
             status = self._runtime.pod_status(uid)
             sandbox = status.sandbox()
@@ -107,7 +107,7 @@ class PodPorts:
         return msgspec.structs.replace(connection, destination=self._address)
 
     def _pods_at(self, address: str) -> list[str]:
-        """The Pods with this address: one, or those on the machine's own network."""
+        """The Pods with this address: a single Pod, or all host-network Pods for the node's IP."""
         if address == self._address:
             return [uid for uid in self._runtime.pods() if self._has(uid, "")]
         known = self._pod_at.get(address)
@@ -141,7 +141,7 @@ class PodPorts:
         if not isinstance(connection.data, HttpCall):
             return self._reply(connection, uid, container, ANSWERED, body=NO_HTTP)
         if (addon := self._sim.network.handler(program_of(*self._name(uid)))) is not None:
-            answered: Reply = await addon(connection)  # An addon's works in this Pod.
+            answered: Reply = await addon(connection)  # An addon runs in this Pod and handles the request.
             before = self._reply(connection, uid, container, CONNECTED).hops[:1]
             return msgspec.structs.replace(answered, hops=(*before, *answered.hops))
         return await self._answer(connection, uid, container, page, connection.data)

@@ -25,12 +25,12 @@ from kubesim.sim import Clock
 from kubesim.sim.clock import date_of
 
 REQUEST_BYTES_MAX = 1 << 20
-HANDSHAKE = b"\x16\x03"  # How TLS begins.
+HANDSHAKE = b"\x16\x03"  # The first bytes of a TLS handshake.
 LOCAL = "127.0.0.1"
 
 
 def page_at(runtime: RuntimeService, pod_uid: str, port: int) -> tuple[Container, Page] | None:
-    """The container of a Pod that listens at a port, and what it answers."""
+    """The container of a Pod that listens on a port, and its HTTP handler."""
     for container in runtime.pod_status(pod_uid).running():
         page = runtime.running_container(container).page(port)
         if page is not None:
@@ -47,7 +47,7 @@ class TlsServer:
 
         def named(_object: ssl.SSLObject, name: str | None, _context: ssl.SSLContext) -> int:
             self.server_name = name or ""
-            return ssl.ALERT_DESCRIPTION_UNRECOGNIZED_NAME  # Only the name is wanted.
+            return ssl.ALERT_DESCRIPTION_UNRECOGNIZED_NAME  # Abort: only the SNI name is needed.
 
         context.sni_callback = named
         self._wrap(context)
@@ -70,7 +70,7 @@ class TlsServer:
             while piece := self._object.read(REQUEST_BYTES_MAX):
                 said += piece
         except ssl.SSLError:
-            pass  # It waits for more, or the client does not like the certificate.
+            pass  # More data is needed, or the client rejected the certificate.
         return said, self._outgoing.read()
 
     def sent(self, data: bytes) -> bytes:

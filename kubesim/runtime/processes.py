@@ -32,11 +32,11 @@ EXIT_CODE_KILLED = 137
 EXIT_CODE_LOST = 255
 ENDING_SIGNALS = (2, 3, 15)  # SIGINT, SIGQUIT, SIGTERM.
 OOM_KILLED = "OOMKilled"
-OOM_SECONDS_MIN = 0.05  # It has to begin before it can use too much.
-RATE_SECONDS = 30  # Over which requests per second are measured.
-HORIZON_SECONDS = 1e6  # After the last change of any container's use.
+OOM_SECONDS_MIN = 0.05  # A process has to start before it can exceed its limit.
+RATE_SECONDS = 30  # The window over which the CPU usage rate is measured.
+HORIZON_SECONDS = 1e6  # How far to look beyond the last change in any container's usage.
 PERIOD_SECONDS = 2.0
-PATIENCE_SECONDS = 1.0  # With one connection.
+PATIENCE_SECONDS = 1.0  # The timeout of one connection attempt.
 DEFAULT_PORT = 80
 
 
@@ -65,7 +65,7 @@ class Processes:
         self._tell = tell
         self._jitter = jitter
         self._processes: dict[str, Process] = {}
-        self._ending: dict[str, asyncio.TimerHandle] = {}  # Those that were told to end from inside.
+        self._ending: dict[str, asyncio.TimerHandle] = {}  # Pending exits caused by signals sent from inside.
 
     def start(self, container: Container) -> None:
         """Starts the container's process and schedules its exit."""
@@ -80,7 +80,7 @@ class Processes:
             too_much is None or (behaviour.run_seconds or 0) <= too_much
         ):
             if not behaviour.run_seconds:
-                self._exit_by_itself(container)  # It has ended already, and is never seen running.
+                self._exit_by_itself(container)  # It exits immediately and is never reported as running.
                 return
             timer = loop.call_later(behaviour.run_seconds, self._exit_by_itself, container)
             self._processes[container.id] = Process(timer)
@@ -102,7 +102,7 @@ class Processes:
             process.oom_timer = self._sim.loop.call_later(left, self._out_of_memory, container)
 
     async def stop(self, container: Container, timeout_seconds: float, trap: Callable[[Container], None]) -> None:
-        """SIGTERM, and SIGKILL after `timeout_seconds`; returns when it has ended."""
+        """Sends SIGTERM, then SIGKILL after `timeout_seconds`. Returns when the container has exited."""
         behaviour = container.behaviour
         stop_seconds = behaviour.stop_seconds
         is_heard = stop_seconds is not None or behaviour.has_trap
@@ -134,7 +134,11 @@ class Processes:
                 timer.cancel()
 
     def signal(self, container: Container, number: int) -> None:
-        """A signal from inside: SIGKILL and SIGSTOP do not reach process 1, SIGHUP and the like are for reloading."""
+        """Delivers a signal sent from inside the container.
+
+        Only SIGINT, SIGQUIT and SIGTERM terminate it. SIGKILL and SIGSTOP do not reach process 1, and signals such as
+        SIGHUP are used for reloading.
+        """
         behaviour = container.behaviour
         if number not in ENDING_SIGNALS or behaviour.stop_seconds is None or container.id in self._ending:
             return
@@ -144,7 +148,7 @@ class Processes:
             self._ending[container.id] = timer
 
     def exit(self, container: Container, code: int, reason: str, message: str) -> None:
-        """It ends now; nothing happens if it has ended before."""
+        """Terminates the container, unless it has already exited."""
         if container.state is not ContainerState.RUNNING or container.id in self._postponed:
             return
         finish = partial(self._finish, container, code, reason, message)
@@ -162,7 +166,7 @@ class Processes:
         self._tell(container)
 
     def forget(self, container: Container) -> None:
-        """Cancels its timers and what waits for its end."""
+        """Cancels the container's timers and wakes the callers that wait for its exit."""
         ending = self._ending.pop(container.id, None)
         if ending is not None:
             ending.cancel()
@@ -187,14 +191,14 @@ class Processes:
         self._processes.clear()
 
     def fail_stops(self, error: CriError) -> None:
-        """The daemon died: waiting for the end of a container raises an error."""
+        """Fails all pending `stop` calls with `error` after the daemon has crashed."""
         for process in self._processes.values():
             if process.ended is not None and not process.ended.done():
                 process.ended.set_exception(error)
-                process.ended.exception()  # So that asyncio does not report an exception that is not read.
+                process.ended.exception()  # Keeps asyncio from logging an unretrieved exception.
             process.ended = None
 
-    # -- what it uses ---------------------------------------------------------------------------------
+    # -- resource usage -------------------------------------------------------------------------------
 
     def stats(self, container: Container) -> ContainerStats:
         """The current resource usage, capped at the limits."""
@@ -217,14 +221,14 @@ class Processes:
         )
 
     def count_request(self, container: Container) -> None:
-        """It has answered a request."""
+        """Accounts for a served request: its CPU time, leaked memory and a possible exit."""
         behaviour = container.behaviour
         container.requests += 1
         if behaviour.request_cpu_milliseconds:
             self.count_cpu(container, behaviour.request_cpu_milliseconds)
         last = behaviour.exit_after_requests
         if last is not None and container.requests >= last:
-            self._sim.loop.call_soon(self._exit_by_itself, container)  # The answer is sent first.
+            self._sim.loop.call_soon(self._exit_by_itself, container)  # The response is sent first.
         elif behaviour.request_leak_bytes:
             self.check_memory(container)
 
@@ -292,7 +296,7 @@ def memory_at(container: Container, when_ns: int) -> int:
 
 
 def peak_of(container: Container) -> Peak:
-    """The most that it can use; a program that leaks or is written in Python has no bound but its limit."""
+    """The upper bound of a container's usage. A leaking program or a Python workload is bounded only by its limit."""
     behaviour = container.behaviour
     limit = container.limit("memory")
     memory: int | None = max([behaviour.memory_bytes, *(point.memory_bytes or 0 for point in behaviour.usage)])
@@ -314,7 +318,7 @@ def stop_signal(container: Container) -> str:
 
 
 class PodMemory:
-    """The Pods' cgroups on one machine. `kill` ends a container for lack of memory."""
+    """The Pod-level memory cgroups of one node. `kill` OOM-kills a container."""
 
     def __init__(self, sim: Simulation, pods: Mapping[str, RuntimePod], kill: Callable[[Container], None]) -> None:
         self._sim = sim
@@ -335,7 +339,7 @@ class PodMemory:
             self._timers[pod_uid] = self._sim.loop.call_later(wait_seconds, self._out_of_memory, pod_uid)
 
     def forget(self, pod_uid: str) -> None:
-        """Nothing of the Pod runs any more."""
+        """Cancels the Pod's OOM timer."""
         timer = self._timers.pop(pod_uid, None)
         if timer is not None:
             timer.cancel()
@@ -352,9 +356,9 @@ class PodMemory:
 
 
 def seconds_until_over(containers: Sequence[Container], limit: int, now_ns: int) -> float | None:
-    """In how many seconds containers first use more than `limit` together; None: never.
+    """The seconds until the containers' combined memory usage first exceeds `limit`; None if it never does.
 
-    Between two points at which a behaviour changes, the sum is a straight line.
+    The total is linear between two points at which a behaviour changes.
     """
     ages = [(now_ns - each.started_ns) / NANOSECONDS_PER_SECOND for each in containers]
     changes = {
@@ -388,7 +392,7 @@ class Dependencies:
         self._tasks: dict[str, asyncio.Task[None]] = {}
 
     def changed(self, container: Container, sandbox: Sandbox | None) -> None:
-        """A container with dependencies has started or ended."""
+        """Starts or stops the connection attempts when a container with dependencies starts or exits."""
         if container.state is ContainerState.RUNNING and sandbox is not None and container.id not in self._tasks:
             container.lacks = container.behaviour.depends_on[0].service
             watch = self._watch(container, sandbox)
@@ -418,14 +422,14 @@ class Dependencies:
             await asyncio.sleep(PERIOD_SECONDS)
 
     async def _missing(self, container: Container, sandbox: Sandbox) -> Dependency | None:
-        """The first that cannot be reached."""
+        """The first unreachable dependency, if any."""
         for dependency in container.behaviour.depends_on:
             if not await self._reaches(sandbox, dependency.service):
                 return dependency
         return None
 
     async def _reaches(self, sandbox: Sandbox, service: str) -> bool:
-        """Whether a Service answers."""
+        """Whether a Service is reachable from the sandbox."""
         network = self._sim.network
         kernel = kernel_of(self._node)
         if network.handler(kernel) is None or not sandbox.ip:

@@ -24,8 +24,8 @@ from kubesim.sim import NANOSECONDS_PER_SECOND
 
 BYTES_PER_SECOND = 80_000_000
 LOOKUP_SECONDS = 0.15
-TIMEOUT_SECONDS = 30.0  # How long a runtime waits for a registry that does not answer.
-LIMIT_WINDOW_SECONDS = 6 * 3600.0  # Docker Hub's.
+TIMEOUT_SECONDS = 30.0  # How long a runtime waits for an unresponsive registry.
+LIMIT_WINDOW_SECONDS = 6 * 3600.0  # Docker Hub's rate limit window.
 DOWN_KINDS = ("refused", "timeout", "no-such-host", "unavailable")
 
 
@@ -39,7 +39,7 @@ class Refusal(Exception):  # noqa: N818 - the runtime turns it into an error
     def __init__(self, kind: str, username: str = "") -> None:
         super().__init__(kind)
         self.kind = kind
-        self.username = username  # Of whom the limit is.
+        self.username = username  # The user whose rate limit was exceeded.
 
 
 class Limit(NamedTuple):
@@ -57,20 +57,20 @@ class Registries:
 
     def __init__(self, missing: Sequence[str] = ()) -> None:
         self._listeners: list[OnChange] = []
-        self.is_strict = False  # Whether well-known repositories have only the tags that they could have.
+        self.is_strict = False  # Whether well-known repositories have only plausible tags.
         self.is_lifelike = False  # Whether other names are checked too, and nodes have local images preloaded.
-        self.refused: dict[str, None] = {}  # What was asked for and not given for that reason.
+        self.refused: dict[str, None] = {}  # The requested images that these checks rejected.
         self._missing: dict[str, None] = dict.fromkeys(missing)
         self._published: dict[str, Manifest] = {}  # By full name with its tag.
         self._digests: dict[str, Manifest] = {}
-        self._private: dict[str, Credentials] = {}  # By registry, repository or a beginning of one.
+        self._private: dict[str, Credentials] = {}  # By registry, repository or repository prefix.
         self._down: dict[str, str] = {}
         self._speed: dict[str, float] = {}
         self._limits: dict[str, Limit] = {}
         self._pulls: dict[tuple[str, str], list[int]] = {}  # (registry, user) -> when, in virtual nanoseconds.
 
     def copy_from(self, other: Registries) -> None:
-        """Takes over the images, credentials and outages of `other`, without its listeners and its count of pulls."""
+        """Copies the images, credentials and outages of `other`, but not its listeners or pull counts."""
         self.is_strict = other.is_strict
         self.is_lifelike = other.is_lifelike
         self._missing = dict(other._missing)
@@ -82,7 +82,7 @@ class Registries:
         self._limits = dict(other._limits)
 
     def subscribe(self, listener: OnChange) -> None:
-        """From now on calls `listener` with every change that a user or a scenario makes."""
+        """Registers `listener` to be called for every change that a user or a scenario makes."""
         self._listeners.append(listener)
 
     def announce(self, change: dict[str, Any]) -> None:
@@ -91,7 +91,7 @@ class Registries:
             listener(change)
 
     def changes(self) -> list[tuple[str, str, str]]:
-        """All that differs from public registries that work: a name, its state, and details. No password."""
+        """All differences from working public registries, as (name, state, details). Passwords are omitted."""
         limits = self._limits.items()
         return sorted(
             [(name, "published", manifest.digest) for name, manifest in self._published.items()]
@@ -105,7 +105,7 @@ class Registries:
     # -- changes ------------------------------------------------------------------------------------------
 
     def publish(self, image: str, behaviour: Behaviour | None = None, size_bytes: int = 0) -> Manifest:
-        """`docker build` and `docker push`: the tag is there from now on, with a new digest if it was before."""
+        """Publishes an image, like `docker build` and `docker push`. An existing tag gets a new digest."""
         name = normalised(image)
         self._missing.pop(image, None)
         before = self._published.get(name)
@@ -121,7 +121,7 @@ class Registries:
         self._missing[image] = None
 
     def down(self, registry: str, how: str = "refused") -> None:
-        """Makes it unreachable: the connection is refused, times out, its name is unknown, or it answers 503."""
+        """Makes a registry unreachable: connections are refused or time out, DNS fails, or it returns 503."""
         assert how in DOWN_KINDS, "the schema knows the kinds"
         self._down[registry] = how
 
@@ -139,17 +139,17 @@ class Registries:
         self._limits[registry] = Limit(pulls, window_seconds)
 
     def private(self, name: str, username: str, password: str) -> None:
-        """A registry, or repositories of it (`registry.example.com/team`), are for this user only."""
+        """Restricts a registry, or some of its repositories (`registry.example.com/team`), to this user."""
         self._private[name] = Credentials(username, password)
 
-    # -- what nodes ask -----------------------------------------------------------------------------------
+    # -- requests from nodes ------------------------------------------------------------------------------
 
     def trouble(self, image: str) -> str:
         """The kind of outage of the image's registry; "" if it can be reached."""
         return self._down.get(split_image(image)[0], "")
 
     def look_up(self, image: str, credentials: Sequence[Credentials] = ()) -> Manifest:
-        """The manifest behind a name, for a client with these credentials; or a `Refusal`."""
+        """Resolves an image name to its manifest with these credentials; raises `Refusal` on failure."""
         registry, repository, tag = split_image(image)
         if kind := self.trouble(image):
             raise Refusal(kind)
@@ -184,17 +184,17 @@ class Registries:
         del times[:-1000]
 
     def seconds_for(self, image: str, layers: Sequence[Layer]) -> float:
-        """How long these layers take."""
+        """The time it takes to download these layers."""
         speed = self._speed.get(split_image(image)[0], BYTES_PER_SECOND)
         return sum(layer.size_bytes for layer in layers) / speed
 
     def _needed(self, repository: str) -> Credentials | None:
-        """Who may read a repository: by the longest name that covers it. None: every client."""
+        """The credentials that a repository requires, by longest prefix match; None if it is public."""
         covering = [name for name in self._private if covers(name, repository)]
         return self._private[max(covering, key=len)] if covering else None
 
     def _absence(self, image: str) -> str | None:
-        """Why there is no such image; None if there is."""
+        """The reason why an image does not exist; None if it exists."""
         if (deleted := self._deleted(image)) is not None:
             return deleted
         absence = realistic_absence(image) if self.is_lifelike else absence_of(image) if self.is_strict else None
@@ -203,7 +203,7 @@ class Registries:
         return absence
 
     def _deleted(self, image: str) -> str | None:
-        """Whether a tag or its whole repository was taken away."""
+        """Returns "no-tag" or "no-repository" if the tag or its repository was deleted, else None."""
         registry = split_image(image)[0]
         repository = repository_of(image)
         for name in self._missing:
@@ -216,7 +216,7 @@ class Registries:
 
 
 def host_of(registry: str) -> str:
-    """The host that is asked."""
+    """The host name that clients contact for a registry."""
     return "registry-1.docker.io" if registry == DEFAULT_REGISTRY else registry
 
 

@@ -74,8 +74,9 @@ NO_FILES: Mapping[str, File] = MappingProxyType({})
 HANG_UP = 1
 KILL = 9
 ENDED_BY_SIGTERM = 143
-TEARDOWN_SECONDS = 1.0  # Of a sandbox and its network: half of that on an idle machine, up to ten on a busy one.
-# Of the containers of a Pod that shares its processes.
+# The time to tear down a sandbox and its network. A real node needs 0.5 s when idle and up to 10 s when busy.
+TEARDOWN_SECONDS = 1.0
+# The PID ranges of the containers in a Pod with a shared process namespace.
 FIRST_SHARED_PID = 20
 SHARED_PIDS = 40
 
@@ -88,7 +89,7 @@ class RuntimeService(ImageService):
     pause_image: str = ""
     handlers: tuple[str, ...] = ()  # The OCI runtimes that it reports.
     cgroup_driver: str = "systemd"
-    keeps_containers: bool = True  # When the daemon dies.
+    keeps_containers: bool = True  # Whether containers survive a daemon crash.
 
     def __init__(
         self, sim: Simulation, node: str, profile: Profile, *, pod_cidr: str, present_images: Iterable[str] = (),
@@ -100,7 +101,8 @@ class RuntimeService(ImageService):
         self.cleanup_seconds = profile.cleanup_seconds
         registries = registries if registries is not None else Registries(profile.missing_images)
         super().__init__(sim.clock, profile, registries, present_images, disk_bytes)
-        self.pull_records: dict[str, list[Credentials]] = {}  # Of the kubelet: with what images were pulled.
+        # The kubelet's record of the credentials used to pull each image.
+        self.pull_records: dict[str, list[Credentials]] = {}
         self.boot_id = ""  # Changes after every power failure.
         self._sim = sim
         self._random = sim.chance.stream(f"runtime/{node}")
@@ -111,7 +113,7 @@ class RuntimeService(ImageService):
         self._pods: dict[str, RuntimePod] = {}
         self._processes = Processes(sim, self._tell, self._jitter, self._postpone_exit)
         self.catch_up = CatchUp()
-        self._message_sources: dict[str, RunningContainer] = {}  # Of the containers that are about to exit.
+        self._message_sources: dict[str, RunningContainer] = {}  # For containers that are about to exit.
         self._dependencies = Dependencies(sim, node, self.exit)
         self._pod_memory = PodMemory(sim, self._pods, lambda each: self.kill(each, EXIT_CODE_KILLED, OOM_KILLED))
         self._running_containers: dict[str, RunningContainer] = {}  # Created on first use.
@@ -122,11 +124,11 @@ class RuntimeService(ImageService):
         self._health: list[HealthListener] = []
         self.on_growth: Callable[[Container], None] = lambda _: None  # Called when a program allocates memory or disk.
         self.on_trap: Callable[[Container], None] = lambda _: None  # Runs a script's SIGTERM trap.
-        self._untold: dict[str, Container] = {}  # What changed while the daemon was down.
+        self._untold: dict[str, Container] = {}  # The containers that changed while the daemon was down.
 
     @property
     def has_app_armor(self) -> bool:
-        """Whether AppArmor counts as enabled: the machine has a profile."""
+        """Whether AppArmor is treated as enabled, which it is if the node has a profile."""
         return bool(app_armor_profiles(self._volumes.machine))
 
     def update_pod_cidr(self, pod_cidr: str) -> None:
@@ -156,9 +158,9 @@ class RuntimeService(ImageService):
         return sandbox
 
     async def stop_pod_sandbox(self, sandbox: Sandbox) -> None:
-        """Stops it; its address is free again."""
+        """Stops a sandbox and releases its IP address."""
         self._check()
-        # Only a readiness probe at a port can tell how long that takes, so other Pods do not wait.
+        # The teardown delay is observable only through a network readiness probe, so other Pods skip it.
         if sandbox.ready and not self.is_hollow and any(map(is_probed_at_port, self._pods[sandbox.pod_uid].containers)):
             await asyncio.sleep(TEARDOWN_SECONDS)
             self._check()
@@ -218,7 +220,7 @@ class RuntimeService(ImageService):
     def _plan(
         self, sandbox: Sandbox, spec: ContainerSpec, annotation: str, context: StartContext
     ) -> tuple[MainProcess, Behaviour, bool]:
-        """Process 1 of a new container, what it will do, and whether it is run step by step."""
+        """Returns process 1 of a new container, its behaviour, and whether it runs step by step."""
         manifest = self.images.manifest(spec.image)
         profile = self._profile
         try:
@@ -265,14 +267,14 @@ class RuntimeService(ImageService):
         return configured_behaviour(spec, annotation, self._profile, built_in) is None
 
     def _give_workload(self, container: Container) -> None:
-        """Its program, if the user has written one in Python; an annotation or a published image has precedence."""
+        """Attaches the user's Python workload, if any. An annotation or a published image takes precedence."""
         assert container.spec is not None, "a created container has a spec"
         told = self._profile.told(container.spec.image)
         if isinstance(told, type) and container.behaviour is told.behaviour:
             container.workload = told(container, self._jitter)
 
     async def start_container(self, container: Container) -> None:
-        """Runs it; CriError if its program cannot be started."""
+        """Starts a container; raises CriError if its program cannot start."""
         self._check()
         behaviour = container.behaviour
         seconds = behaviour.start_seconds
@@ -288,7 +290,7 @@ class RuntimeService(ImageService):
         self._processes.start(container)
 
     async def stop_container(self, container: Container, timeout_seconds: float) -> None:
-        """SIGTERM, and SIGKILL after `timeout_seconds`; returns when it has ended."""
+        """Sends SIGTERM, then SIGKILL after `timeout_seconds`. Returns when the container has exited."""
         if container.state is ContainerState.RUNNING:
             self._check()
             await self._processes.stop(container, timeout_seconds, self.on_trap)
@@ -354,7 +356,7 @@ class RuntimeService(ImageService):
         return {pid: self.running_container(each) for pid, each in found.items()}
 
     def sizes_changed(self, container: Container) -> None:
-        """It has written or removed a large file."""
+        """Updates memory and disk accounting after the container has written or removed a large file."""
         container.cached_bytes = self.running_container(container).files.memory_bytes()
         self._grown(container)
 
@@ -365,12 +367,12 @@ class RuntimeService(ImageService):
             self.on_growth(container)
 
     def volume_bytes(self, pod_uid: str) -> dict[str, int]:
-        """What programs have written to the volumes that belong to a Pod, by name."""
+        """The bytes that programs have written to the Pod's ephemeral volumes, by volume name."""
         volumes = self.pod_status(pod_uid).volumes
         return {name: sum(size_of(file) for file in folder.values() if file) for name, folder in volumes.items()}
 
     def exit(self, container: Container, code: int) -> None:
-        """Process 1 of `container` ends by itself."""
+        """Records that process 1 of `container` has exited with `code`."""
         self._processes.exit(container, code, "", "")
 
     def pod_status(self, pod_uid: str) -> RuntimePod:
@@ -382,12 +384,12 @@ class RuntimeService(ImageService):
         return tuple(self._pods)
 
     def subscribe(self, listener: Listener) -> Callable[[], None]:
-        """Calls `listener(pod_uid, container)` when a container starts or ends; the result undoes it."""
+        """Calls `listener(pod_uid, container)` when a container starts or exits. Returns a function to unsubscribe."""
         self._listeners.append(listener)
         return lambda: self._listeners.remove(listener)
 
     def running_container(self, container: Container) -> RunningContainer:
-        """What is inside a container: its files, its log, and programs that are run in it."""
+        """The container's internal state: its files, its log and the programs that run in it."""
         found = self._running_containers.get(container.id)
         if found is None:
             clock = self._sim.clock
@@ -398,7 +400,7 @@ class RuntimeService(ImageService):
         return found
 
     def volume(self, container: Container, name: str, sub_path: str = "") -> tuple[Folder, str]:
-        """The files that a volume of its Pod is among, and the path there that a container mounts."""
+        """Returns the file store that backs a volume of the container's Pod, and the mounted path within it."""
         return self._volumes.find(self._pods.get(container.pod_uid) or RuntimePod(), name, sub_path)
 
     def container_stats(self, container: Container) -> ContainerStats:
@@ -421,7 +423,7 @@ class RuntimeService(ImageService):
         """Accounts for a served request, after which the container may exit."""
         self._processes.count_request(container)
 
-    # -- how this runtime puts it: each has its own ---------------------------------------------------------
+    # -- runtime-specific errors, overridden by each runtime ------------------------------------------------
 
     def no_image(self, image: str) -> CriError:
         """The error for creating a container from a missing image."""
@@ -438,10 +440,10 @@ class RuntimeService(ImageService):
         raise NotImplementedError
 
     def exec_error(self, word: str, why: str, number: str) -> ExecError:
-        """A program that cannot be run in a container."""
+        """The runtime's error for an exec command that cannot be run."""
         raise NotImplementedError
 
-    # -- the daemon and the machine -----------------------------------------------------------------------
+    # -- the daemon and the node --------------------------------------------------------------------------
 
     async def run(self) -> None:
         """Runs the daemon. CRI calls succeed only while it runs."""
@@ -455,14 +457,14 @@ class RuntimeService(ImageService):
                 self._go_down()
 
     def listen_to_health(self, listener: HealthListener) -> Callable[[], None]:
-        """Calls `listener(is_up)` when the daemon dies or is back; the result undoes it."""
+        """Calls `listener(is_up)` when the daemon crashes or restarts. Returns a function to unsubscribe."""
         self._health.append(listener)
         return lambda: self._health.remove(listener)
 
     def power_off(self) -> None:
         """Powers the node off: all processes terminate immediately, without events."""
         self._powered = False
-        self.is_up = True  # It starts with the machine.
+        self.is_up = True  # The daemon starts when the node boots.
         self._untold.clear()
         self._message_sources.clear()
         self._processes.drop_all()
@@ -518,13 +520,13 @@ class RuntimeService(ImageService):
         return log.is_behind
 
     def _add_message(self, container: Container) -> None:
-        """The termination message, if there is one."""
+        """Sets the container's termination message, if there is one."""
         inside = self._message_sources.pop(container.id, None) or self._message_source(container)
         if inside is not None:
             container.message = inside.termination_message(inside.bare, container.exit_code)
 
     def _message_source(self, container: Container) -> RunningContainer | None:
-        """Where its termination message is read; None if it has none, or has one already."""
+        """The container from which to read the termination message; None if it has none or it is already set."""
         spec = container.spec
         if (
             container.message
@@ -537,7 +539,7 @@ class RuntimeService(ImageService):
             return self.running_container(container)
         clock = self._sim.clock
         began_ns = clock.unix_ns() - clock.now_ns() + container.started_ns
-        return RunningContainer(self, clock, container, self._profile, began_ns)  # For this only.
+        return RunningContainer(self, clock, container, self._profile, began_ns)  # A temporary instance, not cached.
 
     def _tell(self, container: Container) -> None:
         if container.state is ContainerState.EXITED:
@@ -557,6 +559,6 @@ class RuntimeService(ImageService):
 
 
 def is_probed_at_port(container: Container) -> bool:
-    """Whether the kubelet asks for its readiness over the network."""
+    """Whether the container has a readiness probe that uses the network."""
     probe = container.spec.readiness_probe if container.spec is not None else None
     return probe is not None and probe.exec is None

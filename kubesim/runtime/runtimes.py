@@ -15,12 +15,12 @@ from kubesim.runtime.registry import Registries
 from kubesim.runtime.simulated_runtime import SimulatedRuntime
 from kubesim.sim import Simulation
 
-HOLLOW_VERSION = "fakeRuntime://0.1.0"  # As kubemark's nodes say.
+HOLLOW_VERSION = "fakeRuntime://0.1.0"  # The version that kubemark's hollow nodes report.
 RUNTIMES: dict[str, type[SimulatedRuntime]] = {"containerd": Containerd, "docker": CriDockerd, "cri-o": CriO}
 
 
 class Machine(Protocol):
-    """What a runtime needs to know of its machine."""
+    """The properties of a node that its runtime needs."""
 
     @property
     def name(self) -> str:
@@ -39,7 +39,7 @@ class Machine(Protocol):
 
     @property
     def capacity(self) -> Mapping[str, str]:
-        """As in the status of its Node."""
+        """The capacity, as in the Node's status."""
         ...
 
     def pod_network(self) -> str:

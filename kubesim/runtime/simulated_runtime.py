@@ -41,12 +41,12 @@ from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.runtime.streaming import StreamingServer
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 
-REFRESH_NS = 10 * NANOSECONDS_PER_SECOND  # Volumes change no more often than a kubelet writes them.
+REFRESH_NS = 10 * NANOSECONDS_PER_SECOND  # The kubelet does not update volumes more often than this.
 HEADERS = {"user-agent": "kube-probe/1.36", "accept": "*/*", "connection": "close"}
 
 
 class RuntimeSnapshot(NamedTuple):
-    """What a copy of a node gets from the runtime of the original."""
+    """The runtime state that is copied when a node is cloned."""
 
     images: Sequence[Manifest]
     pull_records: Mapping[str, list[Credentials]]
@@ -55,7 +55,7 @@ class RuntimeSnapshot(NamedTuple):
 
 
 class SimulatedRuntime(RuntimeService):
-    """The runtime of the machine `node`."""
+    """The container runtime of `node`."""
 
     def __init__(
         self, sim: Simulation, node: str, profile: Profile, *, pod_cidr: str, present_images: Iterable[str] = (),
@@ -84,12 +84,12 @@ class SimulatedRuntime(RuntimeService):
         inside = self.running_container(container)
         inside.files.saw_volume = False
         played = run_exec_probe(inside, container, sandbox, words)
-        if inside.files.saw_volume:  # The next probe finds what has changed there.
+        if inside.files.saw_volume:  # Refresh the volumes, so that the next probe sees changes.
             self._sim.loop.create_task(self.refresh(container.pod_uid), name=f"volumes/{container.name}")
         return played
 
     def postpone_probe(self, container: Container, retry: Callable[[], None]) -> bool:
-        """Whether the last probe saw a container that is behind. If so, `retry` is called when it has caught up."""
+        """Whether the last probe found a container with a backlog. If so, `retry` is called when it has caught up."""
         inside = self._running_containers.get(container.id)
         log = inside.backlog() if inside is not None else None
         if log is not None:
@@ -97,11 +97,11 @@ class SimulatedRuntime(RuntimeService):
         return log is not None
 
     def listens(self, container: Container, port: int) -> bool:
-        """Whether something in a container or beside it takes connections at a port."""
+        """Whether this container or another one in its Pod accepts connections on a port."""
         return self.running_container(self._listening(container, port)).listens(port)
 
     def _listening(self, container: Container, port: int) -> Container:
-        """The container that a probe of this one reaches: those of a Pod share its address."""
+        """The container that a probe of this one reaches. All containers of a Pod share its IP address."""
         others = [each for each in self.pod_status(container.pod_uid).running() if each is not container]
         found = (each for each in (container, *others) if not others or self.running_container(each).listens(port))
         return next(found, container)
@@ -115,7 +115,7 @@ class SimulatedRuntime(RuntimeService):
     async def exec_sync(
         self, container: Container, words: Sequence[str], environment: ContainerEnvironment
     ) -> ExecResult:
-        """Runs a program to its end; ExecError if there is none of that name."""
+        """Runs a command to completion; raises ExecError if the program does not exist."""
         inside = self.running_container(container)
         await self.catch_up.wait(inside.log(environment))
         return await exec_sync(
@@ -132,38 +132,38 @@ class SimulatedRuntime(RuntimeService):
     async def attach(
         self, container: Container, environment: ContainerEnvironment, session: Session, *, stdin: bool
     ) -> None:
-        """Connects `session` with process 1."""
+        """Attaches `session` to process 1."""
         await self._streaming.attach(container, environment, session, stdin=stdin)
 
     def run_live_programs(self, environment_of: EnvironmentOf) -> Callable[[], None]:
-        """Runs process 1 of containers that use the network, from now on; the result undoes it."""
+        """Starts running process 1 of live containers, such as network clients. Returns a function to unsubscribe."""
         self._environment_of = environment_of
         programs = LivePrograms(self._sim, self, self._sockets, environment_of, self.refresh)
         self.on_trap = programs.trap
         return self.subscribe(programs.changed)
 
     def read_log(self, container: Container, environment: ContainerEnvironment, options: Options) -> LogReader:
-        """The part of its log that `options` (those of `kubectl logs`) ask for."""
+        """Returns a reader for the part of the log that `options` (those of `kubectl logs`) select."""
         inside = self.running_container(container)
         return LogReader(self._sim.clock, self, container, lambda: inside.log(environment), options)
 
-    # -- the machine ----------------------------------------------------------------------------------
+    # -- the node -------------------------------------------------------------------------------------
 
     def machine_programs(self) -> Programs:
-        """The programs that only its machine has, by path."""
-        from kubesim.runtime.machine_programs import machine_programs  # It needs the shell, which most runs do not.
+        """The programs that exist only on the node, by path."""
+        from kubesim.runtime.machine_programs import machine_programs  # Lazy: most runs do not need the shell.
 
         return machine_programs(self, self._sim.clock, self.journal)
 
     def log_files(self) -> Mapping[str, File]:
-        """The logs of its containers, as files of the machine."""
+        """The container logs, as files on the node."""
         from kubesim.runtime.machine_programs import log_files
 
         return log_files(self)
 
     @property
     def written_files(self) -> Folder:
-        """What was written to the machine's disk, by path."""
+        """The files written to the node's disk, by path."""
         return self._volumes.machine
 
     def snapshot(self) -> RuntimeSnapshot:
@@ -188,7 +188,7 @@ class SimulatedRuntime(RuntimeService):
     # -- ports ----------------------------------------------------------------------------------------
 
     async def port_forward(self, pod_uid: str, port: int, session: Session) -> None:
-        """Connects `session` with a port of a Pod."""
+        """Forwards `session` to a port of a Pod."""
         await self.refresh(pod_uid)
         await self.prepare_port(pod_uid, port)
         unknown = next(filter(is_unknown_without_ports, self.pod_status(pod_uid).running()), None)
@@ -197,14 +197,14 @@ class SimulatedRuntime(RuntimeService):
         await forward(self._sim.clock, self, pod_uid, port, session, self._sockets.connect_here)
 
     async def answer_http(self, pod_uid: str, port: int, request: HttpRequest) -> HttpAnswer | None:
-        """What a Pod answers at a port; None if the connection is refused."""
+        """A Pod's HTTP response on a port; None if the connection is refused."""
         await self.refresh(pod_uid)
         await self.prepare_port(pod_uid, port)
         found = page_at(self, pod_uid, port)
         return None if found is None else await answer_http(self._sim.clock, self, *found, request, self._sockets)
 
     async def send_http(self, container: Container, port: int, request: HttpRequest) -> bool:
-        """Sends a request to one container, whatever it answers; False if the connection is refused."""
+        """Sends a request to one container and ignores the response; False if the connection is refused."""
         await self._catch_up_server(container)
         inside = self.running_container(container)
         if (page := inside.page(port)) is not None:
@@ -273,7 +273,7 @@ def _fails(container: Container, kind: str, age_seconds: float) -> bool:
 
 
 def http_status(runtime: RuntimeService, container: Container, port: int, path: str, *, tls: bool) -> int | None:
-    """The status with which it answers a GET."""
+    """The status code of a GET request; 0 if the port is closed, None if it does not serve HTTP."""
     inside = runtime.running_container(container)
     sandbox = runtime.pod_status(container.pod_uid).sandbox()
     page = inside.page(port)

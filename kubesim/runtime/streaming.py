@@ -62,7 +62,7 @@ class StreamingServer:
         try:
             code = await terminal.run(program)
         finally:
-            container.held_bytes = min(held_bytes, container.held_bytes)  # What it has taken is free again.
+            container.held_bytes = min(held_bytes, container.held_bytes)  # Free the memory that the command allocated.
             unsubscribe()
         if container.state is not ContainerState.RUNNING:
             code = container.exit_code or KILLED
@@ -71,7 +71,7 @@ class StreamingServer:
     async def attach(
         self, container: Container, environment: ContainerEnvironment, session: Session, *, stdin: bool
     ) -> None:
-        """Shows what process 1 prints from now on; if it is a shell that waits for input, it is typed into."""
+        """Streams new output of process 1. If it is an interactive shell, also forwards the client's input."""
         spec = container.spec
         assert spec is not None, "a started container has a specification"
         if spec.stdin and interactive_command(container.main):
@@ -85,7 +85,7 @@ class StreamingServer:
     async def _type_into(
         self, container: Container, environment: ContainerEnvironment, session: Session, *, stdin: bool
     ) -> None:
-        """The shell that is process 1, for as long as a client is attached; when it ends, the container does."""
+        """Runs the shell that is process 1 while a client is attached. The container exits when the shell does."""
         inside = self._runtime.running_container(container)
         spec = container.spec
         assert spec is not None, "a started container has a specification"
@@ -130,7 +130,7 @@ def exit_status(code: int) -> dict[str, Any]:
 
 
 def internal_error(words: str) -> dict[str, Any]:
-    """A Status for what went wrong before a program ran."""
+    """The Status for an error that occurred before the program started."""
     return {
         "metadata": {},
         "status": "Failure",

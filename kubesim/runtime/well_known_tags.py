@@ -19,7 +19,7 @@ from kubesim.containers.image_programs import words
 from kubesim.containers.known_images import known_image
 
 PATCH_MAX = 99
-# The repositories of docker.io/library whose tags are judged word by word, and whose names are often misspelt.
+# The repositories of docker.io/library whose tags are validated word by word, and whose names are often misspelt.
 NAMES = tuple(
     sorted(
         words("""
@@ -40,7 +40,7 @@ VARIANTS = CODE_NAMES | words(
     openjdk oraclelinux core data oracle otel perl rc scratch security shell slim stable temurin ubi uclibc
     ubuntu unprivileged windowsservercore nanoserver zts hotspot corretto builder php node"""
 )
-WITH_V = ("traefik",)  # Their versions may begin with it.
+WITH_V = ("traefik",)  # Their version tags may start with "v".
 WITHOUT_VERSIONS = {"hello-world": ("latest", "linux", "nanoserver")}
 # The other repositories of docker.io/library, retired ones too.
 OFFICIAL = words(
@@ -57,36 +57,36 @@ OFFICIAL = words(
     sonarqube sourcemage spark spiped storm swarm swift swipl teamspeak telegraf thrift tomee ubuntu-debootstrap
     ubuntu-upstart unit varnish vault websphere-liberty xwiki yourls znc"""
 )
-SLIP_LENGTH_MIN = 5  # A shorter name is too near to too many words.
+SLIP_LENGTH_MIN = 5  # Shorter names are within one edit of too many other words.
 NO_SLIPS = words("bongo candy congo daddy ghosts golan host http mango mongol paddy pythons reds tomcats")
 # Programs that Docker Hub has under other names: `grafana/grafana`, `mongo`.
 ELSEWHERE = words(
     "alertmanager apache apache2 grafana kafka keycloak minio mongodb nodejs postgresql prometheus python3 valkey"
 )
 NO_TAG = "404"  # Kubernetes' conformance tests need `webserver:404` to fail.
-# Whose images are their own, so that the table of images knows their versions; others may call theirs the same.
+# Publishers whose versions the table of well-known images lists. Other publishers may reuse the same image names.
 PUBLISHERS = ("google-samples", "jocatalin", "k8s.gcr.io", "kicbase", "registry.k8s.io")
-# Names that teachers use for what does not exist: by what they say …
+# Names that teachers use for nonexistent images. They either say so explicitly …
 DENIAL = re.compile(
     r"(?:^|-|image|img)(?:(?:non?|not|never|do(?:es|id)?nt|(?:does|do|did)-?not)-?exist|not-?(?:a-?)?(?:real|valid)"
     r"|no-?(?:such-?)?(?:image|img|repo|tag|registry)(?![a-z])|no-?such$)|(?:^|-)(?:in|un)exist"
 )
-# … or as a whole made of such words: `nginx-wrong`, but not `invalid-orders-worker`.
+# … or consist entirely of these words: `nginx-wrong`, but not `invalid-orders-worker`.
 WORD = re.compile(
     r"(?P<sure>bogus|fake|incorrect|invalid|mis-?spelled|misspelt|mistyped|nope|nowhere|typo(?!\d)|wrong)"
     r"|(?P<maybe>bad|broken|imaginary|missing|not-?found|unavailable|unknown)"
     rf"|(?P<thing>image|img|repository|repo|registry|name|tag|{'|'.join(sorted(NAMES, key=len, reverse=True))})"
     r"|an?|the|this|that|my|our|some|is|test|demo|example|container|docker|hub|org|user|account|version|v?\d+"
 )
-NUMBERED = re.compile(rf"(?:{'|'.join(NAMES)})\d{{2,}}")  # `redis123`, `busybox888`: the planned typos of labs.
+NUMBERED = re.compile(rf"(?:{'|'.join(NAMES)})\d{{2,}}")  # `redis123`, `busybox888`: deliberate typos in labs.
 Versions = dict[int, range]
 
 
 @lru_cache(maxsize=4096)
 def absence_of(image: str) -> str | None:
-    """Why a well-known repository does not have an image: "no-tag", "no-repository"; None if it has.
+    """Why an image of a well-known repository does not exist: "no-tag" or "no-repository"; None if it exists.
 
-    Clusters of earlier versions keep these rules.
+    Clusters created by earlier versions keep these rules.
     """
     registry, repository, tag = split_image(image)
     folder, _, name = repository.rpartition("/")
@@ -189,7 +189,7 @@ def is_version(text: str, versions: Versions) -> bool:
 
 @lru_cache(maxsize=64)
 def versions_of(text: str) -> Versions:
-    """The minor versions of each major one: `1.0-45` is 1.0 to 1.45, `9` any minor version of 9."""
+    """Parses the minor versions of each major version: `1.0-45` is 1.0 to 1.45, and `9` is any 9.x."""
     found: Versions = {}
     for word in text.split():
         major, dot, minor = word.partition(".")
