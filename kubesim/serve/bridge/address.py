@@ -25,7 +25,7 @@ class AddressError(ValueError):
 
 @dataclass(frozen=True)
 class BrokerAddress:
-    """A broker, and the topic under which everything is published there."""
+    """The address of a broker, and the prefix of all topics that are published there."""
 
     host: str
     port: int = 1883

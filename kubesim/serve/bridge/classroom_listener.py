@@ -16,7 +16,7 @@ from kubesim.sim.clock import wall_seconds
 if TYPE_CHECKING:
     import aiomqtt
 
-POST_BYTES_MAX = 4 << 20  # Some 10,000 Pods.
+POST_BYTES_MAX = 4 << 20  # About 10,000 Pods.
 OnProblem = Callable[[str], None]
 
 
@@ -28,7 +28,10 @@ class Post(msgspec.Struct, frozen=True):
 
 
 async def listen(address: BrokerAddress, roster: Roster, on_problem: OnProblem) -> None:
-    """Feeds a roster until cancelled; `on_problem` gets the reason when nothing can be heard, "" when it can again."""
+    """Updates a roster until cancelled.
+
+    `on_problem` receives the reason for a connection failure, and "" on recovery.
+    """
     await (take_posts if address.is_teacher else subscribe)(address, roster, on_problem)
 
 
@@ -49,14 +52,14 @@ async def take_posts(address: BrokerAddress, roster: Roster, on_problem: OnProbl
 
 
 def post_handler(prefix: str, roster: Roster) -> web.Application:
-    """Takes the posts for one room."""
+    """The web app that accepts the posts for one room."""
 
     async def take(request: web.Request) -> web.Response:
         if request.match_info["room"] != prefix:
             return web.Response(status=404, text="there is no such room; compare the URL with the teacher's")
         if request.method == "GET":
             return web.Response(status=204)
-        if request.content_type != "application/json":  # Which a strange page cannot send without asking.
+        if request.content_type != "application/json":  # Other origins need a CORS preflight to send this.
             return web.Response(status=415, text="the content type must be application/json")
         try:
             post = msgspec.json.decode(await request.read(), type=Post)
@@ -71,7 +74,7 @@ def post_handler(prefix: str, roster: Roster) -> web.Application:
 
 
 async def subscribe(address: BrokerAddress, roster: Roster, on_problem: OnProblem) -> None:
-    """Listens to a broker."""
+    """Subscribes to the roster's topics on a broker, and reconnects with backoff."""
     from kubesim.serve.bridge.mqtt import BACK_OFF_SECONDS, BACK_OFF_SECONDS_MAX, Failures  # aiomqtt is an extra.
 
     back_off = BACK_OFF_SECONDS
@@ -108,7 +111,7 @@ async def remove_gone(address: BrokerAddress | None, roster: Roster) -> str:
 
 
 def client_of(address: BrokerAddress) -> aiomqtt.Client:
-    """The teacher's client."""
+    """The teacher's MQTT client."""
     import aiomqtt
 
     from kubesim.serve.bridge.mqtt import SILENT

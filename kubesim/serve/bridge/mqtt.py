@@ -47,9 +47,9 @@ class NameTakenError(Exception):
 
 
 class Connection:
-    """Sends what is in its `outbox` to a broker, and receives commands.
+    """Publishes the messages in its `outbox` to a broker, and receives commands.
 
-    `on_command(what, payload)` and `on_tick()` are called in this connection's thread, `log(event, **fields)` too.
+    `on_command(what, payload)`, `on_tick()` and `log(event, **fields)` are called in this connection's thread.
     """
 
     def __init__(
@@ -80,7 +80,7 @@ class Connection:
         self._thread = Thread(target=self._run, name="mqtt", daemon=True)
 
     def start(self) -> None:
-        """Begins to connect; returns at once."""
+        """Starts connecting in the background."""
         self._thread.start()
 
     def close(self, drain_seconds: float) -> int:
@@ -89,14 +89,14 @@ class Connection:
         self._wake()
         self._thread.join(drain_seconds)
         if self._thread.is_alive() and self._loop is not None and self._main is not None:
-            with suppress(RuntimeError):  # It has ended meanwhile.
+            with suppress(RuntimeError):  # The loop may have closed in the meantime.
                 self._loop.call_soon_threadsafe(self._main.cancel)
             self._thread.join(BACK_OFF_SECONDS)
         return len(self.outbox)
 
     @property
     def last_failure(self) -> str:
-        """Why the broker is not reached at present; "" if it is."""
+        """Why the broker is currently unreachable; "" while connected."""
         return self._last_failure
 
     # -- the thread -----------------------------------------------------------------------------------
@@ -145,7 +145,7 @@ class Connection:
         )
 
     async def _serve(self, client: aiomqtt.Client) -> None:
-        """One connection, until it breaks (one of `Failures`) or everything is said and we are closing."""
+        """Serves one connection until it fails (one of `Failures`), or until `close` has flushed the outbox."""
         await clear_stale_topics(client, self._topics, self.outbox)
         await client.subscribe(self._topics.commands, qos=1)
         self.outbox.say_again()
@@ -182,7 +182,7 @@ class Connection:
                 await self._say(client, "online")
 
     def _may_send(self, message: Message) -> bool:
-        """Drops what is larger than the broker takes."""
+        """Whether a message is within the broker's size limit. Drops and logs it otherwise."""
         if self._limit.allows(message):
             return True
         self.outbox.drop(message)
@@ -190,7 +190,7 @@ class Connection:
         return False
 
     async def _publish(self, client: aiomqtt.Client, batch: list[Message], hearing: asyncio.Task[None]) -> None:
-        """Sends some messages in order; what the broker has not taken goes back. `hearing` ends with the connection."""
+        """Publishes messages in order and requeues the unacknowledged ones. `hearing` ends when the connection does."""
         sending = [
             asyncio.create_task(client.publish(topic, payload, qos=qos, retain=retain))
             for topic, payload, qos, retain in batch
@@ -254,7 +254,7 @@ class Connection:
         }
         return encode_payload(fields)
 
-    # -- what is said about it --------------------------------------------------------------------------
+    # -- connection status ------------------------------------------------------------------------------
 
     def _note_connected(self) -> None:
         self._last_failure = ""
@@ -279,9 +279,9 @@ class Connection:
             self._news.clear()
 
 
-# How large a message the broker takes. MQTT 3.1.1 has no word for it: the broker hangs up, every time. Pure.
+# MQTT 3.1.1 cannot report a broker's message size limit: the broker just disconnects whenever it is exceeded.
 
-BYTES_SAFE = 16 << 10  # Every broker takes that much. What is smaller is not why it hung up.
+BYTES_SAFE = 16 << 10  # Every broker accepts this size, so a smaller message did not cause a disconnect.
 ATTEMPTS_MAX = 3
 
 
@@ -294,11 +294,11 @@ class PacketLimit:
         self._attempts = 0
 
     def allows(self, message: Message) -> bool:
-        """Whether the broker may take it."""
+        """Whether the message is smaller than the size that the broker is known to reject."""
         return self._refused_bytes is None or len(message.payload) < self._refused_bytes
 
     def note_hung_up(self, waiting: Sequence[Message]) -> None:
-        """The broker ended the connection before it acknowledged these: the largest may be the reason."""
+        """Records a disconnect with these messages unacknowledged. The largest one may be the cause."""
         largest = max(waiting, key=lambda message: len(message.payload))
         if len(largest.payload) < BYTES_SAFE:
             return
@@ -308,21 +308,21 @@ class PacketLimit:
             self._refused_bytes = len(largest.payload)
 
     def note_taken(self) -> None:
-        """All that was sent has arrived."""
+        """Records that the broker has acknowledged all messages."""
         self._suspect = None
 
 
-# What a broker has kept of a cluster: its states, and whether it is online. All of it may be old.
+# A broker retains a cluster's state and whether it is online. These retained messages may be stale.
 
-SILENT_SECONDS = 0.3  # How long a broker may be silent after its last retained message.
-QUIET_SECONDS = 3.0  # After so long without messages a cluster publishes that it is online.
+SILENT_SECONDS = 0.3  # How long to wait for another retained message.
+QUIET_SECONDS = 3.0  # After this long without messages, a cluster publishes that it is online.
 DEAD_SECONDS = 3 * QUIET_SECONDS
 
 
 async def retained(client: aiomqtt.Client, topics: tuple[str, ...]) -> list[tuple[str, bytes]]:
-    """Topics and payloads of the messages that the broker has kept."""
+    """The topics and payloads of the broker's retained messages."""
     for topic in topics:
-        await client.subscribe(topic, qos=0)  # Of higher ones mosquitto queues 1000 and drops the rest.
+        await client.subscribe(topic, qos=0)  # At a higher QoS, mosquitto queues 1000 messages and drops the rest.
     found = []
     messages = aiter(client.messages)
     while True:
@@ -340,9 +340,9 @@ async def retained(client: aiomqtt.Client, topics: tuple[str, ...]) -> list[tupl
 
 
 async def clear_stale_topics(client: aiomqtt.Client, topics: Topics, outbox: Outbox) -> None:
-    """Clears what an earlier life of this cluster left behind: Pods that are no more.
+    """Clears the retained messages of an earlier run of this cluster, such as those of deleted Pods.
 
-    A broker may hand out a part at a time, so it looks until it finds nothing, or again what it may not clear.
+    A broker may return them in batches, so this repeats until none are left, or the same topics are returned again.
     """
     cleared: list[str] = []
     while True:
@@ -356,7 +356,7 @@ async def clear_stale_topics(client: aiomqtt.Client, topics: Topics, outbox: Out
 
 
 async def is_taken(client: aiomqtt.Client, topics: Topics, instance: str) -> bool:
-    """Whether another cluster than `instance` is on the bus under our name."""
+    """Whether a cluster other than `instance` is connected under this name."""
     for _, payload in await retained(client, (topics.bridge,)):
         if b'"state":"online"' in payload and instance.encode() not in payload:
             return await is_still_publishing(client, topics)
@@ -364,7 +364,7 @@ async def is_taken(client: aiomqtt.Client, topics: Topics, instance: str) -> boo
 
 
 async def is_still_publishing(client: aiomqtt.Client, topics: Topics) -> bool:
-    """Whether the cluster of that name still publishes. A broker that lost its power has sent no last will."""
+    """Whether the cluster with this name is still publishing. A broker that lost power has not sent the last will."""
     everything = f"{topics.base}#"
     await client.subscribe(everything, qos=0)
     messages = aiter(client.messages)

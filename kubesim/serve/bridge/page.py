@@ -19,7 +19,7 @@ from kubesim.serve.bridge.classroom_listener import listen, remove_gone
 from kubesim.serve.bridge.roster import Roster
 
 HOST = "127.0.0.1"
-NAMES = (HOST, "localhost")  # With any port: a tunnel may have another one.
+NAMES = (HOST, "localhost")  # On any port, because a tunnel may use a different one.
 REFRESH_SECONDS = 0.5
 
 
@@ -47,7 +47,7 @@ def app_of(roster: Roster, failure: list[str], address: BrokerAddress | None = N
     def state() -> bytes:
         return orjson.dumps({"failure": failure[0], "url": str(address or "URL"), "clusters": roster.by_need()})
 
-    async def remove(_: web.Request) -> web.Response:  # DELETE, which no strange page may send.
+    async def remove(_: web.Request) -> web.Response:  # DELETE, because other origins may not send it.
         return web.Response(text=await remove_gone(address, roster))
 
     async def page(_: web.Request) -> web.Response:

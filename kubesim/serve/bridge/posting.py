@@ -42,7 +42,7 @@ class Poster:
         self._thread = Thread(target=self._run, name="classroom", daemon=True)
 
     def start(self) -> None:
-        """Begins to post; returns at once."""
+        """Starts posting in the background."""
         self._thread.start()
 
     def close(self, drain_seconds: float) -> None:
@@ -70,7 +70,7 @@ class Poster:
 
 
 def try_post(address: BrokerAddress, body: bytes | None = None) -> str:
-    """Posts a body to the teacher, or without one only knocks. Returns why that failed, or ""."""
+    """Posts a body to the teacher, or only checks the connection if there is none. Returns the error, or ""."""
     try:
         with closing(HTTPConnection(address.host, address.port, timeout=ANSWER_SECONDS_MAX)) as connection:
             headers = {"Content-Type": "application/json"}

@@ -19,19 +19,19 @@ from kubesim.sim import Mode, Record, SimLoop
 
 
 class Publisher:
-    """Publishes one cluster. Its `write` takes the lines of a recording, as a file would."""
+    """Publishes one cluster. `write` accepts the lines of a recording, like a file."""
 
     def __init__(self, cluster: SimCluster, topics: Topics, outbox: Outbox) -> None:
         self._cluster = cluster
         self._topics = topics
         self._outbox = outbox
         self._lines = 0
-        self._components: dict[str, bytes] = {}  # Topic -> what was last said.
+        self._components: dict[str, bytes] = {}  # Topic -> the last published payload.
         self._clock = b""
         self._since_ns = 0
 
     def start(self) -> None:
-        """Publishes the present state, and every change from here on. The cluster has booted."""
+        """Publishes the current state and all later changes. The cluster must have booted."""
         self._since_ns = self._cluster.sim.clock.now_ns()
         for change in self._cluster.observer.initial():
             self._state(change)
@@ -45,7 +45,7 @@ class Publisher:
         self._say_clock()
 
     def write(self, line: bytes) -> int:
-        """One line of the recording."""
+        """Publishes one line of the recording."""
         self._lines += 1
         self._outbox.put(self._topics.trace(line, self._lines))
         return len(line)
@@ -66,7 +66,7 @@ class Publisher:
         messages = [self._topics.component(name, host) for host in hosts for name in host.processes]
         present = {message.topic for message in messages}
         for topic in [topic for topic in self._components if topic not in present]:
-            del self._components[topic]  # A node was taken away.
+            del self._components[topic]  # Its node was removed.
             self._outbox.put(Message(topic, b"", QOS_STATE, True))
         for message in messages:
             if self._components.get(message.topic) != message.payload:
@@ -80,7 +80,7 @@ class Publisher:
             self._outbox.put(Message(self._topics.clock, payload, QOS_CLOCK, True))
 
     def clock(self) -> Fields:
-        """The clock as it is published."""
+        """The payload of the clock topic."""
         clock = self._cluster.sim.clock
         loop = self._cluster.sim.loop
         assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
@@ -93,36 +93,35 @@ class Publisher:
 
 
 def from_thread(cluster: SimCluster, call: Callable[..., object], *args: object) -> None:
-    """Calls something in the cluster's thread, soon; nothing happens if its loop is closed already."""
+    """Schedules a call in the cluster's thread. Does nothing if its loop is already closed."""
     try:
         cluster.sim.loop.call_soon_threadsafe(call, *args)
     except RuntimeError:
         return
 
 
-# What waits to be published: bounded, and shared by two threads.
-#
-# The cluster's thread puts in and never waits; the connection's thread takes out. Of a retained topic only the latest
-# message waits, and what the broker should hold is kept, to be sent again to a broker that lost it. Of the trace at
-# most `records_max` lines wait: beyond that the oldest are dropped and counted.
+# The outbox is a bounded queue that two threads share. The cluster's thread adds messages and never blocks; the
+# connection's thread removes them. For a retained topic, only the latest message is queued, and it is also stored so
+# that it can be resent to a broker that lost it. At most `records_max` trace lines are queued; beyond that, the oldest
+# are dropped and counted.
 
 RECORDS_MAX = 20_000
 
 
 class Outbox:
-    """Messages on their way to the broker. `wake` is called when a message comes into an empty outbox."""
+    """The queue of messages for the broker. `wake` is called when a message is added to an empty outbox."""
 
     def __init__(self, wake: Callable[[], None] = lambda: None, records_max: int = RECORDS_MAX) -> None:
-        self.dropped = 0  # Messages that did not reach the broker, and never will.
+        self.dropped = 0  # The number of messages that will never reach the broker.
         self._wake = wake
         self._records_max = records_max
         self._lock = Lock()
         self._records: deque[Message] = deque()
         self._states: dict[str, Message] = {}  # Topic -> the latest message that was not sent yet.
-        self._known: dict[str, Message] = {}  # Topic -> what the broker should hold.
+        self._known: dict[str, Message] = {}  # Topic -> the message that the broker should retain.
 
     def put(self, message: Message) -> None:
-        """Adds a message; never waits."""
+        """Adds a message without blocking."""
         with self._lock:
             was_empty = not (self._records or self._states)
             if message.retain:
@@ -136,7 +135,7 @@ class Outbox:
             self._wake()
 
     def take(self, count: int) -> list[Message]:
-        """Up to `count` messages: states first, then the trace in its order."""
+        """Removes and returns up to `count` messages: retained ones first, then the trace in order."""
         with self._lock:
             taken = [self._states.pop(topic) for topic in list(self._states)[:count]]
             while self._records and len(taken) < count:
@@ -144,7 +143,7 @@ class Outbox:
         return taken
 
     def take_all_states(self) -> list[Message]:
-        """Every state that holds now, changed or not."""
+        """Returns all current retained messages, changed or not, and marks them as sent."""
         with self._lock:
             self._states.clear()
             return list(self._known.values())
@@ -154,7 +153,7 @@ class Outbox:
         with self._lock:
             for message in messages:
                 if message.retain:
-                    self._states.setdefault(message.topic, message)  # Unless something newer waits.
+                    self._states.setdefault(message.topic, message)  # Unless a newer one is queued.
             records = [message for message in messages if not message.retain]
             self._records.extendleft(reversed(records))
             while len(self._records) > self._records_max:
@@ -162,7 +161,7 @@ class Outbox:
                 self.dropped += 1
 
     def drop(self, message: Message) -> None:
-        """A message that was taken, and that the broker never takes."""
+        """Discards a dequeued message that the broker will never accept."""
         with self._lock:
             self.dropped += 1
             if self._known.get(message.topic) == message:
@@ -174,12 +173,12 @@ class Outbox:
             self._states = {**self._known, **self._states}
 
     def knows(self, topic: str) -> bool:
-        """Whether a retained topic is one of ours at present."""
+        """Whether this cluster currently has a retained message on the topic."""
         with self._lock:
             return topic in self._known
 
     def is_empty(self) -> bool:
-        """Whether nothing waits."""
+        """Whether no message is queued."""
         with self._lock:
             return not (self._records or self._states)
 
@@ -188,7 +187,7 @@ class Outbox:
             return len(self._records) + len(self._states)
 
     def _remember(self, message: Message) -> None:
-        self._states.pop(message.topic, None)  # The newer one stands at the end.
+        self._states.pop(message.topic, None)  # Moves the topic to the end of the queue.
         self._states[message.topic] = message
         if message.payload:
             self._known[message.topic] = message

@@ -14,8 +14,8 @@ import orjson
 from kubesim.serve.bridge.topics import ON_ITS_WAY, ROOT, SCHEMA
 
 CLUSTERS_MAX = 1000  # Any client may publish on the bus; this limits the size of the table.
-OBJECTS_MAX = 20_000  # Of one cluster.
-SILENT_SECONDS = 15  # A cluster that has not posted for so long is off.
+OBJECTS_MAX = 20_000  # Per cluster.
+SILENT_SECONDS = 15  # A cluster that has not posted for this long is offline.
 STUCK_SECONDS = 300
 Small = Annotated[int, msgspec.Meta(ge=0, le=1 << 31)]
 
@@ -48,10 +48,10 @@ class ClusterSeen:
     pods: dict[str, Mapping[str, Any]] = field(default_factory=dict)
     components: dict[str, Mapping[str, Any]] = field(default_factory=dict)
     last_fault: str = ""
-    strange: int = 0  # Messages of another schema than ours.
+    strange: int = 0  # The number of messages with a different schema version.
     student: Student = field(default_factory=Student)
     instance: str = ""
-    posted_seconds: float | None = None  # In wall time; None on a broker, which has a last will for that.
+    posted_seconds: float | None = None  # Wall-clock time. None with a broker, where the last will is used.
 
     def troubles(self) -> list[str]:
         """A short description of each problem. A powered-off node counts once, not once per process."""
@@ -76,7 +76,7 @@ class ClusterSeen:
         ]
 
     def row(self) -> dict[str, Any]:
-        """The facts of a row, for people and programs alike."""
+        """The data of this cluster's row, for both the table and JSON output."""
         ready = [name for name, node in self.nodes.items() if node.get("ready") == "True"]
         running = [pod for pod in self.pods.values() if pod.get("phase") == "Running" and pod.get("ready")]
         stopped = [str(each.get("name", "")) for each in self.components.values() if each.get("state") != "running"]
@@ -151,7 +151,7 @@ class Roster:
                 seen.online = False
 
     def forget_gone(self) -> list[str]:
-        """Removes the clusters that are off. Returns their retained topics."""
+        """Removes the offline clusters, and returns their retained topics."""
         topics = []
         for seen in [each for each in self._clusters.values() if not each.online and not each.strange]:
             del self._clusters[seen.name]
@@ -160,7 +160,7 @@ class Roster:
         return topics
 
     def by_need(self) -> list[dict[str, Any]]:
-        """The rows for a screen: stuck first, the longest on top; then in trouble, at work, done, and off."""
+        """The rows in display order: stuck (longest first), with problems, working, solved, and offline."""
 
         def need(row: Mapping[str, Any]) -> tuple[int, ...]:
             return not row["online"], row["solved"], -row["stuck"] * row["idleSeconds"], not row["troubles"]
@@ -195,7 +195,7 @@ class Roster:
 
 
 def app_of(key: str, pod: Mapping[str, Any]) -> str:
-    """The name that the student gave: that of the Deployment, of another owner, or of the Pod."""
+    """The name that the student chose: that of the Deployment, another owner, or the Pod."""
     kind, _, owner = str(pod.get("owner", "")).partition("/")
     if kind == "ReplicaSet":
         return owner.rpartition("-")[0] or owner
@@ -203,13 +203,13 @@ def app_of(key: str, pod: Mapping[str, Any]) -> str:
 
 
 def number(fields: Mapping[str, Any], name: str) -> float:
-    """A field that has to be a number; 0 if it is none."""
+    """The value of a numeric field; 0 if it is not a valid number."""
     found = fields.get(name, 0)
     return found if isinstance(found, int | float) and abs(found) < 1 << 53 else 0
 
 
 def is_fault(record: Mapping[str, Any]) -> bool:
-    """Whether a record of a trace is about something that breaks, or is repaired."""
+    """Whether a trace record is about injecting or undoing a fault."""
     return record.get("event") == "fault"
 
 

@@ -26,7 +26,7 @@ class RunBus:
         self._connection.start()
 
     def write(self, line: bytes) -> object:
-        """One line of the recording."""
+        """Publishes one line of the recording."""
         assert self._publisher is not None, "a run has a cluster before it has lines"
         if not self._began:
             self._began = True

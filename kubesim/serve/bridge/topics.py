@@ -1,10 +1,14 @@
 """Topics and payloads: pure functions that map events to messages; see docs/reference/mqtt.md.
 
-kubesim/CLUSTER/bridge retained: whether the cluster is connected; the last will kubesim/CLUSTER/clock retained
-kubesim/CLUSTER/student retained: the exercise, and the idle time kubesim/CLUSTER/nodes/NAME/status retained; empty once
-it is gone kubesim/CLUSTER/pods/NAMESPACE/NAME/status retained; empty once it is gone
-kubesim/CLUSTER/components/NAME/status retained kubesim/CLUSTER/trace/KIND every line of the trace
-kubesim/CLUSTER/cmd/WHAT incoming commands kubesim/CLUSTER/answers/ID their results
+kubesim/CLUSTER/bridge                       retained: whether the cluster is connected; the last will
+kubesim/CLUSTER/clock                        retained
+kubesim/CLUSTER/student                      retained: the exercise, and the idle time
+kubesim/CLUSTER/nodes/NAME/status            retained; empty once it is deleted
+kubesim/CLUSTER/pods/NAMESPACE/NAME/status   retained; empty once it is deleted
+kubesim/CLUSTER/components/NAME/status       retained
+kubesim/CLUSTER/trace/KIND                   every line of the trace
+kubesim/CLUSTER/cmd/WHAT                     incoming commands
+kubesim/CLUSTER/answers/ID                   their results
 """
 
 from __future__ import annotations
@@ -33,7 +37,7 @@ Fields = dict[str, Any]
 
 
 class Message(NamedTuple):
-    """One publication."""
+    """One MQTT message."""
 
     topic: str
     payload: bytes
@@ -54,7 +58,7 @@ class Topics:
         self.states = tuple(f"{self.base}{kind}/#" for kind in ("nodes", "pods", "components"))
 
     def trace(self, line: bytes, number: int) -> Message:
-        """A line of a recording, with the schema's version and a serial number in front of its own keys."""
+        """The message for a line of a recording, prefixed with the schema version and a serial number."""
         payload = b'{"schema":%d,"serial":%d,' % (SCHEMA, number) + line[1:].rstrip(b"\n")
         return Message(f"{self.base}trace/{heading(line)}", payload, QOS_TRACE, False)
 
@@ -73,7 +77,7 @@ class Topics:
         return Message(topic, encode_payload(fields(change.object)), QOS_STATE, True)
 
     def component(self, name: str, host: Host) -> Message:
-        """Whether a process of the cluster runs."""
+        """The message that reports whether a process of the cluster is running."""
         process = host.processes[name]
         fields = {"name": name, "host": host.name, "state": process.state.value}
         topic = f"{self.base}components/{UNSAFE.sub('.', name)}/status"
@@ -90,7 +94,7 @@ class Topics:
         return topic.startswith(f"{self.base}cmd/")
 
     def command(self, topic: str) -> str:
-        """`fault` of `kubesim/CLUSTER/cmd/fault`."""
+        """The name of the command in a topic: `fault` for `kubesim/CLUSTER/cmd/fault`."""
         return topic.removeprefix(f"{self.base}cmd/")
 
 
@@ -145,12 +149,12 @@ def trouble_of(pod: Object) -> str:
     status = pod.get("status") or {}
     reasons = [status.get("reason", ""), condition(pod, "PodScheduled").get("reason", "")]
     for each in (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())):
-        # Between two crashes a container runs for a moment, and its trouble is not over.
+        # A crashing container runs briefly between restarts, so its last state also counts.
         for states in (each.get("state"), None if each.get("ready") else each.get("lastState")):
             reasons += [state.get("reason", "") for state in (states or {}).values()]
     return next((reason for reason in reasons if reason not in ON_ITS_WAY), "")
 
 
 def encode_payload(fields: Fields) -> bytes:
-    """The bytes of a payload; every one carries the version of its schema."""
+    """Encodes a payload, including the schema version."""
     return orjson.dumps({"schema": SCHEMA, **fields})

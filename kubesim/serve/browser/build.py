@@ -12,7 +12,7 @@ STAMP = "kubesim/serve/browser/build-id"  # Exists only in a site, which has byt
 
 
 def own_files() -> dict[str, bytes]:
-    """Kubesim as a wheel has it, by path."""
+    """The files of kubesim by path, laid out as in a wheel."""
     folders = {name: PACKAGE.parent / name for name in ("kubesim", "kubesim_fidelity/images")}
     folders |= {f"kubesim/_{name}": library_folder(name) for name in LIBRARIES}
     paths = {

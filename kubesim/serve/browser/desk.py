@@ -30,9 +30,10 @@ Ask = Callable[[str, str, Object], Awaitable[Object]]
 
 
 class Desk:
-    """`attempts` is the journal's list: those that it has are played again, and new ones are added.
+    """The student's terminal, shell and editor.
 
-    `values` adapts the inputs of a replay to the names and UIDs of its cluster.
+    `attempts` is the journal's list: existing entries are replayed, and new ones are appended. `values` adapts the
+    inputs of a replay to the names and UIDs of its cluster.
     """
 
     def __init__(
@@ -45,7 +46,7 @@ class Desk:
         values: GeneratedValues | None = None,
     ) -> None:
         self.columns = 80
-        self.is_live = False  # Only then is the command line called: never for a journal, which may be anybody's.
+        self.is_live = False  # The command line is only called while live, because a journal is untrusted.
         self._cluster = cluster
         self._ask = ask
         self._post = post
@@ -54,7 +55,7 @@ class Desk:
         self._keyboard, _ = session_pair()
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
         self._edited: asyncio.Future[str | None] | None = None
-        self._opened_text = ""  # What the editor was opened with.
+        self._opened_text = ""  # The text that the editor was opened with.
         self._values = values
         kubectl = Kubectl(cluster.client) if values is None else AdaptingKubectl(cluster, values)
         self._new_shell = partial(
@@ -64,25 +65,25 @@ class Desk:
         self.shell = self._new_shell(files=files)
 
     async def run(self) -> None:
-        """Serves the terminal; after `exit` with a new shell."""
+        """Serves the terminal, and starts a new shell after `exit`."""
         while True:
             self._keyboard, theirs = session_pair()
             self._keyboard.incoming.listen(self._show)
             try:
                 await self.shell.attach(theirs)
-            except Exception as error:  # It ends one shell, not the cluster.
+            except Exception as error:  # An error ends only the shell, not the cluster.
                 self._post({"out": f"{describe_error(error)}\r\n"})
             self._post({"out": "The shell has exited. Press any key to start a new one.\r\n"})
             self._keyboard, waiting = session_pair()
             await waiting.receive()
 
     def restore(self, saved: Object) -> None:
-        """Goes on with the files of a snapshot, and no others."""
+        """Replaces the shell with one that has only the files of a snapshot."""
         self.shell = self._new_shell()
         self.shell.restore(saved)
 
     def take(self, path: str, body: Object) -> Object:
-        """Keys, a file of the editor, or the end of an editor that a command waits for."""
+        """Handles an input: keystrokes, a saved file, or the closing of an editor that a command is waiting for."""
         if path == "keys":
             self._keyboard.send(STDIN, body["text"].encode())
         elif path == "write":
@@ -95,7 +96,7 @@ class Desk:
         return {}
 
     def text_of(self, path: str) -> str | None:
-        """A file of the student's; None if there is none."""
+        """The content of a student's file; None if it does not exist."""
         try:
             return self.shell.read(path)
         except OSError:
@@ -140,7 +141,7 @@ class Desk:
 
         (name, *command), (ours, theirs) = words, session_pair()
         program, tty = ["sh", "-c", " ".join(command)] if command else ["sh"], console.is_tty and not command
-        types = tty or not console.is_tty  # Else what is typed ahead is for the next command.
+        types = tty or not console.is_tty  # Otherwise, input that is typed ahead is for the next command.
         if not types:
             ours.end_channel(STDIN)
         try:
@@ -157,7 +158,10 @@ class Desk:
         return 0
 
     async def _to_its_end(self, words: Sequence[str], console: Console) -> Attempt:
-        """The command line cannot await. So a command is begun again with each answer, until it asks no more."""
+        """Runs a command to completion.
+
+        The command line cannot await, so the command is rerun with each new response until it makes no more requests.
+        """
         answers: list[Object] = []
         while (attempt := self._attempt(words, answers, console)).request is not None:
             try:
@@ -169,7 +173,7 @@ class Desk:
         return attempt
 
     def _skip_recorded_success(self) -> bool:
-        """A command that fails only in the replay must not leave its recorded ending to the next command."""
+        """Skips the recorded result of a command that fails only in the replay, so the next command does not get it."""
         is_success = bool(self._known) and self._known[0].request is None and self._known[0].code == 0
         if is_success:
             self._known.popleft()
@@ -186,10 +190,10 @@ class Desk:
 
 
 class StudentNetwork(Sockets):
-    """The network as the student's curl has it: node ports and load balancers by address, and no names."""
+    """The network for the student's curl: node ports and load balancers are reachable by address, without DNS."""
 
     async def perform(self, wanted: Dial | Lookup) -> None:
-        """Does what curl, wget or nc want."""
+        """Performs a connection or a DNS lookup for curl, wget or nc."""
         if isinstance(wanted, Lookup):
             wanted.found = Addresses(reason="NXDOMAIN")
         else:
@@ -197,7 +201,7 @@ class StudentNetwork(Sockets):
 
 
 def describe_error(error: BaseException | None) -> str:
-    """A sentence for what nothing has caught."""
+    """The message for an unhandled exception."""
     if isinstance(error, ModuleNotFoundError):
         return f"this needs the package {error.name}, which the browser version does not have; install kubesim"
     return f"this is a bug in kubesim: {type(error).__name__}: {error}"

@@ -17,12 +17,12 @@ from kubesim.kubectl.terminal import Terminal
 
 RANDOM = "[bcdfghjklmnpqrstvwxz2456789]"  # The alphabet of generateName and of pod-template-hash.
 SUFFIXES = {
-    # That of a Deployment's Pod is incomplete if Tab finds no such name in the replay.
+    # The suffix of a Deployment's Pod is incomplete if tab completion finds no such name in the replay.
     "Pod": re.compile(rf"-{RANDOM}{{6,10}}-{RANDOM}{{1,5}}$|-{RANDOM}{{5}}$"),
     "ReplicaSet": re.compile(rf"-{RANDOM}{{6,10}}$"),
 }
 NAME = re.compile(r"[a-z0-9][a-z0-9.-]*[a-z0-9]")
-# What `kubectl get -o yaml` prints of the values that the API server generates, and compares in an update.
+# The values in `kubectl get -o yaml` that the API server generates, and compares on an update.
 GENERATED_FIELDS = tuple(
     re.compile(pattern)
     for pattern in (
@@ -46,7 +46,7 @@ class GeneratedValues:
         self._seen: set[str] = set()
 
     def follow(self, cluster: SimCluster) -> None:
-        """Notes the names that exist in the replay: these are never replaced, also after their object is deleted."""
+        """Tracks the names that exist in the replay. These are never replaced, even after their object is deleted."""
         self._seen.update(each.name for kind in SUFFIXES for each in cluster.observer.latest.get(kind, {}).values())
         cluster.observer.listen(lambda change: self._seen.add(change.new.name))
 
@@ -55,7 +55,7 @@ class GeneratedValues:
         return NAME.sub(lambda found: self._name_in_replay(found[0], cluster), argument)
 
     def in_manifest(self, saved: str, before: str) -> str:
-        """Gives the text that the editor saved the generated fields of the text that it had opened in the replay."""
+        """Replaces the generated fields in the saved text with those that the editor was opened with in the replay."""
         for index, pattern in enumerate(GENERATED_FIELDS):
             for recorded, replayed in zip(pattern.findall(saved), pattern.findall(before), strict=False):
                 self._fields.setdefault((index, recorded), replayed)

@@ -21,11 +21,11 @@ class OpeningError(Exception):
 
 
 class Start(msgspec.Struct, frozen=True):
-    """What a link asks for. With neither `step` nor `shared` it is three empty nodes."""
+    """The initial cluster that a link requests. Without `step` and `shared`, it has three empty nodes."""
 
-    step: str = ""  # Of the library: "lesson/node-failure".
-    shared: str = ""  # A teacher's folder, as `links.packed` writes it.
-    seconds: float = 0  # Of a lesson: the moment at which its film was taken over.
+    step: str = ""  # A step in the library: "lesson/node-failure".
+    shared: str = ""  # A teacher's directory, as encoded by `links.pack_directory`.
+    seconds: float = 0  # For a lesson: the time in its recording at which the user took over.
 
 
 class Input(msgspec.Struct, frozen=True, array_like=True):
@@ -37,7 +37,7 @@ class Input(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Attempt(msgspec.Struct, frozen=True, omit_defaults=True):
-    """How far a `kubesim` command came: to a request (method, path, body) of the control endpoint, or to its end."""
+    """The result of one run of a `kubesim` command: a control API request (method, path, body), or its output."""
 
     request: tuple[str, str, Object] | None = None
     out: str = ""
@@ -46,7 +46,7 @@ class Attempt(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Leg(msgspec.Struct):
-    """One run of the cluster, from a boot to `end_ns`. `digest` is the SHA-256 of what etcd holds then."""
+    """One run of the cluster, from boot to `end_ns`. `digest` is the SHA-256 of etcd's content at that time."""
 
     inputs: list[Input] = []
     attempts: list[Attempt] = []
@@ -56,7 +56,7 @@ class Leg(msgspec.Struct):
 
 
 class Journal(msgspec.Struct, frozen=True):
-    """What "Download" saves, as JSON. It holds no state: a replay makes every snapshot anew."""
+    """The JSON file that "Download" saves. It contains no cluster state: a replay recreates every snapshot."""
 
     format: Literal[1]
     start: Start
@@ -64,7 +64,7 @@ class Journal(msgspec.Struct, frozen=True):
 
 
 class Snapshot(msgspec.Struct, frozen=True):
-    """What a cluster restarts from."""
+    """The state from which a cluster restarts."""
 
     etcd: StoreState
     unix_ns: int

@@ -19,11 +19,11 @@ MAIN_FILES = ("exercise.yaml", "scenario.yaml")
 FOR_THE_TEACHER = ("answers.md", "narration.txt")
 BYTES_MAX = 1 << 20
 DAMAGED = "this link is truncated or corrupted; ask for it again and copy all of it"
-PATH = re.compile(r"[^./\\:\0][^/\\:\0]*(/[^./\\:\0][^/\\:\0]*)+")  # In a folder; no part is hidden or leads up.
+PATH = re.compile(r"[^./\\:\0][^/\\:\0]*(/[^./\\:\0][^/\\:\0]*)+")  # Inside a directory; no hidden or `..` parts.
 
 
 def pack_directory(folder: Path) -> str:
-    """The text for a link."""
+    """Encodes a directory as the text for a link."""
     files, folder = {}, folder.resolve()
     for path in sorted(folder.rglob("*")):
         name = path.relative_to(folder.parent).as_posix()
@@ -57,7 +57,7 @@ def files_of(text: str) -> dict[str, str]:
 
 
 def unpack(text: str, place: Path) -> Path:
-    """Writes the folder of a link into `place`; the result is its scenario or exercise. Refuses Python."""
+    """Extracts a link's directory into `place`, and returns its scenario or exercise file. Rejects Python code."""
     files = files_of(text)
     try:
         for name, written in files.items():

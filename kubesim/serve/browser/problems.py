@@ -16,11 +16,11 @@ from kubesim.kubectl.manifests import Manifest, ManifestError, compose, parse_ma
 
 LOCATED = re.compile(r"(?:, line (\d+))?: (.*)", re.DOTALL)
 LOOKS_LIKE_ONE = re.compile(r'^\W*(apiVersion|kind)"?:', re.MULTILINE)
-FOR_KUBECTL = re.compile(r"^kind: *(Config|Kustomization|Component)\b", re.MULTILINE)  # They go to no apiserver.
+FOR_KUBECTL = re.compile(r"^kind: *(Config|Kustomization|Component)\b", re.MULTILINE)  # Never sent to the API server.
 
 
 def problems_in(text: str) -> list[Object]:
-    """A {"line", "text"} for each. Other YAML, such as a Compose file, only has to be YAML."""
+    """A {"line", "text"} for each problem. Other YAML, such as a Compose file, only has its syntax checked."""
     try:
         compose(text, "")
         manifests = parse_manifests(text, "") if LOOKS_LIKE_ONE.search(text) and not FOR_KUBECTL.search(text) else []
@@ -31,7 +31,7 @@ def problems_in(text: str) -> list[Object]:
 
 
 def problems_of(manifest: Manifest) -> Iterator[tuple[str, str]]:
-    """The field and a sentence."""
+    """Yields the field and the message of each problem."""
     version, kind, schema = str(manifest.object.get("apiVersion")), str(manifest.object.get("kind")), Schema.load()
     if (version, kind) not in BY_KIND:
         kinds = [known for its_version, known in BY_KIND if its_version == version]
@@ -54,5 +54,5 @@ def problems_of(manifest: Manifest) -> Iterator[tuple[str, str]]:
 
 
 def did_you_mean(word: str, known: list[str]) -> str:
-    """The end of a sentence that names the nearest word, if one is near."""
+    """A message suffix that suggests the closest known word, or ""."""
     return "".join(f'; did you mean "{near}"?' for near in get_close_matches(word, known, n=1))

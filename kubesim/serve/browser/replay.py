@@ -25,13 +25,13 @@ from kubesim.serve.service.grading import LOOKS_MAX, WAIT_SECONDS
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.simulation import collecting_rarely
 
-DAYS_MAX = 31  # Of the cluster's time.
+DAYS_MAX = 31  # In virtual time.
 OTHER_BUILD = "recorded by another build of kubesim, so the result comes from replaying its commands"
 EDITED = "the replay's final state differs from the browser's: the download or the exercise has been edited since"
 
 
 class ReplayResult(NamedTuple):
-    """What the terminal showed, how the exercise stands ({} for none), and whether etcd ends as in the browser."""
+    """The terminal output, the exercise's status ({} without one), and whether etcd's state matches the browser's."""
 
     step: str
     terminal: str
@@ -54,7 +54,7 @@ class ReplayResult(NamedTuple):
 
 
 def read_journal(path: Path, shared: Path | None) -> Journal:
-    """A downloaded file. If it began at a shared link, `shared` takes the place of the files that it brings."""
+    """Reads a downloaded journal. If it started from a share link, `shared` replaces the files that it contains."""
     try:
         journal = decode_journal(path.read_bytes(), str(path))
     except OSError as error:
@@ -70,7 +70,7 @@ def read_journal(path: Path, shared: Path | None) -> Journal:
 
 
 def decode_journal(content: bytes, name: str) -> Journal:
-    """Raises OpeningError, in which the file is called `name`."""
+    """Decodes a journal. Raises OpeningError, whose message refers to the file as `name`."""
     try:
         journal = msgspec.json.decode(decode_text(content), type=Journal)
     except msgspec.MsgspecError as error:
@@ -82,7 +82,7 @@ def decode_journal(content: bytes, name: str) -> Journal:
 
 
 def replay(journal: Journal, exercise_file: Path | None = None) -> ReplayResult:
-    """With `exercise_file`, the journal's own start is not used."""
+    """Replays a journal. `exercise_file` overrides the journal's `start`."""
     values = GeneratedValues()
     adapted = replay_legs(journal, exercise_file, values)
     if adapted.is_same or not values.has_replaced:
@@ -93,7 +93,7 @@ def replay(journal: Journal, exercise_file: Path | None = None) -> ReplayResult:
 
 
 def replay_legs(journal: Journal, exercise_file: Path | None, values: GeneratedValues | None) -> ReplayResult:
-    """Every leg, each from the snapshot that the one before has left."""
+    """Replays every leg, each from the final snapshot of the previous one."""
     shown: list[Object] = []
     snapshot = None
     sheet: Object = {}
@@ -125,7 +125,7 @@ def replay_legs(journal: Journal, exercise_file: Path | None, values: GeneratedV
 
 
 def judge_leg(running: TabCluster, earlier: Object, *, is_last: bool) -> Object:
-    """The exercise's sheet. After the last leg the cluster gets as much time to reach the goals as after a script."""
+    """The exercise's status. After the last leg, the cluster gets as much time to reach the goals as after a script."""
     exercise = running.described.exercise
     if exercise is None:
         return {}
@@ -140,7 +140,7 @@ def judge_leg(running: TabCluster, earlier: Object, *, is_last: bool) -> Object:
 
 
 def merge_goals(goals: Sequence[Goal], earlier: Sequence[Object] | None, later: list[Object]) -> list[Object]:
-    """A restart from a snapshot does not reset what has happened since the exercise began."""
+    """Merges the goal results of two legs: a restart from a snapshot does not reset goals that were already decided."""
     if earlier is None:
         return later
     merged = []

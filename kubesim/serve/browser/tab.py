@@ -29,17 +29,17 @@ from kubesim.serve.browser.tab_cluster import TabCluster
 from kubesim.serve.service.dashboard_feed import FeedPosition, FeedUpdates
 from kubesim.sim.simulation import ALLOCATIONS_BETWEEN_COLLECTIONS
 
-REPLAYED_REVISIONS_MAX = 10_000  # Two hours of a small cluster, which are played again in some seconds.
+REPLAYED_REVISIONS_MAX = 10_000  # Two hours of a small cluster, which replay in a few seconds.
 WAIT_SECONDS_MAX = 1.0
-PASSED_SECONDS_MAX = 2.0  # Of one turn: the time of a hidden tab is slow, and that of a sleeping laptop stands still.
-SHOWN_LETTERS_MAX = 200_000  # Of one turn; the terminal would scroll the rest away.
-REQUESTS_MAX = 8  # Drawn of one turn.
+PASSED_SECONDS_MAX = 2.0  # Per turn: time slows in a hidden tab, and stops while a laptop sleeps.
+SHOWN_LETTERS_MAX = 200_000  # Per turn; the rest would scroll out of the terminal.
+REQUESTS_MAX = 8  # Network requests that are drawn per turn.
 SHEET_SECONDS = 5
 RESTARTED = "The cluster was restarted from its snapshot: objects and your files are unchanged; containers restart."
 
 
 class Tab:
-    """Goes on with what `kept` returned in an earlier visit, or begins at `start`. `folder` is for its own use."""
+    """Resumes from the result of `kept` in an earlier visit, or starts at `start`. `folder` is a scratch directory."""
 
     def __init__(self, start: Start, folder: Path, kept: bytes = b"") -> None:
         self._folder = folder
@@ -50,7 +50,7 @@ class Tab:
         self._news = FeedUpdates(self.running.cluster, "tab")
         self._place: FeedPosition | None = None  # How far the dashboard has read.
         self._pace: object = None
-        self._sheet: tuple[float, Object] | None = None  # The exercise's last answer, and until when it is good.
+        self._sheet: tuple[float, Object] | None = None  # The exercise's last status, and when it expires.
         self._requests: list[Object] = []
         self.running.cluster.observer.listen(self._changed)
         self.running.cluster.pod_network.on_reply.append(self._replied)
@@ -68,7 +68,7 @@ class Tab:
         }
 
     def turn(self, requests: str, passed_seconds: float) -> str:
-        """From JSON to JSON: {"messages": for the page, "wait": the seconds until the next turn}."""
+        """Handles JSON requests. Returns JSON: {"messages": for the page, "wait": seconds until the next turn}."""
         loop = self.running.loop
         wait = loop.turn(min(passed_seconds, PASSED_SECONDS_MAX))
         for request in msgspec.json.decode(requests):
@@ -91,15 +91,15 @@ class Tab:
         return self._journal
 
     def kept(self) -> bytes:
-        """What the browser stores."""
+        """The state for the browser to store."""
         return msgspec.msgpack.encode(StoredState(self.journal(), self.running.first, self.running.snapshot()))
 
     def close(self) -> None:
-        """Ends the cluster."""
+        """Stops the cluster."""
         self._news.stop()
         self.running.close()
 
-    # -- beginning ------------------------------------------------------------------------------------
+    # -- startup --------------------------------------------------------------------------------------
 
     def _boot(self, first: Snapshot | None) -> TabCluster:
         folder = Path(mkdtemp(dir=self._folder))
@@ -133,7 +133,8 @@ class Tab:
             self._sheet = self._sheet if path == "keys" and "\r" not in body["text"] else None
             self.running.take(path, body, reply)
         elif self._sheet is not None and loop.time() < self._sheet[0]:
-            reply(self._sheet[1])  # The page asks every second, and a goal may send a packet: each check is an input.
+            # Cached: the page polls every second, and each check is a journal input because it may send a packet.
+            reply(self._sheet[1])
         else:
             self.running.take(path, body, partial(self._note_sheet, reply))
 
@@ -141,7 +142,7 @@ class Tab:
         try:
             found = self._looks[path](**body)
             reply({"answer": msgspec.to_builtins(await found if isawaitable(found) else found)})
-        except Exception as error:  # One request fails, and the cluster goes on.
+        except Exception as error:  # Only this request fails; the cluster keeps running.
             reply({"error": describe_error(error)})
 
     def _reply(self, number: int, message: Object) -> None:
@@ -169,7 +170,7 @@ class Tab:
         saved = await self.running.ask("POST", "scenario", {})
         return b64encode(zipped(saved["files"], saved["name"])).decode()
 
-    # -- news -----------------------------------------------------------------------------------------
+    # -- updates --------------------------------------------------------------------------------------
 
     def _follow(self, place: str) -> None:
         self._place = FeedPosition.of(place)
@@ -191,7 +192,7 @@ class Tab:
             self._sheet = None
 
     def _replied(self, connection: Connection, reply: Reply) -> None:
-        """Notes a request for the picture, by the keys that the dashboard has for its ends."""
+        """Records a network request for the diagram, with the dashboard's keys for its source and destination."""
         if len(self._requests) < REQUESTS_MAX:
             to = f"Pod {reply.namespace}/{reply.pod}" if reply.pod else self._key_at(reply.address)
             is_good = reply.outcome in (ANSWERED, CONNECTED) and reply.code < 500
@@ -210,8 +211,11 @@ class Tab:
 
 
 def open_tab(start: str, kept: Any) -> Tab | str:
-    """For the worker: the tab of a link (a `Start` as JSON) with the bytes that were kept, or why there is none."""
-    gc.freeze()  # As `sim.run` does: a cluster keeps its past, and hardly anything dies.
+    """Opens the tab for a link (a `Start` as JSON) and the stored bytes.
+
+    Returns it to the worker, or an error message.
+    """
+    gc.freeze()  # As in `sim.run`: a cluster keeps its history, so there is little garbage.
     gc.set_threshold(ALLOCATIONS_BETWEEN_COLLECTIONS, 50, 100)
     gc.enable()
     try:

@@ -52,10 +52,10 @@ PLAIN = Settings(addons=NEW_ADDONS, strict_images=True, lifelike_images=True, co
 
 
 class TabCluster:
-    """Booted when it is made, from `first` if there is one. `folder` is an empty one for its own use.
+    """A cluster that boots on construction, from the snapshot `first` if given. `folder` is an empty scratch directory.
 
-    `post` gets what is to be shown: output, an editor, a notice. What `leg` holds already is played again.
-    For a teacher's replay, `file` is the exercise to use in place of `start`, and `values` adapts the inputs.
+    `post` receives what the page shows: output, an editor or a notice. The inputs that are already in `leg` are
+    replayed. For a teacher's replay, `file` is the exercise to use instead of `start`, and `values` adapts the inputs.
     """
 
     def __init__(
@@ -78,7 +78,7 @@ class TabCluster:
         self.loop = TurnLoop()
         self._life = self.loop.create_task(self._live(start, file), name="tab")
         self._life.add_done_callback(lambda _: self.loop.pause())
-        self.loop.run_forever()  # Until its time is no longer virtual.
+        self.loop.run_forever()  # Until the boot ends and the clock is paced.
         if self._life.done():
             self.loop.close()
             try:
@@ -86,24 +86,24 @@ class TabCluster:
             except (ServiceError, ScenarioError, NotReachedError) as error:
                 raise OpeningError(str(error).replace(f"{folder}/shared/", "")) from None
         self.loop.run_to(self._begins_ns)
-        self.control.player.is_watched = lambda: True  # The film has asked the questions up to here.
+        self.control.player.is_watched = lambda: True  # The recording has already asked the earlier questions.
         for each in leg.inputs:
             self.loop.run_to(each.time_ns)
             self._carry_out(each, lambda _: None)
         self.loop.run_to(leg.end_ns)
 
     def take(self, path: str, body: Object, reply: Post) -> None:
-        """Notes an input and carries it out; `reply` gets {"answer"} or {"error"}, in this turn or a later one."""
+        """Records and applies an input. `reply` receives {"answer"} or {"error"}, in this turn or a later one."""
         self.leg.inputs.append(Input(self.loop.now_ns, path, body))
         self._carry_out(self.leg.inputs[-1], reply)
 
     def digest(self) -> str:
-        """Of every key, value and revision in etcd."""
+        """The SHA-256 of every key, value and revision in etcd."""
         store = self.cluster.etcd.store
         return sha256(msgspec.msgpack.encode((store.revision, store.current_kvs()))).hexdigest()
 
     def snapshot(self) -> Snapshot:
-        """What a restart needs."""
+        """The state that is needed for a restart."""
         return Snapshot(
             current_state(self.cluster.etcd),
             self.cluster.sim.clock.unix_ns(),
@@ -119,14 +119,14 @@ class TabCluster:
         self.loop.virtual()
 
     def close(self) -> None:
-        """Ends the cluster and its loop."""
+        """Stops the cluster and closes its loop."""
         self.loop.virtual()
         with asyncio.Runner(loop_factory=lambda: self.loop) as runner:  # It cancels the tasks that are left.
             runner.run(self.cluster.stop())
 
     async def ask(self, method: str, path: str, body: Object) -> Object:
-        """Asks the control endpoint; raises ApiError."""
-        if path.startswith("dashboard"):  # It would open a port, on a teacher's machine too.
+        """Sends a request to the control API. Raises ApiError."""
+        if path.startswith("dashboard"):  # It would open a port, even on a teacher's machine.
             raise NotFoundError("the dashboard is on this page")
         return await self.control.handle(STUDENT, method, PREFIX + path, body)
 
@@ -144,7 +144,7 @@ class TabCluster:
                 reply({"answer": self.desk.take(given.path, given.body)})
         except (ApiError, TransportError, OSError) as error:
             reply({"error": str(error)})
-        except Exception as error:  # One request fails, and the cluster goes on.
+        except Exception as error:  # Only this request fails; the cluster keeps running.
             reply({"error": describe_error(error)})
 
     # -- boot -----------------------------------------------------------------------------------------
@@ -173,7 +173,7 @@ class TabCluster:
         loaded, first = self.described.scenario, self.first
         seed, epoch = loaded.scenario.spec.seed if loaded is not None else 1, VIRTUAL_EPOCH
         if first is not None:
-            seed = first.unix_ns // NANOSECONDS_PER_SECOND + 1  # Another one, or names and uids would come again.
+            seed = first.unix_ns // NANOSECONDS_PER_SECOND + 1  # A new seed, so that names and UIDs do not repeat.
             epoch = UNIX_EPOCH + timedelta(seconds=seed)
         return self.described.cluster(seed, epoch=epoch, writes_policy=not self._settings.scenario)
 
@@ -188,7 +188,7 @@ class TabCluster:
         save_nodes_on_change(cluster, self.described.nodes, self._keep)
         cluster.registries.subscribe(lambda new: self._keep(registry_changes=(*self._settings.registry_changes, new)))
         addons = Addons(cluster, lambda names: self._keep(addons=names))
-        if self.first is not None or not self._settings.scenario:  # A lesson switches them on itself.
+        if self.first is not None or not self._settings.scenario:  # A lesson enables its addons itself.
             await addons.restore(self._settings.addons, as_they_are=bool(exercise and exercise.start))
         if exercise is not None:
             await exercise.begin(cluster, self.desk.text_of)
@@ -228,7 +228,7 @@ def file_for(start: Start, folder: Path) -> Path | None:
 
 
 def settings_for(file: Path | None, folder: Path, first: Snapshot | None) -> Settings:
-    """What the cluster of a link is made of; after a restart with the machines and addons that it had."""
+    """The settings for a link's cluster. After a restart, it keeps the nodes and addons that it had."""
     settings = PLAIN
     if file is not None:
         settings = lesson_settings(file) if file.name == "scenario.yaml" else settings_of(read_exercise(file), folder)
@@ -238,13 +238,13 @@ def settings_for(file: Path | None, folder: Path, first: Snapshot | None) -> Set
 
 
 def lesson_settings(file: Path) -> Settings:
-    """The machines and addons that a lesson begins with."""
+    """The initial nodes and addons of a lesson."""
     scenario = load_scenario(file).scenario
     return Settings(nodes=tuple(node_names(scenario)), addons=tuple(scenario.spec.cluster.addons), scenario=str(file))
 
 
 def given_files(described: Description) -> dict[str, str]:
-    """What the student's home begins with: what an exercise gives, or a lesson's manifests."""
+    """The initial files in the student's home directory: those of an exercise, or a lesson's manifests."""
     if described.exercise is not None:
         return described.exercise.given_files()
     if described.scenario is None:

@@ -21,19 +21,19 @@ from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.profile import Profile
 
 TOOLS = ("kubectl", "bash", "wait", "why", "clock", "fault", "check")
-OF_A_CANDIDATE = ("kubectl", "bash", "wait")  # The others tell the cause or the goals, or undo a fault.
+OF_A_CANDIDATE = ("kubectl", "bash", "wait")  # The others reveal the cause or the goals, or undo a fault.
 OUTPUT_BYTES_MAX = 100_000
 SECONDS_MAX = 600
 
 
 def need_mcp() -> None:
-    """ServiceError unless the extra is installed."""
+    """Raises ServiceError unless the `mcp` extra is installed."""
     if find_spec("mcp") is None:
         raise ServiceError(f"this command needs {install_advice('mcp')}")
 
 
 def parse_tools(names: str) -> list[str]:
-    """The tools of `kubectl,why`."""
+    """Parses a list of tool names such as `kubectl,why`."""
     for name in names.split(","):
         if name not in TOOLS:
             raise ServiceError(f'unknown tool "{name}"; available: {", ".join(TOOLS)}')
@@ -41,7 +41,7 @@ def parse_tools(names: str) -> list[str]:
 
 
 def client_settings(profile: Profile, tools: Sequence[str]) -> str:
-    """The JSON from which a client of MCP starts the server of a profile."""
+    """The JSON configuration with which an MCP client starts the server for a profile."""
     words = ["-m", "kubesim.cli.main", "mcp", "-p", profile.name, "--data-dir", str(profile.home.absolute())]
     server = {"command": sys.executable, "args": [*words, "--tools", ",".join(tools)]}
     return json.dumps({"mcpServers": {"kubesim": server}}, indent=2)

@@ -41,7 +41,7 @@ from kubesim.sim.clock import wall_seconds
 if TYPE_CHECKING:
     from kubesim.serve.bridge.mqtt import Connection
 
-IDLE_STEP_SECONDS = 10  # A message that is the same is not sent again.
+IDLE_STEP_SECONDS = 10  # Rounds the idle time, so that the message changes less often.
 TOKEN_VARIABLE = "KUBESIM_MQTT_TOKEN"
 COMMAND_BYTES_MAX = 64 << 10
 BUS = User("kubesim-bus", groups=(MASTERS,))
@@ -122,7 +122,7 @@ class Bus:
 
     async def stop(self) -> None:
         """Flushes the remaining messages for at most a few seconds, and disconnects."""
-        self._is_looking = True  # A tick may still be on its way.
+        self._is_looking = True  # A tick may still be pending.
         await self._tasks.stop()
         self._connection.close(DRAIN_SECONDS)
 
@@ -210,8 +210,8 @@ class Bus:
 
 
 def is_same(given: str, token: str) -> bool:
-    """Whether a command carries the token, compared in constant time."""
-    return hmac.compare_digest(given.encode(), os.fsencode(token))  # compare_digest takes only ASCII in texts.
+    """Whether the given token is correct, compared in constant time."""
+    return hmac.compare_digest(given.encode(), os.fsencode(token))  # compare_digest accepts only ASCII strings.
 
 
 def body_of(payload: bytes) -> Body:

@@ -28,7 +28,7 @@ from kubesim.sim.clock import wall_now
 
 AUTHORITY_DAYS = 3650
 LEAF_DAYS = 1095
-RENEW_DAYS = 30  # Before the end.
+RENEW_DAYS = 30  # Before expiry.
 BACKDATED = timedelta(hours=24)  # Clocks of other machines may be behind.
 SERVER_NAMES = (
     "localhost", "kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local",
@@ -62,7 +62,7 @@ def ensure(folder: Path) -> Files:
 
 
 def issue_admin(folder: Path) -> tuple[bytes, bytes]:
-    """A new certificate and key of an administrator, in PEM. They are not stored."""
+    """Issues an administrator's certificate and key as PEM, without storing them."""
     files = files_of(folder)
     authority = load(files.authority, files.authority_key)
     if authority is None:
@@ -71,7 +71,7 @@ def issue_admin(folder: Path) -> tuple[bytes, bytes]:
 
 
 def make_authority(now: datetime) -> Pair:
-    """A new authority that signs certificates and nothing else."""
+    """Creates a self-signed CA."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "kubesimCA")])
     builder = base(name, name, key, now, AUTHORITY_DAYS)
@@ -102,7 +102,7 @@ def make_admin(authority: Pair, now: datetime) -> Pair:
 def leaf(
     authority: Pair, name: x509.Name, now: datetime, purpose: x509.ObjectIdentifier, names: list[x509.GeneralName]
 ) -> Pair:
-    """A certificate signed by the authority."""
+    """Issues a certificate signed by the CA."""
     key = ec.generate_private_key(ec.SECP256R1())
     issuer = authority.certificate
     issuer_key = issuer.extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value
@@ -166,14 +166,14 @@ def load(certificate: Path, key: Path) -> Pair | None:
 
 
 def store(pair: Pair, certificate: Path, key: Path) -> None:
-    """Writes a pair; the files are for their owner only."""
+    """Writes a certificate and its key to files that only their owner can read."""
     certificate_pem, key_pem = pem_of(pair)
     write_atomically(key, key_pem)
     write_atomically(certificate, certificate_pem)
 
 
 def pem_of(pair: Pair) -> tuple[bytes, bytes]:
-    """The certificate and the key."""
+    """The certificate and the key as PEM."""
     key = pair.key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )

@@ -27,7 +27,7 @@ from kubesim.sim.trace import Record
 HOST = "this-process"
 ADDRESS = "192.168.49.1"
 END_SECONDS_MAX = 5.0
-SILENT = ("fault",)  # What the trace has beyond what is written and refused.
+SILENT = ("fault",)  # Trace events that are not logged.
 
 Look = Callable[[Client], Awaitable[None]]  # Checks the cluster before anything runs; may raise.
 # Puts the component's processes on a host; the last argument logs what they do.
@@ -48,7 +48,7 @@ class ComponentProcess:
         self._look = look
 
     async def run(self, sim: Simulation) -> int:
-        """Runs until a signal arrives, and returns the signal."""
+        """Runs until it receives a signal, and returns the signal."""
         ending: asyncio.Future[int] = sim.loop.create_future()
         for number in (signal.SIGTERM, signal.SIGINT):
             sim.loop.add_signal_handler(number, end, ending, number)
@@ -89,7 +89,7 @@ class ComponentProcess:
             self._log.write("apiserver_is_lost", server=self._access.server, why=str(lost))
 
     def _record(self, sim: Simulation, record: Record) -> None:
-        sim.trace.records.clear()  # They are not read later, and this may run for months.
+        sim.trace.records.clear()  # Nothing reads them later, and this process may run for months.
         if record.event not in SILENT:
             self._log.write(record.event, **short_fields(record))
 

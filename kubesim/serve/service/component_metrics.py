@@ -36,7 +36,7 @@ class ComponentMetrics(Collector):
     def __init__(self, cluster: SimCluster) -> None:
         self._cluster = cluster
         self._attempts: Counter[str] = Counter()  # By result.
-        self._tries: Counter[int] = Counter()  # By how many attempts a Pod took that has its node.
+        self._tries: Counter[int] = Counter()  # Scheduled Pods, by the number of attempts that they took.
         cluster.sim.trace.subscribe(self._note)
 
     def collect(self) -> Iterator[Metric]:
@@ -116,6 +116,6 @@ def add_durations(family: HistogramMetricFamily, labels: Sequence[str], duration
 
 
 def buckets(bounds: Sequence[float], counts: Sequence[int]) -> list[tuple[str, float]]:
-    """Counts by bucket, the last without a bound, as Prometheus wants them: each with all that are smaller."""
+    """Converts per-bucket counts to Prometheus's cumulative buckets. The last bucket has no upper bound."""
     names = [*(f"{bound:g}" for bound in bounds), "+Inf"]
     return list(zip(names, accumulate(counts), strict=True))

@@ -1,7 +1,7 @@
 """A student's position in a course (HOME/course.txt), and the dashboard's commands to navigate it.
 
-POST course {} all courses and topics, and which step this cluster is POST course/go {"course": "ckad", "step": "…"}
-replaces this cluster with that of another step
+POST course {}                                    all courses and topics, and which step this cluster is
+POST course/go {"course": "ckad", "step": "…"}    replaces this cluster with that of another step
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from kubesim.serve.service.hints import forget_hints
 from kubesim.serve.service.home import mark_step_done, steps_done, words_in
 from kubesim.serve.service.profile import Profile, Settings, write_atomically
 
-LESSON_SECONDS = 75  # Real ones, in which the page plays a lesson: as long as the film of a report.
+LESSON_SECONDS = 75  # The real time that a live lesson takes: the same as the playback of a report.
 
 
 def load_progress(home: Path) -> CourseProgress:
@@ -35,7 +35,7 @@ def load_progress(home: Path) -> CourseProgress:
 
 
 def save_position(home: Path, learned: CourseProgress) -> None:
-    """Remembers where the student is."""
+    """Stores the student's position in the course."""
     try:
         home.mkdir(parents=True, exist_ok=True)
         write_atomically(home / "course.txt", f"{learned.at}\n{learned.course}\n".encode())

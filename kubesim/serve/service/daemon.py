@@ -34,14 +34,14 @@ def launch(
     reports, report = os.pipe()
     with open(profile.log_file, "ab") as log, os.fdopen(reports) as reader:
         process = subprocess.Popen(
-            # -P: a file `random.py` in the folder that the user stands in is not Python's.
+            # -P: a `random.py` in the user's working directory must not shadow Python's.
             [sys.executable, "-P", "-m", "kubesim.serve.service.serve", str(profile.home), profile.name, str(report)],
             stdin=subprocess.PIPE,
             stdout=log,
             stderr=log,
             env=environment(os.environ),
             pass_fds=(lock, report),
-            start_new_session=True,  # The terminal's Ctrl-C and hang-up are not meant for it.
+            start_new_session=True,  # Detaches it from the terminal's Ctrl-C and SIGHUP.
         )
         write_pid(lock, process.pid, STARTING)
         os.close(report)
@@ -53,7 +53,7 @@ def launch(
                 message = json.loads(line)
                 if "ready" in message:
                     ready: dict[str, Any] = message["ready"]
-                    process.returncode = 0  # It lives on: no warning that it was not waited for.
+                    process.returncode = 0  # It keeps running; this avoids a ResourceWarning.
                     return ready
                 if "error" in message:
                     raise ServiceError(message["error"])
@@ -84,11 +84,11 @@ def signal_certificates_ready(process: subprocess.Popen[bytes]) -> None:
         process.stdin.write(b"go\n")
         process.stdin.close()
     except BrokenPipeError:
-        return  # The process has ended already, which the reports show.
+        return  # The process has already exited, which the caller sees in its reports.
 
 
 def stop(profile: Profile) -> bool:
-    """Ends the service of a profile in good order, or by force if it does not; whether one ran."""
+    """Stops a profile's background process gracefully, or kills it after a timeout. Returns whether one was running."""
     pid = profile.pid()
     if not pid:
         return False
@@ -105,14 +105,15 @@ def stop(profile: Profile) -> bool:
 
 
 def reset_exercise_cluster(profile: Profile) -> bool:
-    """Lets the service of an exercise replace its cluster by the beginning, and waits until it serves again.
+    """Makes the background process reset its exercise's cluster, and waits until it is serving again.
 
-    It stays in its process, so this takes a fraction of a second. False if none runs, or if it does not come back.
+    The process is reused, so this takes a fraction of a second. Returns False if none is running, or if it does not
+    recover.
     """
     pid = profile.pid()
     if not pid or profile.is_ending():
         return False
-    profile.mark_ending(pid)  # The service takes that back once it serves.
+    profile.mark_ending(pid)  # The background process clears this mark once it is serving.
     os.kill(pid, signal.SIGHUP)
     for _ in range(int(STOP_SECONDS_MAX / POLL_SECONDS)):
         if not profile.is_ending():
@@ -122,7 +123,10 @@ def reset_exercise_cluster(profile: Profile) -> bool:
 
 
 def wait_until_serving(profile: Profile) -> int:
-    """The process id of the service that another command starts or has started; ServiceError if that fails."""
+    """Waits for the background process that another command is starting, and returns its PID.
+
+    Raises ServiceError if it fails to start.
+    """
     for _ in range(int(START_SECONDS_MAX / POLL_SECONDS)):
         if not profile.is_starting():
             if pid := profile.pid():
@@ -136,7 +140,7 @@ def wait_until_serving(profile: Profile) -> int:
 
 
 def wait_until_gone(profile: Profile) -> bool:
-    """Whether the profile's lock is released within the time given for an end."""
+    """Whether the profile's lock is released within the stop timeout."""
     for _ in range(int(STOP_SECONDS_MAX / POLL_SECONDS)):
         if profile.pid() is None:
             return True

@@ -36,8 +36,8 @@ ASKED = "course(/go)?|why|events|explain-schedule|trace-packet|lesson|logs|scale
 ACTIONS = re.compile(rf"do/(pause|resume|step|speed|fault|nodes/[^/]+/(stop|start)|exercise(/hint)?|{ASKED})")
 BODY_BYTES_MAX = 4096
 TYPED_BYTES_MAX = 1 << 20  # A manifest that is pasted or edited.
-BATCH_SECONDS = 0.2  # What happens within such a moment is sent at once. Both of real time.
-QUIET_SECONDS = 15.0  # After so much silence something is sent, to learn whether the browser is still there.
+BATCH_SECONDS = 0.2  # Updates within this interval are sent together. Both are in real time.
+QUIET_SECONDS = 15.0  # After this idle time, a keep-alive checks whether the browser is still connected.
 
 Act = Callable[[str, object], Awaitable[dict[str, Any]]]
 
@@ -45,8 +45,8 @@ Act = Callable[[str, object], Awaitable[dict[str, Any]]]
 class Dashboard:
     """Serves the dashboard of one cluster. `act` executes the commands of its buttons.
 
-    `earlier` is the end of the story of its earlier runs. `browsers` is the file that remembers the port and its
-    cookies, so that open pages go on when the cluster runs again.
+    `earlier` has the last narrated lines of earlier runs. `browsers` is the file that stores the port and the session
+    cookies, so that open pages reconnect when the cluster restarts.
     """
 
     def __init__(
@@ -62,25 +62,25 @@ class Dashboard:
         self._news = FeedUpdates(cluster, name, self.wake, earlier)
 
     async def address(self) -> str:
-        """An address that opens the page once; the first call opens the port."""
+        """A single-use URL for the page. The first call opens the port."""
         if self.guard is None:
             self.guard = Guard(await self._server.start())
         return f"http://{self.guard.hosts[0]}/?token={self.guard.token()}"
 
     async def reopen(self) -> None:
-        """Opens the port of an earlier run again, for the browsers that know it; nothing if another program has it."""
+        """Reopens the port of an earlier run for its browsers. Does nothing if the port is in use."""
         assert self._browsers is not None, "an earlier run has remembered its browsers"
         with suppress(OSError, ValueError, TypeError, KeyError):
             known = orjson.loads(self._browsers.read_bytes())
             self.guard = Guard(await self._server.start(known["port"]), known["sessions"])
 
     async def stop(self) -> None:
-        """Hangs up on all browsers."""
+        """Closes the connections of all browsers."""
         self._news.stop()
         await self._server.stop()
 
     def wake(self) -> None:
-        """There may be news for the pages."""
+        """Notifies the event streams that there may be updates."""
         self._server.wake()
 
     # -- requests -------------------------------------------------------------------------------------
@@ -93,7 +93,7 @@ class Dashboard:
         if request.method == "GET" and (token := request.query.get("token")):
             cookie = guard.redeem(token)
             if cookie is not None and self._browsers is not None:
-                with suppress(OSError):  # Then its page ends with this run.
+                with suppress(OSError):  # The session then lasts only for this run.
                     write_atomically(self._browsers, orjson.dumps({"port": guard.port, "sessions": guard.sessions}))
             return token_response(cookie, is_known=guard.is_known(request.headers))
         if not guard.is_known(request.headers):
@@ -132,7 +132,7 @@ class Dashboard:
         headers = {**HEADERS, "Content-Disposition": f'attachment; filename="{self._name}.zip"'}
         return web.Response(body=zipped(files, self._name), content_type="application/zip", headers=headers)
 
-    # -- news -----------------------------------------------------------------------------------------
+    # -- updates --------------------------------------------------------------------------------------
 
     async def news(self, after: str) -> Object:
         """The updates since the `place` of an earlier response, or the full state if that is unknown."""
@@ -154,12 +154,12 @@ class Dashboard:
             elif not await self._server.news(QUIET_SECONDS):
                 await response.write(b":\n\n")
             await self._server.real_seconds(BATCH_SECONDS)
-        await response.write(b"event: reset\ndata: {}\n\n")  # The page begins anew.
+        await response.write(b"event: reset\ndata: {}\n\n")  # The page reloads the full state.
         return response
 
 
 def token_response(cookie: str | None, *, is_known: bool) -> web.Response:
-    """The answer to a token."""
+    """The response to a login token: a redirect to the page, or 401."""
     if cookie is None and not is_known:
         return plain(401, "This URL was already used or has expired: run `kubesim dashboard` again.")
     headers = {**HEADERS, "Location": "/"} | ({"Set-Cookie": cookie} if cookie is not None else {})
@@ -167,15 +167,15 @@ def token_response(cookie: str | None, *, is_known: bool) -> web.Response:
 
 
 def plain(status: int, text: str) -> web.Response:
-    """A sentence for a person."""
+    """A plain-text response."""
     return web.Response(status=status, text=f"{text}\n", headers=HEADERS)
 
 
 def as_json(answer: object, status: int = 200) -> web.Response:
-    """An answer for the page."""
+    """A JSON response."""
     return web.Response(status=status, body=orjson.dumps(answer), content_type="application/json", headers=HEADERS)
 
 
 def page_file(text: str, kind: str) -> web.Response:
-    """A file of the page."""
+    """A response with one of the page's static files."""
     return web.Response(text=text, content_type=kind, charset="utf-8", headers=HEADERS)

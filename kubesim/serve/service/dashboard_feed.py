@@ -30,7 +30,7 @@ from kubesim.sim.clock import wall_seconds
 
 CHANGES_MAX = 2000
 LINES_MAX = 300
-REMEMBERED_MAX = 800  # So many changes from before the first page are read, however old the cluster is.
+REMEMBERED_MAX = 800  # The number of earlier changes that are loaded for the first page, at any cluster age.
 SHOWN = frozenset(row.kind for row in RECORDED) - {LEASES.kind, *LEFT_OUT}
 
 
@@ -42,7 +42,7 @@ class FeedPosition(NamedTuple):
 
     @classmethod
     def of(cls, text: str) -> FeedPosition | None:
-        """From the id of an event; None if it is none of ours."""
+        """Parses the ID of a server-sent event; None if it is invalid."""
         parts = text.split("-")
         is_place = len(parts) == 2 and all(part.isascii() and part.isdecimal() and len(part) < 16 for part in parts)
         return cls(*map(int, parts)) if is_place else None
@@ -52,10 +52,10 @@ class FeedPosition(NamedTuple):
 
 
 class Feed:
-    """Listens to a cluster for all pages; wait for `remember` first. `wake` is called when there is news."""
+    """Watches a cluster for all pages. Await `remember` first. `wake` is called when there are updates."""
 
     def __init__(self, cluster: SimCluster, wake: Callable[[], None]) -> None:
-        self.is_over = False  # No page has asked for some time.
+        self.is_over = False  # Set when no page has polled for some time.
         self._cluster = cluster
         self._wake = wake
         self._asked = wall_seconds()
@@ -67,14 +67,14 @@ class Feed:
         self._painter = PictureBuilder(self._was_off)
         self._narrator = Narrator(self._add_line, time_of=time_of_day(self._began_ns), remembered=CAUSES_REMEMBERED)
         self._narrator.looked_ns = last_monitor_run_ns(cluster.sim.trace)
-        self._objects: dict[Key, Object] = {}  # As they are.
-        self._first: dict[Key, Object] = {}  # As they were before the changes that are kept,
-        self._shown: dict[str, Object] = {}  # and the picture of then.
+        self._objects: dict[Key, Object] = {}  # The current state.
+        self._first: dict[Key, Object] = {}  # The state before the buffered changes.
+        self._shown: dict[str, Object] = {}  # The diagram at that time.
         self._changes: deque[tuple[Object, Key, Object | None]] = deque()
         self._lines: deque[Object] = deque()
-        self._showing: deque[Object] = deque()  # The rows of both that change the picture, in their turns.
+        self._showing: deque[Object] = deque()  # The changes and lines that alter the diagram, in order.
         self._forgotten = FeedPosition(0, 0)
-        # Until the past is told, a thread owns all of the above, and what happens meanwhile waits here.
+        # Until the history has been narrated, another thread owns the fields above, and new events are queued here.
         self._meanwhile: list[Moment] | None = []
         self._end = follow(cluster.observer, self._hear)
         self._remembering = asyncio.get_running_loop().create_task(self._catch_up(past), name="dashboard's past")
@@ -111,7 +111,7 @@ class Feed:
         return next_, {"lines": list(islice(self._lines, place.lines - first.lines, None)), "changes": changes}
 
     def stop(self) -> None:
-        """Listens no longer."""
+        """Stops watching the cluster."""
         self.is_over = True
         self._end()
         if self._meanwhile is None:
@@ -120,7 +120,7 @@ class Feed:
     def _place(self) -> FeedPosition:
         self._asked = wall_seconds()
         if self._cluster.sim.loop.mode is Mode.PAUSED:
-            self._narrator.flush()  # While time stands still, lines held back for grouping would never be sent.
+            self._narrator.flush()  # While paused, lines held back for grouping would never be sent.
         return FeedPosition(self._forgotten.changes + len(self._changes), self._forgotten.lines + len(self._lines))
 
     async def _catch_up(self, past: StoredHistory) -> None:
@@ -132,7 +132,7 @@ class Feed:
 
     def _hear(self, moment: Moment) -> None:
         if isinstance(moment, Write) and moment.change.revision <= self._revision:
-            return  # The store had it before the observer.
+            return  # This write was already read from the store.
         if self._meanwhile is not None:
             self._meanwhile.append(moment)
         elif wall_seconds() - self._asked > FORGOTTEN_SECONDS:
@@ -180,11 +180,11 @@ class Feed:
         self._forgotten = FeedPosition(
             self._forgotten.changes + how_many.changes, self._forgotten.lines + how_many.lines
         )
-        while "shows" in row:  # With those of earlier turns, which would else be painted over it.
+        while "shows" in row:  # Also applies all earlier rows, which would otherwise overwrite this one.
             show(self._shown, self._showing.popleft().pop("shows"))
 
     def _off(self) -> list[str]:
-        """The nodes whose machine is off, and the parts of the control plane and container runtimes that do not run."""
+        """The powered-off nodes, and the control plane components and container runtimes that are not running."""
         network = self._cluster.sim.network
         hosts = self._cluster.faults.hosts
         machines = [node.name for node in self._cluster.nodes if network.is_down(node.name)]
@@ -223,7 +223,7 @@ class FeedUpdates:
         return {**news, "place": str(next_), "clock": self.clock()}
 
     def feed(self) -> Feed:
-        """The feed; a new one if no page has asked for some time."""
+        """The feed. It is recreated if no page has polled for some time."""
         if self._feed is None or self._feed.is_over:
             self.stop()
             self._feed = Feed(self._cluster, self._wake)
@@ -235,7 +235,7 @@ class FeedUpdates:
         return {"isPaused": sim.loop.mode is Mode.PAUSED, "speed": sim.loop.speed, "seconds": sim.clock.now()}
 
     def stop(self) -> None:
-        """Listens no longer."""
+        """Stops watching the cluster."""
         if self._feed is not None:
             self._feed.stop()
 

@@ -13,7 +13,7 @@ from kubesim.sim.chance import new_secret
 from kubesim.sim.wall_timers import wall_time
 
 TOKEN_SECONDS = 300.0
-SESSIONS_MAX = 50  # Older ones are forgotten.
+SESSIONS_MAX = 50  # Older sessions are evicted.
 HEADERS = {
     "Cache-Control": "no-store",
     "Cross-Origin-Opener-Policy": "same-origin",
@@ -28,7 +28,7 @@ Headers = Mapping[str, str]
 
 
 class Guard:
-    """Issues and checks tokens and cookies for one port. `sessions` are those that an earlier guard of it issued."""
+    """Issues and checks tokens and cookies for one port. `sessions` are those issued in an earlier run."""
 
     def __init__(self, port: int, sessions: Iterable[str] = ()) -> None:
         self.port = port
@@ -38,14 +38,14 @@ class Guard:
         self._sessions: OrderedDict[str, None] = OrderedDict.fromkeys(sessions)
 
     def token(self) -> str:
-        """For one address that `redeem` takes once, within a few minutes."""
+        """Issues a token that `redeem` accepts once, within a few minutes."""
         token = new_secret()
         self._tokens[token] = wall_time() + TOKEN_SECONDS
         evict_oldest(self._tokens)
         return token
 
     def redeem(self, token: str) -> str | None:
-        """The cookie for a token; None if it is unknown, used or too old."""
+        """Exchanges a token for a cookie; None if the token is unknown, used or expired."""
         if self._tokens.pop(token, 0.0) < wall_time():
             return None
         session = new_secret()
@@ -59,7 +59,7 @@ class Guard:
         return list(self._sessions)
 
     def is_known(self, headers: Headers) -> bool:
-        """Whether a request brings a cookie of ours."""
+        """Whether a request has a valid session cookie."""
         # Other programs on this host set cookies of any form, and http.cookies drops the whole header for one of them.
         pairs = (pair.strip().partition("=") for pair in headers.get("Cookie", "").split(";"))
         return any(name == self._cookie and value in self._sessions for name, _, value in pairs)
@@ -74,6 +74,6 @@ class Guard:
 
 
 def evict_oldest(table: OrderedDict[str, float] | OrderedDict[str, None]) -> None:
-    """Forgets the oldest of too many."""
+    """Evicts the oldest entries beyond SESSIONS_MAX."""
     while len(table) > SESSIONS_MAX:
         table.popitem(last=False)

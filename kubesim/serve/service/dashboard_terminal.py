@@ -30,8 +30,8 @@ from kubesim.serve.service.profile import Profile
 from kubesim.sim import Tasks, next_turn
 from kubesim.sim.chance import new_secret
 
-LETTERS_MAX = 100_000  # What a page has not fetched by then has scrolled away.
-# The fields of a Compose file that make its reader open no other file.
+LETTERS_MAX = 100_000  # Older output is discarded, even if a page has not fetched it.
+# The fields of a Compose file that cannot make the loader open another file.
 PLAIN_PROJECT = frozenset({"version", "name", "services", "volumes", "networks"})
 PLAIN_SERVICE = frozenset({
     "image", "command", "entrypoint", "environment", "ports", "expose", "volumes", "networks", "depends_on",
@@ -52,7 +52,7 @@ class PageTerminal:
             exercise.share_files(self.shell)
         self._cluster = cluster
         self._profile = profile
-        self._name = new_secret()  # A page that has counted the letters of an earlier shell begins anew.
+        self._name = new_secret()  # Identifies this shell, so that a page resets its offset after a restart.
         self._text = WELCOME
         self._printed = len(WELCOME)
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
@@ -72,12 +72,12 @@ class PageTerminal:
             if self._keyboard.incoming.is_closed:  # After `exit`.
                 self._log_in()
             self._keyboard.send(STDIN, keys.encode(errors="replace"))
-            await next_turn()  # For their echo.
+            await next_turn()  # Waits for their echo.
         text = self._text[max(0, len(self._text) - self._printed + after) :]
         return {"shell": self._name, "text": text, "next": self._printed, "file": self._file}
 
     def end_edit(self, body: Object) -> Object:
-        """The editor is closed."""
+        """Closes the editor, and passes its text to the waiting command."""
         if self._edited is None or self._edited.done():
             raise ConflictError("no command is waiting for this file any more")
         self._edited.set_result(None if body.get("text") is None else str(body["text"]))
@@ -139,5 +139,6 @@ def convert_compose_file(text: str, source: str) -> Conversion:
         raise ComposeError(f'{source}: for "{others[0]}", run `kubesim compose` in a terminal on your machine')
     with TemporaryDirectory() as folder:
         file = Path(folder, "compose.yaml")
-        file.write_text(json.dumps(project, default=str), encoding="utf-8")  # What was checked, not the text.
+        # The validated data, not the original text.
+        file.write_text(json.dumps(project, default=str), encoding="utf-8")
         return convert(load_project([file], {}))

@@ -17,12 +17,12 @@ from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.profile import Profile, Settings
 from kubesim.serve.service.saved_nodes import described_nodes, machines_of
 
-if TYPE_CHECKING:  # Most clusters have no scenario and start without reading these.
+if TYPE_CHECKING:  # Most clusters have no scenario and start without importing these.
     from kubesim.cluster.control_plane_pods import ControlPlanePods
     from kubesim.lessons.scenario import Loaded
     from kubesim.serve.service.exercise import ServedExercise
 
-TAKE_OVER_SECONDS = 30  # After a restart: until the old controllers' leases are over and the new ones lead.
+TAKE_OVER_SECONDS = 30  # After a restart: the time until the old Leases expire and new leaders are elected.
 
 
 class Description:
@@ -38,7 +38,7 @@ class Description:
             self.nodes = {self.control_plane.node.name: self.control_plane.node}
 
     def cluster(self, seed: int, **chosen: Any) -> SimCluster:
-        """The cluster, not booted yet; `chosen` goes to SimCluster as it is."""
+        """Creates the cluster without booting it. `chosen` is passed on to SimCluster."""
         settings = self._settings
         chosen |= {"nodes": machines_of(settings, self.nodes), "without": settings.without}
         if settings.rate_limits:  # Otherwise a scenario decides.
@@ -79,7 +79,7 @@ def scheduler_configuration(settings: Settings) -> SchedulerConfiguration | None
 
 
 def control_plane_pods(settings: Settings) -> ControlPlanePods | None:
-    """The Pods that show the control plane, if this cluster has them."""
+    """The control plane's Pods in kube-system, if this cluster has them."""
     if not settings.control_plane_pods or not settings.nodes:
         return None
     from kubesim.cluster.control_plane_pods import ControlPlanePods

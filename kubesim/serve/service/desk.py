@@ -64,13 +64,13 @@ class ProfileShell:
             self._handed |= changed
 
     async def _kubesim(self, words: Sequence[str], console: Console) -> int:
-        with suppress(ServiceError):  # The command itself says that the cluster has stopped.
+        with suppress(ServiceError):  # The command itself reports that the cluster has stopped.
             self.hand_in()
         return await run_kubesim(self._profile, self._commands, without_profile(words, self._profile), console)
 
 
 def without_profile(given: Sequence[str], profile: Profile) -> list[str]:
-    """The words without `-p PROFILE`, which the texts of exercises have."""
+    """Removes `-p PROFILE`, which the commands in exercise texts include, from the arguments."""
     words = list(given)
     if "-p" in words and words[(place := words.index("-p")) : place + 2] == ["-p", profile.name]:
         del words[place : place + 2]
@@ -82,13 +82,13 @@ async def run_kubesim(
 ) -> int:
     """Runs one of `commands` for a shell, with no argument that could name another profile or a file."""
     is_known = any(words[: len(command.split())] == command.split() for command in commands)
-    # Behind the node of `ssh` no option is read: the rest goes to the node's own simulated shell.
+    # After the node name, the arguments of `ssh` are not parsed as options: they go to the node's simulated shell.
     checked = words[:2] if words[:1] == ["ssh"] and not "".join(words[1:2]).startswith("-") else words
     if not is_known or not all(map(ARGUMENT.fullmatch, checked)):
         console.err("Run this in a terminal on your machine, and create the files that it needs there.\n")
         console.err(f"kubesim commands in this shell: {also}{', '.join(commands)}.\n")
         return 2
-    # Ours stand first: an option of the student's at the end would take one of them as its value.
+    # These options come first, because a student's trailing option would take one of them as its value.
     place = 1 if words[0] in commands else 2
     words[place:place] = ["-p", profile.name, "--data-dir", str(profile.home)]
     process = await asyncio.create_subprocess_exec(

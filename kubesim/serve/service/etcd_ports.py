@@ -21,7 +21,7 @@ class EtcdPorts:
         self._servers: list[EtcdServer] = []
 
     async def start(self, port: int) -> None:
-        """Listens at `port`, and for further members at the next ones; ServiceError if that is not possible."""
+        """Listens on `port`, and on the following ports for further members. Raises ServiceError on failure."""
         etcd = self._etcd
         names = etcd.cluster.names if isinstance(etcd, Balancer) else (etcd.name,)
         peers = [
@@ -40,7 +40,7 @@ class EtcdPorts:
             self._servers.append(server)
 
     async def stop(self) -> None:
-        """Hangs up."""
+        """Stops the servers."""
         for server in self._servers:
             await server.stop()
 

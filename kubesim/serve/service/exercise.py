@@ -47,7 +47,7 @@ class ServedExercise:
         self._durability: DurabilityCheck | None = None
         self._began = ""
         self._is_ticked = False
-        self._handed_in: dict[str, str] = {}  # By shells in other processes.
+        self._handed_in: dict[str, str] = {}  # Files submitted by shells in other processes.
 
     @property
     def start(self) -> Loaded | None:
@@ -68,11 +68,11 @@ class ServedExercise:
         return () if isinstance(self._exercise, Task) else self._exercise.spec.expect
 
     def needs(self) -> Sequence[str]:
-        """The programs that it needs beside kubectl."""
+        """The programs that it needs in addition to kubectl."""
         return () if isinstance(self._exercise, Task) else self._exercise.spec.needs
 
     async def play_start(self, cluster: SimCluster) -> None:
-        """Breaks the cluster."""
+        """Sets up the exercise's broken initial state."""
         if isinstance(self._exercise, Task):
             return
         try:
@@ -117,7 +117,7 @@ class ServedExercise:
         }
 
     def _ending(self, *, is_solved: bool) -> dict[str, Any]:
-        """What is told once all goals hold. A step of the library is ticked then."""
+        """The fields that are shown once all goals are reached. It then also marks the library's step as done."""
         if isinstance(self._exercise, Task):
             return {"solved": is_solved, "guided": False, "gives": [], "because": "", "ask": []}
         if is_solved and not self._is_ticked:
@@ -133,14 +133,14 @@ class ServedExercise:
         }
 
     def _text(self, text: str) -> str:
-        """Prose with a line for each paragraph, blocks of commands as they are, and all commands for this cluster."""
+        """Joins the lines of each paragraph, except in shell blocks, and adds this profile to all commands."""
         parts = enumerate(SHELL_BLOCK.split(with_profile_flag(text, self._profile.name)))
         return "\n\n".join(
             f"```sh\n{part}```" if number % 2 else unwrap_paragraphs(part) for number, part in parts
         ).strip()
 
     def share_files(self, shell: StudentShell) -> None:
-        """The page's shell gets the files of the exercise, and an answer that is written there counts, too."""
+        """Copies the exercise's files into the dashboard's shell, and accepts answers that are written there."""
         if isinstance(self._exercise, Exercise) and self._progress is not None:
             gives = self._exercise.spec.gives
             for path, text in gives.items():
@@ -165,7 +165,7 @@ class ServedExercise:
         return {**dict.fromkeys(asked), **spec.gives}
 
     async def give_hint(self) -> dict[str, Any]:
-        """The sheet with one more hint."""
+        """Reveals one more hint, and returns the updated status."""
         give_hint(self._profile, len(self._hints()))
         return await self.sheet()
 
@@ -177,5 +177,5 @@ class ServedExercise:
 
 
 def unwrap_paragraphs(text: str) -> str:
-    """Prose with a line for each paragraph."""
+    """Joins the lines of each paragraph."""
     return "\n\n".join(" ".join(paragraph.split()) for paragraph in text.strip().split("\n\n"))

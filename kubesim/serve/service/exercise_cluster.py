@@ -44,12 +44,12 @@ def settings_of(exercise: Exercise | Task, files: Path, seed: int = 0) -> Settin
 def renew(
     profile: Profile, exercise: Exercise | Task, settings: Settings, progress: Callable[[str], None] = lambda _: None
 ) -> list[str]:
-    """Replaces what the profile had by the exercise's beginning.
+    """Replaces the profile's cluster with the exercise's initial state.
 
-    The result is what went wrong in the scripts that prepare a task, a sentence each.
+    Returns the errors of a task's setup scripts, one sentence each.
     """
     if profile.pid() and profile.settings().exercise_scripts:
-        with suppress(ServiceError):  # The folder of the last task may be gone.
+        with suppress(ServiceError):  # The directory of the previous task may no longer exist.
             task_run(profile).clean_up()
     profile.save_exercise(settings)
     if not daemon.reset_exercise_cluster(profile):
@@ -61,8 +61,8 @@ def renew(
 
 
 def launch(profile: Profile, progress: Callable[[str], None]) -> None:
-    """Starts a service for the exercise."""
-    from kubesim.serve.service import certificates  # A browser, which has no cryptography, imports `settings_of`.
+    """Starts a background process for the exercise."""
+    from kubesim.serve.service import certificates  # Lazy: the browser imports `settings_of`, but has no cryptography.
 
     daemon.stop(profile)
     lock = profile.lock()

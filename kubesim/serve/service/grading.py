@@ -33,8 +33,8 @@ from kubesim.serve.service.task_run import TaskProgress, task_run
 
 PLACE = "student"
 CONTEXT = "exercise"  # As for a student who works with `kubesim exercise`.
-WAIT_SECONDS = 10.0  # Virtual ones, between two looks at the goals …
-LOOKS_MAX = 18  # … of which there are so many at most.
+WAIT_SECONDS = 10.0  # The virtual time between two checks of the goals.
+LOOKS_MAX = 18  # The maximum number of these checks.
 
 
 class Solution(NamedTuple):
@@ -45,7 +45,7 @@ class Solution(NamedTuple):
 
     @property
     def name(self) -> str:
-        """Its files."""
+        """The names of its files."""
         return ", ".join(filter(None, (*self.scripts, *self.manifests)))
 
 
@@ -62,7 +62,7 @@ class GradingAttempt(NamedTuple):
 
     @property
     def seed(self) -> int:
-        """The same for the same try, and another one for each."""
+        """The seed: reproducible for the same attempt, and different for each one."""
         return crc32(f"{self.student}/{self.exercise.name}/{self.number}".encode()) or 1
 
 
@@ -76,10 +76,10 @@ class Grade(NamedTuple):
     solved: bool
     points: int
     possible: int
-    seconds: float  # Of the cluster's time, until the student was done.
+    seconds: float  # The virtual time until the student's work finished.
     goals: list[dict[str, Any]]
     problem: str = ""
-    notes: Sequence[str] = ()  # How it was graded, where that was not the usual way.
+    notes: Sequence[str] = ()  # Explains any deviation from normal grading.
     ignored: Sequence[dict[str, str]] = ()  # The `path` and `reason` of each submitted file that was not used.
 
 
@@ -88,12 +88,12 @@ def grade(profile: Profile, each: GradingAttempt) -> Grade:
     try:
         return grade_submission(profile, each)
     except (ServiceError, OSError) as error:
-        stop(profile)  # The next try starts another service.
+        stop(profile)  # The next attempt starts a new background process.
         return not_graded(each, str(error))
 
 
 def not_graded(each: GradingAttempt, problem: str) -> Grade:
-    """No points, and the reason."""
+    """A grade with no points, and the reason."""
     return grade_goals(each, [goal._asdict() for goal in goals_of(each.exercise)], [problem])
 
 
@@ -105,7 +105,7 @@ def grade_submission(profile: Profile, each: GradingAttempt) -> Grade:
         if isinstance(each.exercise, Exercise):
             write_given_files(each.exercise.spec.gives, files)
         problems = renew(profile, each.exercise, settings_of(each.exercise, files, each.seed))
-        if each.handed_in is not None:  # Only now: an answer that is there at the start would be no achievement.
+        if each.handed_in is not None:  # Only after the setup: an answer that exists at the start would not count.
             shutil.copytree(each.handed_in, files, dirs_exist_ok=True)
         place = make_place(profile, PLACE, [CONTEXT])
         began = cluster_seconds(profile)
@@ -115,12 +115,13 @@ def grade_submission(profile: Profile, each: GradingAttempt) -> Grade:
             goals = wait_for_goals(profile, each.exercise)
             if all(goal["holds"] for goal in goals) or TaskProgress.of(profile).step <= step:
                 break
-    goals = [{**goal, "seen": goal["seen"].removesuffix(f" in {files}")} for goal in goals]  # That folder is gone.
+    # That directory was deleted.
+    goals = [{**goal, "seen": goal["seen"].removesuffix(f" in {files}")} for goal in goals]
     return grade_goals(each, goals, problems, done - began)
 
 
 def grade_goals(each: GradingAttempt, goals: list[dict[str, Any]], problems: list[str], seconds: float = 0) -> Grade:
-    """The grade for the goals as they were found."""
+    """Computes the grade from the results of the goals."""
     return Grade(
         student=each.student,
         exercise=each.exercise.name,
@@ -143,12 +144,12 @@ def goals_of(exercise: Exercise | Task) -> list[Result]:
 
 
 def steps_of(exercise: Exercise | Task) -> int:
-    """How many steps follow each other."""
+    """The number of sequential steps."""
     return len(exercise.steps) if isinstance(exercise, Task) and exercise.in_order else 1
 
 
 def cluster_seconds(profile: Profile) -> float:
-    """How old the cluster is, in its own time."""
+    """The cluster's age in virtual time."""
     seconds: float = ask(profile, "GET", "clock")["seconds"]
     return seconds
 
@@ -181,11 +182,11 @@ def work(profile: Profile, place: ScriptEnvironment, each: GradingAttempt, files
 
 
 def apply_manifests(place: ScriptEnvironment, manifests: Sequence[str], files: Path, seconds_max: float) -> list[str]:
-    """Applies them one by one; the problem of each, or ""."""
+    """Applies the manifests one by one, and returns the error of each, or ""."""
     script = place.folder / "apply.sh"
     problems = []
     for name in manifests:
-        # kubectl would split a file name at its commas, and take some names for URLs.
+        # kubectl would split a file name at its commas, and treat some names as URLs.
         script.write_text(f"kubectl apply -f - < {shlex.quote(name)} > /dev/null\n", encoding="utf-8")
         ended = place.run(script, files, seconds_max)
         problems.append(ended.problem(f"kubectl apply -f {name}"))
@@ -195,7 +196,7 @@ def apply_manifests(place: ScriptEnvironment, manifests: Sequence[str], files: P
 
 
 def with_mcp(word: str, profile: Profile) -> str:
-    """In an agent's command, `{mcp}` or `{mcp:kubectl,why}` becomes the file from which it starts our server."""
+    """Replaces `{mcp}` or `{mcp:kubectl,why}` in an agent's command with the path of an MCP configuration file."""
     if (found := re.search(r"\{mcp(?::([^}]*))?\}", word)) is None:
         return word
     need_mcp()
@@ -205,7 +206,7 @@ def with_mcp(word: str, profile: Profile) -> str:
 
 
 def wait_for_goals(profile: Profile, exercise: Exercise | Task) -> list[dict[str, Any]]:
-    """The goals, after the cluster had some minutes to reach them."""
+    """Gives the cluster a few virtual minutes to reach the goals, and returns their results."""
     if isinstance(exercise, Task):
         task_run(profile).check()
         goals: list[dict[str, Any]] = ask(profile, "GET", "exercise")["goals"]
@@ -219,6 +220,6 @@ def wait_for_goals(profile: Profile, exercise: Exercise | Task) -> list[dict[str
 
 
 def stop(profile: Profile) -> None:
-    """Ends the work and the cluster of a profile."""
+    """Stops the student's processes and the cluster of a profile."""
     ScriptEnvironment(profile.folder / PLACE).stop()
     daemon.stop(profile)

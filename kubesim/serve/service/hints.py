@@ -9,7 +9,7 @@ import re
 
 from kubesim.serve.service.profile import DEFAULT_NAME, Profile
 
-PROFILE = "exercise"  # Of `kubesim exercise` and `kubesim course`, unless -p names another.
+PROFILE = "exercise"  # The default profile of `kubesim exercise` and `kubesim course`.
 COMMAND = re.compile(
     r"\bkubesim\s+(?:(?P<own>exercise\s+(?:check|hint|solution|reset|question)|course\s+next)"
     r"|(?:node|component)\s+(?:stop|start)|compose\s+up|etcd\s+get|addons\s+(?:list|enable|disable)"
@@ -18,7 +18,7 @@ COMMAND = re.compile(
 
 
 def with_profile_flag(text: str, profile: str) -> str:
-    """The text with `-p PROFILE` in every kubesim command that would else go to another cluster."""
+    """Adds `-p PROFILE` to every kubesim command in the text that would otherwise use another cluster."""
     return COMMAND.sub(
         lambda found: found[0] + ("" if profile == (PROFILE if found["own"] else DEFAULT_NAME) else f" -p {profile}"),
         text,
@@ -41,5 +41,5 @@ def give_hint(profile: Profile, known: int) -> int:
 
 
 def forget_hints(profile: Profile) -> None:
-    """The student begins with another exercise, or with another step."""
+    """Resets the count when the student starts another exercise or step."""
     (profile.folder / "hints").unlink(missing_ok=True)

@@ -38,19 +38,19 @@ if TYPE_CHECKING:  # Most clusters need no Raft.
 
 LOOK_SECONDS = 60
 LOOKS_BETWEEN_COLLECTIONS = 24 * 60
-COLLECTED_PODS_MAX = 1000  # With more, a collection would hold requests up.
+COLLECTED_PODS_MAX = 1000  # With more Pods, a garbage collection would delay requests.
 DECODED_STEPS_MAX = 60
-FULL_SECONDS = 300  # So long everything is kept, as long as a real etcd does.
+FULL_SECONDS = 300  # The full history is kept for this long, as in a real etcd.
 LEASES = b"/registry/leases/"
-REVISION_BYTES = 800  # What a revision takes beside its value: its key, its places in log and index, its origin.
-THINNED_BYTES = 16  # What stays of a forgotten heartbeat: its empty place in the log.
+REVISION_BYTES = 800  # The overhead of a revision: its key, its log and index entries, and its origin.
+THINNED_BYTES = 16  # What remains of a discarded heartbeat: its empty slot in the log.
 RECORD_BYTES = 1500
-# Shares of the limit. A decoded object takes some five times its JSON, and the allocator wants room as well.
+# Shares of the limit. A decoded object is about five times as large as its JSON, and the allocator adds overhead.
 STORED_SHARE = 0.6
 AFTER_COMPACTION_SHARE = 0.55
 DECODED_SHARE = 0.03
 STEP_SHARE = 0.01
-LASTING = ("fault", "registry_changed", "etcd_restored")  # What users did: few, and a saved scenario needs them.
+LASTING = ("fault", "registry_changed", "etcd_restored")  # User actions: rare, and needed to save a scenario.
 ALL_KEYS = b"\x00"
 SIZE = re.compile(r"(\d+(?:\.\d+)?)\s*([kKMG]i?)?B?")
 UNITS = {"": 1, "k": 10**3, "K": 10**3, "M": 10**6, "G": 10**9, "ki": 2**10, "Ki": 2**10, "Mi": 2**20, "Gi": 2**30}
@@ -71,14 +71,14 @@ class History:
         self._cluster = cluster
         self._trace = cluster.sim.trace
         self._steps: deque[Step] = deque()  # Oldest first.
-        self._seen = 0  # The last revision that is counted,
-        self._records = 0  # and how many records of the trace are.
+        self._seen = 0  # The last revision that was counted.
+        self._records = 0  # The number of trace records that were counted.
         self._thinned = 0  # The revision up to which heartbeats are thinned.
         self.size_bytes = 0
 
     def look(self) -> None:
         """Accounts for the history that was added since the last check."""
-        self._cluster.observer.flush()  # It holds changes until the loop has nothing to do, which may be never.
+        self._cluster.observer.flush()  # It buffers changes until the loop is idle, which may never happen.
         store = self._cluster.etcd.store
         records = len(self._trace.records)
         if (store.revision, records) == (self._seen, self._records):
@@ -91,7 +91,7 @@ class History:
         self.size_bytes += size
 
     def thin(self) -> None:
-        """Of heartbeats that are older than a real etcd's past only the times are kept."""
+        """Keeps only the timestamps of heartbeats that a real etcd would already have compacted."""
         before_ns = self._cluster.sim.clock.now_ns() - FULL_SECONDS * NANOSECONDS_PER_SECOND
         trace = self._trace
         whole = sum(1 for _ in itertools.takewhile(lambda step: step.revision > self._thinned, reversed(self._steps)))
@@ -113,7 +113,7 @@ class History:
             self._thinned = step.revision
 
     def shorten_windows(self, size_bytes: float) -> None:
-        """The watch caches keep only the newest changes decoded: so much, and those of an hour at most."""
+        """Limits the decoded changes in the watch caches to the newest `size_bytes`, and to one hour at most."""
         for count, step in enumerate(reversed(self._steps)):
             size_bytes -= step.size_bytes
             if size_bytes < 0 or count == DECODED_STEPS_MAX:
@@ -123,14 +123,17 @@ class History:
                 return
 
     async def forget_down_to(self, size_bytes: float) -> None:
-        """Compacts the oldest steps away until so much is left; the newest stays, for lists that are being read."""
+        """Compacts the oldest steps until `size_bytes` remain.
+
+        The newest step is kept for lists that are in progress.
+        """
         last = None
         while len(self._steps) > 1 and self.size_bytes > size_bytes:
             last = self._steps.popleft()
             self.size_bytes -= last.size_bytes
         if last is None:
             return
-        with suppress(EtcdError):  # Without a majority or without room; the next compaction takes these, too.
+        with suppress(EtcdError):  # No quorum or no space; the next compaction also covers these steps.
             await self._cluster.etcd.compact(last.revision)
             self._forget_trace(last)
             for replica in replicas_of(self._cluster):  # Raft's log holds the same values.
@@ -150,15 +153,15 @@ class History:
         end = bisect_left(trace.records, last.time_ns, key=lambda record: record.time_ns)
         old = trace.records[:end]
         pods = observer.latest.get("Pod", {})
-        # As long as a Pod is there, `explain-schedule` knows its last attempt.
+        # `explain-schedule` needs the last attempt of every Pod that still exists.
         attempts = {each.fields["pod"]: each for each in old if each.event == ATTEMPT and each.fields["pod"] in pods}
         kept = [each for each in old if each.event in LASTING or attempts.get(each.fields.get("pod")) is each]
-        trace.records = kept + trace.records[end:]  # A new list: a reader beside the loop may hold the old one.
+        trace.records = kept + trace.records[end:]  # A new list: another thread may be reading the old one.
         self._records -= end - len(kept)
 
 
 def replicas_of(cluster: SimCluster) -> list[Replica]:
-    """The running members of an etcd that has several."""
+    """The running members of a multi-member etcd."""
     return list(cluster.etcd.cluster.replicas.values()) if isinstance(cluster.etcd, Balancer) else []
 
 
@@ -168,7 +171,7 @@ def size_of(kv: KeyValue) -> int:
 
 
 def record_heartbeat(runs: list[tuple[int, int]], time_ns: int) -> None:
-    """Adds a heartbeat to the last run of them, or begins another after a silence."""
+    """Extends the last series of heartbeats, or starts a new one after a gap."""
     if runs and time_ns - runs[-1][1] <= LEASE_GAP_SECONDS * 1e9:
         runs[-1] = runs[-1][0], time_ns
     else:
@@ -181,7 +184,7 @@ async def enforce_history_limit(cluster: SimCluster, bytes_max: int) -> None:
     is_due = asyncio.Event()
     etcd = cluster.etcd
     written = 0
-    observed: WeakSet[MvccStore] = WeakSet()  # Only asked for membership.
+    observed: WeakSet[MvccStore] = WeakSet()  # Only used for membership tests.
 
     def count(_: int, events: list[Event]) -> None:
         nonlocal written
@@ -191,8 +194,9 @@ async def enforce_history_limit(cluster: SimCluster, bytes_max: int) -> None:
 
     for look in itertools.count(1):
         if look % LOOKS_BETWEEN_COLLECTIONS == 0 and len(cluster.observer.latest.get("Pod", ())) < COLLECTED_PODS_MAX:
-            gc.collect()  # A stopped kubelet is full of cycles, and a run hardly ever looks at old objects by itself.
-        # Of several members any may die, and comes back with a new store.
+            # A stopped kubelet leaves reference cycles, and old objects are rarely collected automatically.
+            gc.collect()
+        # In a multi-member etcd, any member may crash and restart with a new store.
         for store in (etcd.store, *(replica.machine.store for replica in replicas_of(cluster))):
             if store not in observed:
                 observed.add(store)
@@ -203,7 +207,7 @@ async def enforce_history_limit(cluster: SimCluster, bytes_max: int) -> None:
         written = 0
         is_due.clear()
         history.look()
-        if isinstance(etcd, Member):  # Several have a past each, which must stay the same.
+        if isinstance(etcd, Member):  # Multiple members each have a history, and these must stay identical.
             history.thin()
         history.shorten_windows(DECODED_SHARE * bytes_max)
         if history.size_bytes > STORED_SHARE * bytes_max:
@@ -211,7 +215,7 @@ async def enforce_history_limit(cluster: SimCluster, bytes_max: int) -> None:
 
 
 def parse_size(text: str) -> int:
-    """Bytes from `256MB`, `1Gi` or `1000000`; ValueError if it is none of that."""
+    """Parses `256MB`, `1Gi` or `1000000` into bytes. Raises ValueError for anything else."""
     match = SIZE.fullmatch(text.strip())
     if match is None:
         raise ValueError(text)

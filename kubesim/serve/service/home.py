@@ -17,7 +17,7 @@ def home_folder(given: Path | None) -> Path:
 
 
 def home_of_environment() -> Path:
-    """The same for a command that has no --data-dir."""
+    """The data directory for a command that has no --data-dir."""
     home = os.environ.get("KUBESIM_HOME")
     return home_folder(Path(home) if home else None)
 
@@ -28,7 +28,7 @@ def steps_done(home: Path) -> tuple[str, ...]:
 
 
 def mark_step_done(home: Path, step: str) -> None:
-    """Notes that a step is done. A home that cannot be written is no reason to fail a lesson."""
+    """Marks a step as done. Write errors are ignored, so that they do not fail a lesson."""
     if step and step not in steps_done(home):
         with suppress(OSError):
             home.mkdir(parents=True, exist_ok=True)

@@ -48,7 +48,7 @@ class HostWebhooks:
         """Reads the approvals of the last run, once the cluster has booted."""
         if is_new:
             self._save()
-        elif not self._file.exists():  # The state is that of a release without approvals.
+        elif not self._file.exists():  # The state was written by a release without approvals.
             self._approved = {uid_of(stored): urls_of(stored) for stored in self._objects() if urls_of(stored)}
             self._save()
         else:
@@ -75,7 +75,10 @@ class HostWebhooks:
         return response
 
     def _approve(self, request: Request, before: Stored | None, after: Stored) -> None:
-        """A URL that was there without approval stays so: controllers write back objects that others created."""
+        """Updates the approvals.
+
+        An existing unapproved URL stays unapproved, as controllers write back others' objects.
+        """
         uid = uid_of(after)
         known = self._approved.get(uid, {})
         existing = urls_of(before).values() if before is not None else ()

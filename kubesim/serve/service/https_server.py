@@ -63,8 +63,8 @@ DELETION = re.compile(b'(?<="deletionTimestamp":")' + DATE)
 class HttpsServer:
     """Serves a cluster's API and its control API with one certificate.
 
-    `webhooks` approves those that operators write. `owner` is the digest of the only client certificate that opens the
-    control endpoint; without it every member of system:masters may.
+    `webhooks` approves the webhooks that operators write. `owner` is the digest of the only client certificate that may
+    use the control API; without it, every member of system:masters may.
     """
 
     def __init__(
@@ -105,7 +105,7 @@ class HttpsServer:
         return self._port
 
     async def stop(self) -> None:
-        """Hangs up."""
+        """Stops listening and closes all connections."""
         if self._move in self._cluster.on_apiserver:
             self._cluster.on_apiserver.remove(self._move)
             self._cluster.on_no_apiserver.remove(self._hang_up)
@@ -127,11 +127,11 @@ class HttpsServer:
         )
 
     def _move(self, server: ApiServer) -> None:
-        """Another apiserver answers now."""
+        """Switches the port to another API server."""
         self._begin(self._serve(server, self._moving))
 
     def _hang_up(self) -> None:
-        """No apiserver runs any more."""
+        """Closes the port while no API server is running."""
         self._begin(self._serve(None, self._moving))
 
     def _begin(self, work: Coroutine[None, None, None]) -> None:
@@ -152,7 +152,7 @@ class HttpsServer:
         return with_ages(request, answer, seconds_ahead(self._cluster.sim.clock))
 
     def _beside(self, handle: Handle) -> Handle:
-        """Takes the control's requests out of the apiserver's."""
+        """Routes control API requests away from the API server."""
 
         async def choose(request: web.BaseRequest) -> web.StreamResponse:
             if request.path.startswith(PREFIX):
@@ -162,7 +162,7 @@ class HttpsServer:
         return self._guarded(self._faults.wrap(choose))
 
     def _guarded(self, handle: Handle) -> Handle:
-        """Hides the control endpoint from a simulated shell and from all but the owner: it reveals goals and hints."""
+        """Denies the control API to simulated shells and everyone but the owner, as it reveals goals and hints."""
 
         async def guarded(request: web.BaseRequest) -> web.StreamResponse:
             if request.path.startswith(PREFIX) and not self._may_control(request):
@@ -188,7 +188,7 @@ class HttpsServer:
         return partial(self._webhooks.ask_as_operator, server, ask)
 
     async def _answer(self, request: web.BaseRequest) -> web.StreamResponse:
-        """Calls the control endpoint; a refusal becomes a Status, as in the Kubernetes API."""
+        """Calls the control API. An error becomes a Status, as in the Kubernetes API."""
         try:
             credential = credential_of(request)
             if credential is None:
@@ -208,7 +208,7 @@ class HttpsServer:
 
 
 def as_json(code: int, answer: object) -> web.Response:
-    """An answer."""
+    """A JSON response."""
     return web.Response(status=code, body=orjson.dumps(answer), content_type="application/json")
 
 
@@ -218,7 +218,7 @@ def seconds_ahead(clock: Clock) -> float:
 
 
 def with_ages(request: web.BaseRequest, answer: HttpResponse, ahead_seconds: float) -> HttpResponse:
-    """The answer to a request as the user's clock wants it; always in JSON, which is easily changed."""
+    """Shifts a response's timestamps to the user's clock. A shifted response is always JSON, which is easy to edit."""
     if request.headers.get("Kubectl-Command") not in COMMANDS or abs(ahead_seconds) < 1:
         return answer
     body = b"".join((answer.body, *answer.more))

@@ -21,14 +21,14 @@ from kubesim.serve.service.errors import ServiceError
 from kubesim.serve.service.profile import NAME, Profile, write_atomically
 from kubesim.sim.clock import wall_now
 
-HOST = "127.0.0.1"  # The apiserver listens nowhere else, so its real kubelets are here, too.
+HOST = "127.0.0.1"  # The API server listens only here, so real kubelets also run on this host.
 FIRST_NODE = "laptop"
 KUBELET_PORT = 10250
 CONFIGURATION = "kubelet.yaml"
 
 
 def folder_of(profile: Profile, node: str) -> Path:
-    """Where the files of a real node are."""
+    """The directory with the files of a real node."""
     return profile.folder / "nodes" / node
 
 
@@ -75,12 +75,15 @@ def _certify(
     stem: Path, authority: certificates.Pair, user: x509.Name, purpose: x509.ObjectIdentifier,
     names: list[x509.GeneralName],
 ) -> None:  # fmt: skip
-    """Keeps a certificate that is still good: a running kubelet would read the new key beside the old certificate."""
+    """Issues a certificate unless the current one is still valid.
+
+    Otherwise, a running kubelet could read the new key together with the old certificate.
+    """
     files = (stem.with_suffix(".crt"), stem.with_suffix(".key"))
     now = wall_now()
     present = certificates.load(*files)
     if present is not None and not certificates.needs_renewal(present, now):
-        with suppress(ValueError, TypeError, InvalidSignature):  # The authority is a new one.
+        with suppress(ValueError, TypeError, InvalidSignature):  # The CA has changed.
             present.certificate.verify_directly_issued_by(authority.certificate)
             return
     certificates.store(certificates.leaf(authority, user, now, purpose, names), *files)

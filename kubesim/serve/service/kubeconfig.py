@@ -54,7 +54,7 @@ class Removal(NamedTuple):
 
 
 def target(given: Path | None) -> Path:
-    """Which file to change: as given, else the first of $KUBECONFIG, else ~/.kube/config."""
+    """The kubeconfig to edit: the given one, the first file in $KUBECONFIG, or ~/.kube/config."""
     if given is not None:
         return given.expanduser().absolute()
     return next(iter(listed_files()), Path.home() / ".kube" / "config")
@@ -67,7 +67,7 @@ def listed_files() -> list[Path]:
 
 
 def check(path: Path, name: str) -> None:
-    """ServiceError if a context of that name cannot be written there."""
+    """Raises ServiceError if a context with this name cannot be written to the file."""
     root = read(path)
     for section in SECTIONS:
         for item in items(root, section):
@@ -98,9 +98,9 @@ def merge(path: Path, access: Access) -> None:
 
 
 def remove(path: Path, name: str, owner: str, running: Mapping[str, str] | None = None) -> Removal | None:
-    """Removes our entries of that name; None if there were none.
+    """Removes kubesim's entries with this name. Returns None if there were none.
 
-    If its context was current, one of the `running` clusters (name → owner) becomes current, or else no context.
+    If the context was current, that of a `running` cluster (name → owner) becomes current, or else none.
     """
     if not path.exists():
         return None
@@ -119,7 +119,7 @@ def remove(path: Path, name: str, owner: str, running: Mapping[str, str] | None 
             if former != current and any(text_of(item, "name") == former for item in items(root, "contexts")):
                 previous = former
         write(path, root)
-        for item in items(root, "contexts"):  # Those of ours that came after it inherit its former one.
+        for item in items(root, "contexts"):  # kubesim contexts that followed it inherit its previous context.
             if (mark := mark_of(item, "contexts")) is not None and text_of(mark, FORMER) == name:
                 set_text(mark, FORMER, former)
                 write(path, root)
@@ -158,7 +158,7 @@ def is_selected_elsewhere(path: Path) -> bool:
     return False
 
 
-# -- our entries ----------------------------------------------------------------------------------------
+# -- kubesim's entries ----------------------------------------------------------------------------------
 
 
 def contents(access: Access, former: str = "") -> dict[str, dict[str, object]]:
@@ -178,7 +178,7 @@ def contents(access: Access, former: str = "") -> dict[str, dict[str, object]]:
 
 
 def encoded(content: bytes) -> str:
-    """As a kubeconfig embeds a file."""
+    """Encodes a file's content for embedding in a kubeconfig."""
     return base64.b64encode(content).decode()
 
 
@@ -189,13 +189,13 @@ def owner_of(item: yaml.Node, section: str) -> str | None:
 
 
 def previous_context(root: yaml.MappingNode, name: str) -> str:
-    """The context that was current before ours of this name."""
+    """The context that was current before kubesim's context with this name."""
     ours = [item for item in items(root, "contexts") if text_of(item, "name") == name]
     return text_of(mark_of(ours[0], "contexts"), FORMER) if ours else ""
 
 
 def mark_of(item: yaml.Node, section: str) -> yaml.MappingNode | None:
-    """Our extension of an entry."""
+    """kubesim's extension in an entry."""
     for extension in items(child(item, section[:-1]), "extensions"):
         if text_of(extension, "name") == MARK and isinstance(mark := child(extension, "extension"), yaml.MappingNode):
             return mark
@@ -233,7 +233,7 @@ def read(path: Path) -> yaml.MappingNode:
 
 
 def write(path: Path, root: yaml.MappingNode) -> None:
-    """Replaces the file; where a link points, and the link stays."""
+    """Replaces the file. If it is a symbolic link, its target is replaced."""
     try:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         text, mode = (path.read_bytes().decode(), path.stat().st_mode & 0o777) if path.exists() else ("", 0o600)
@@ -244,7 +244,7 @@ def write(path: Path, root: yaml.MappingNode) -> None:
 
 @contextmanager
 def locked(path: Path) -> Iterator[None]:
-    """Locks the file against other writers; kubectl keeps to the same lock."""
+    """Locks the file against other writers; kubectl uses the same lock."""
     lock = path.with_name(path.name + ".lock")
     for _ in range(LOCK_TRIES):
         try:
@@ -306,19 +306,19 @@ def put(root: yaml.MappingNode, section: str, entry: yaml.Node, name: str) -> No
 
 
 def is_list(node: yaml.Node | None) -> bool:
-    """Whether a section is one: a list, null, or not there at all."""
+    """Whether a section is valid: a list, null, or missing."""
     if isinstance(node, yaml.ScalarNode):
         return node.value in ("", "null", "~")
     return node is None or isinstance(node, yaml.SequenceNode)
 
 
 def set_text(root: yaml.MappingNode, key: str, text: str) -> None:
-    """Sets a key to a text."""
+    """Sets a key to a string."""
     set_node(root, key, node_of(text))
 
 
 def set_node(root: yaml.MappingNode, key: str, value: yaml.Node) -> None:
-    """Sets a key, in its place or at the end."""
+    """Sets a key in place, or appends it."""
     for position, (name, _) in enumerate(root.value):
         if name.value == key:
             root.value[position] = (name, value)
@@ -328,7 +328,7 @@ def set_node(root: yaml.MappingNode, key: str, value: yaml.Node) -> None:
 
 
 def node_of(value: object) -> yaml.Node:
-    """Our own values as a tree; in the order in which they are written here."""
+    """Converts a value to YAML nodes, preserving the order of its keys."""
     node = yaml.compose(yaml.dump(value, Dumper=yaml.CSafeDumper, sort_keys=False), Loader=yaml.CSafeLoader)
     assert node is not None, "every value is written as something"
     return node

@@ -41,13 +41,13 @@ class SpdyStreams:
         await self._expect_upgrade()
         wanted = {**options, "error": True, "resize": options.get("tty")}
         if options.get("tty"):
-            wanted["stderr"] = False  # A terminal has one output.
+            wanted["stderr"] = False  # A TTY merges stdout and stderr.
         for channel, name in STREAM_TYPES.items():
             if wanted.get(name):
-                self._streams[channel] = stream = 2 * len(self._streams) + 1  # A client's streams are odd.
+                self._streams[channel] = stream = 2 * len(self._streams) + 1  # Client stream IDs are odd.
                 self._unanswered.add(stream)
                 self._writer.write(self._framer.open(stream, {"streamtype": name}))
-        while self._unanswered:  # The server drops what comes on a stream before it has accepted that.
+        while self._unanswered:  # The server drops data on a stream that it has not accepted yet.
             if not await self._hear_some():
                 raise ConnectionResetError("the kubelet closed the connection")
 
@@ -72,7 +72,7 @@ class SpdyStreams:
         self._session.close()
 
     async def _hear_some(self) -> bool:
-        """Handles the next bytes; False if there are no more, or they are no SPDY."""
+        """Handles the next bytes. Returns False at the end of the connection, or if they are not valid SPDY."""
         data = await self._reader.read(READ_BYTES)
         channels = {stream: at for at, stream in self._streams.items()}
         try:

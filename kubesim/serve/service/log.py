@@ -17,7 +17,7 @@ from kubesim.sim.clock import wall_now
 
 BYTES_MAX = 10 << 20
 TOLD = ("fault", "reconcile_failed", "pod_status_failed", "pod_condition_not_written", "event_rejected", "leader")
-# A controller that worked from an older cache tries again: that is optimistic concurrency, and no failure.
+# A controller that acted on a stale cache retries. That is optimistic concurrency, not a failure.
 ROUTINE = re.compile("Operation cannot be fulfilled on |is not as new as written version")
 
 
@@ -29,11 +29,11 @@ class Log:
         self._written = length_of(out)
 
     def write(self, event: str, **fields: object) -> None:
-        """One line, with the wall clock's date."""
+        """Writes one line with the wall-clock time."""
         self._line(wall_now().strftime("%Y-%m-%dT%H:%M:%SZ"), event, fields)
 
     def record(self, clock: Clock) -> Callable[[Record], None]:
-        """A subscriber of a trace; its lines carry the cluster's date."""
+        """Returns a trace subscriber that logs records with the cluster's time."""
 
         def note(record: Record) -> None:
             if record.event in TOLD and not ROUTINE.search(str(record.fields.get("error", ""))):
@@ -48,12 +48,12 @@ class Log:
         if self._written + len(line) > BYTES_MAX:
             self._begin_anew()
         self._written += len(line)
-        with suppress(OSError):  # A full disk must not end what wanted to report it.
+        with suppress(OSError):  # A full disk must not crash the code that is logging it.
             self._out.write(line)
             self._out.flush()
 
     def _begin_anew(self) -> None:
-        """Cuts a file to nothing; a terminal or a pipe has no length."""
+        """Truncates the log, unless it is a terminal or a pipe."""
         self._written = 0
         try:
             os.ftruncate(self._out.fileno(), 0)
@@ -62,7 +62,7 @@ class Log:
 
 
 def length_of(out: TextIO) -> int:
-    """How long a file is already; a terminal or a pipe has no length."""
+    """The current size of a file; 0 for a terminal or a pipe."""
     try:
         return os.fstat(out.fileno()).st_size
     except OSError:
@@ -70,6 +70,6 @@ def length_of(out: TextIO) -> int:
 
 
 def format_value(value: object) -> str:
-    """A value of a field; in quotes if it has blanks."""
+    """Formats a field's value, in quotes if it is empty or contains spaces."""
     text = str(value)
     return json.dumps(text, ensure_ascii=False) if " " in text or not text else text

@@ -45,14 +45,14 @@ class LoopbackServer:
         self._slow_readers = SlowReaders(self._timers, self._transports)
 
     async def start(self, port: int = 0, context: ssl.SSLContext | None = None) -> int:
-        """Listens at a port, 0 for any free one, with TLS if there is a context; returns the port."""
+        """Listens on a port (0 picks a free one), with TLS if there is a context. Returns the port."""
         port = self._listener.open(LOOPBACK, port, context)
         self._idle.start()
         self._slow_readers.start()
         return port
 
     async def stop(self) -> None:
-        """Hangs up."""
+        """Stops listening and closes all connections."""
         await self._listener.close()
         for connection in list(self._connections.connections):
             connection.force_close()
@@ -60,7 +60,7 @@ class LoopbackServer:
         self._timers.stop()
 
     def wake(self) -> None:
-        """Ends the waiting for news."""
+        """Wakes all callers that are waiting in `news`."""
         waiting = self._waiting
         self._waiting = {}
         for future in waiting:
@@ -79,7 +79,7 @@ class LoopbackServer:
             self._waiting.pop(future, None)
 
     async def real_seconds(self, seconds: float) -> None:
-        """Lets real time pass."""
+        """Sleeps in real time."""
         await self._timers.sleep(seconds)
 
     def _transports(self) -> list[asyncio.Transport]:

@@ -35,11 +35,11 @@ NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 # Virtual seconds per second.
 SPEED_MIN = 0.001
 SPEED_MAX = 100_000.0
-NEW_ADDONS = ("default-storageclass", "storage-provisioner")  # On in a new cluster, as on minikube and kind.
+NEW_ADDONS = ("default-storageclass", "storage-provisioner")  # Enabled in a new cluster, as in minikube and kind.
 STEP_SECONDS_MAX = 366 * 24 * 3600
 STARTING = b"starting"
 ENDING = b"ending"
-LOCK_TRIES = 10  # A look at the lock by another command holds it for some microseconds.
+LOCK_TRIES = 10  # Another command that checks the lock holds it for a few microseconds.
 LOCK_RETRY_SECONDS = 0.02
 
 
@@ -48,42 +48,42 @@ class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
 
     nodes: tuple[str, ...] = ("node-1", "node-2", "node-3")
     behavior: str = "plausible"
-    container_runtime: str = "containerd"  # Of all nodes.
+    container_runtime: str = "containerd"  # The same on all nodes.
     without: tuple[str, ...] = ()
     scheduler_config: str = ""  # A KubeSchedulerConfiguration file; "" for the defaults.
-    scheduler_annotations: bool = False  # Attempts are written on Pods, as kube-scheduler-simulator does.
+    scheduler_annotations: bool = False  # Annotates Pods with their attempts, like kube-scheduler-simulator.
     speed: float = 1.0
-    port: int = 0  # 0: any. Afterwards the one that it was, so that kubeconfigs stay right.
-    control_port: int = 0  # Where `kubesim.serve.service.control` answers, also while no apiserver does; 0: at `port`.
+    port: int = 0  # 0 picks a free port, which is then stored so that kubeconfigs stay valid.
+    control_port: int = 0  # The control API's port, which is open even without an API server; 0 uses `port`.
     kubeconfig: str = ""
-    etcd_port: int = 0  # Where its etcd is served, a port for each member; 0: nowhere.
-    etcd_servers: str = ""  # URLs of an etcd that keeps the cluster's objects, with commas; "" for its own.
-    etcd_cafile: str = ""  # The authority for its certificate; "" for the system's authorities.
+    etcd_port: int = 0  # The first port of its etcd, with one port per member; 0 for none.
+    etcd_servers: str = ""  # Comma-separated URLs of an external etcd; "" for the built-in one.
+    etcd_cafile: str = ""  # The CA for its certificate; "" for the system's CAs.
     etcd_certfile: str = ""  # The client certificate for it.
     etcd_keyfile: str = ""
     audit_log: str = ""  # The file to which every request is written; "" for none.
     history_bytes: int = 256 * 10**6
-    addons: tuple[str, ...] = ()  # Those that are on.
+    addons: tuple[str, ...] = ()  # The enabled addons.
     etcd_members: int = 1
     apiservers: int = 1
     rate_limits: bool = False  # Whether the controllers and the scheduler have their real client-side rate limits.
     durability: str = "crash"  # What an acknowledged write survives: "crash" (of the process) or "power-loss".
-    off: tuple[str, ...] = ()  # Nodes whose machine is switched off.
-    machines: dict[str, dict[str, Any]] = {}  # By node: what is not as its name alone would have it.
-    registry_changes: tuple[dict[str, Any], ...] = ()  # What was done to image registries, in order.
-    strict_images: bool = False  # Whether well-known images have only tags that could exist; so in new profiles.
-    lifelike_images: bool = False  # Whether other names are judged, too, and nodes have the images of one's own.
-    control_plane_pods: bool = False  # Whether kube-system shows the control plane; so in new profiles.
-    scenario: str = ""  # The scenario that the cluster was made for: a name or a path; "" for none.
-    exercise: str = ""  # The file of the exercise that the cluster was made for; "" for none.
-    exercise_files: str = ""  # The folder in which its student works.
-    exercise_scripts: bool = False  # Whether scripts judge it, which the command line runs.
-    seed: int = 0  # Chance; 0: another one at every start.
+    off: tuple[str, ...] = ()  # The powered-off nodes.
+    machines: dict[str, dict[str, Any]] = {}  # By node: the fields that differ from the defaults for its name.
+    registry_changes: tuple[dict[str, Any], ...] = ()  # The changes to image registries, in order.
+    strict_images: bool = False  # Whether well-known images have only plausible tags; true in new profiles.
+    lifelike_images: bool = False  # Whether other image names are also checked, and nodes have the user's images.
+    control_plane_pods: bool = False  # Whether kube-system has the control plane's Pods; true in new profiles.
+    scenario: str = ""  # The name or path of the scenario that the cluster was created for; "" for none.
+    exercise: str = ""  # The file of the exercise that the cluster was created for; "" for none.
+    exercise_files: str = ""  # The student's working directory.
+    exercise_scripts: bool = False  # Whether it is checked by scripts, which the command line runs.
+    seed: int = 0  # The random seed; 0 picks a new one at every start.
     mqtt: str = ""  # The URL of a broker; "" for none.
-    student: str = ""  # The cluster's name there; "" for the profile's.
-    mqtt_commands: bool = False  # Whether commands from there are carried out.
-    cpus: int = 0  # Of each node; 0 for the default.
-    memory: str = ""  # Of each node, as a quantity; "" for the default.
+    student: str = ""  # The cluster's name in the classroom; "" uses the profile's name.
+    mqtt_commands: bool = False  # Whether commands from the broker are executed.
+    cpus: int = 0  # Per node; 0 for the default.
+    memory: str = ""  # Per node, as a quantity; "" for the default.
 
     def size(self) -> dict[str, str]:
         """The configured part of a node's capacity."""
@@ -139,19 +139,19 @@ class Profile:
             return Settings()
 
     def save(self, settings: Settings) -> None:
-        """Keeps the settings."""
+        """Stores the settings."""
         self.make_folder()
         write_atomically(self.settings_file, msgspec.json.format(msgspec.json.encode(settings)) + b"\n")
 
     def save_exercise(self, settings: Settings) -> None:
-        """Keeps the settings with which an exercise begins. A student stays in the classroom of the one before."""
+        """Stores the initial settings of an exercise. The student stays in the previous exercise's classroom."""
         if not settings.student and self.exists() and (last := self.settings()).student:
             settings = msgspec.structs.replace(settings, mqtt=last.mqtt, student=last.student)
         self.make_folder()
         write_atomically(self.exercise_file, msgspec.json.encode(settings))
 
     def begin_exercise(self) -> None:
-        """Forgets the cluster, and returns to those settings. Port and certificates stay as they are."""
+        """Deletes the cluster's state and restores the exercise's initial settings. Keeps the port and certificates."""
         shutil.rmtree(self.etcd_folder, ignore_errors=True)
         self.state_file.unlink(missing_ok=True)
         self.story_file.unlink(missing_ok=True)
@@ -188,32 +188,32 @@ class Profile:
             os.close(descriptor)
 
     def mark_ending(self, pid: int = 0) -> None:
-        """Notes beside the process id that the service is ending or restarting."""
+        """Records in the PID file that the background process is stopping or restarting."""
         with suppress(OSError):  # Only a concurrent `start` reads this: a failure does no harm.
             overwrite(self.pid_file, b"%d %s\n" % (pid or os.getpid(), ENDING))
 
     def mark_running(self) -> None:
-        """Removes that note: the process serves."""
+        """Records in the PID file that the background process is serving."""
         overwrite(self.pid_file, b"%d\n" % os.getpid())
 
     def is_starting(self) -> bool:
-        """Whether another command has begun to start the service, which does not serve yet."""
+        """Whether another command is starting the background process, which is not serving yet."""
         with suppress(OSError):
             pid = self.pid()
             return pid == 0 or (pid is not None and STARTING in self.pid_file.read_bytes())
         return False
 
     def is_ending(self) -> bool:
-        """Whether the running service is ending or restarting."""
+        """Whether the background process is stopping or restarting."""
         try:
             return ENDING in self.pid_file.read_bytes()
         except OSError:
             return False
 
     def lock(self) -> int | None:
-        """Takes the lock: the file descriptor that holds it, for this process and its children.
+        """Acquires the lock, and returns the file descriptor that holds it for this process and its children.
 
-        None if a service has it.
+        Returns None if a background process holds the lock.
         """
         self.make_folder()
         for _ in range(LOCK_TRIES):
@@ -226,7 +226,7 @@ class Profile:
                 continue
             if is_file(descriptor, self.pid_file):
                 return descriptor
-            os.close(descriptor)  # The file was removed between our opening and locking it.
+            os.close(descriptor)  # The file was removed between opening and locking it.
         return None
 
 
@@ -237,7 +237,7 @@ def all_profiles(home: Path) -> list[Profile]:
 
 
 def existing_profile(home: Path, name: str) -> Profile:
-    """The profile of that name; ServiceError if there is none."""
+    """The profile with this name. Raises NoProfileError if there is none."""
     profile = Profile(home, name)
     if not profile.exists():
         known = ", ".join(other.name for other in all_profiles(home))
@@ -253,7 +253,7 @@ def write_pid(descriptor: int, pid: int, note: bytes = b"") -> None:
 
 
 def overwrite(path: Path, content: bytes) -> None:
-    """Changes a file in its place; a reader sees the old or the new content, never an empty file."""
+    """Overwrites a file in place. A reader sees the old or the new content, never an empty file."""
     with path.open("r+b", buffering=0) as file:
         file.write(content)
         file.truncate()
@@ -268,7 +268,7 @@ def is_file(descriptor: int, path: Path) -> bool:
 
 
 def write_atomically(path: Path, content: bytes, mode: int = 0o600) -> None:
-    """Replaces a file as a whole: a reader sees the old or the new one, never a half."""
+    """Replaces a file atomically: a reader sees the old or the new content, never a partial write."""
     temporary = path.with_name(f".{path.name}.{os.getpid()}")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode)
     try:

@@ -24,7 +24,7 @@ PARTS = 10
 
 
 async def check_ready(host: str, port: int, authority: Path, seconds: float = ANSWER_SECONDS_MAX) -> None:
-    """Returns once /readyz has answered 200; ServiceError if it answers otherwise, or nothing for real `seconds`."""
+    """Returns once /readyz responds with 200. Raises ServiceError on any other response, or after real `seconds`."""
     timers = WallTimers(asyncio.get_running_loop())
     question = asyncio.create_task(first_line(host, port, authority), name="readyz")
     timers.call_later(seconds, question.cancel)
@@ -45,7 +45,7 @@ async def check_ready(host: str, port: int, authority: Path, seconds: float = AN
 
 
 async def first_line(host: str, port: int, authority: Path) -> bytes:
-    """The first line of the answer of /readyz."""
+    """The status line of the response from /readyz."""
     context = ssl.create_default_context(cafile=str(authority))
     reader, writer = await asyncio.open_connection(
         host, port, ssl=context, ssl_handshake_timeout=NO_TIMEOUT_SECONDS, ssl_shutdown_timeout=NO_TIMEOUT_SECONDS

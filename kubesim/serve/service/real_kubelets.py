@@ -34,7 +34,7 @@ from kubesim.serve.service.kubelet_spdy import REFUSAL_BYTES_MAX, SpdyStreams
 from kubesim.serve.service.profile import Profile
 from kubesim.sim import Tasks
 
-Opened = asyncio.Future[Exception | None]  # Hears that a connection stands, or why not.
+Opened = asyncio.Future[Exception | None]  # Resolves to None once the connection is open, or to the error.
 
 
 class _Configuration(msgspec.Struct, frozen=True):
@@ -42,7 +42,7 @@ class _Configuration(msgspec.Struct, frozen=True):
 
 
 def request_of(call: KubeletCall) -> tuple[str, list[tuple[str, str]]]:
-    """The path and the query of a call, in the kubelet's own names."""
+    """The path and query of a call, with the kubelet's parameter names."""
     options = call.options
     pod = f"{call.path}/{call.namespace}/{call.pod}"
     if not call.pod:
@@ -58,7 +58,10 @@ def request_of(call: KubeletCall) -> tuple[str, list[tuple[str, str]]]:
 
 
 async def call_kubelet(profile: Profile, tasks: Tasks, node: str, call: KubeletCall) -> Session | None:
-    """A session with the real kubelet of a node, which one of `tasks` carries; None if no such kubelet has joined."""
+    """Opens a session with a node's real kubelet, served by one of `tasks`.
+
+    Returns None if no such kubelet has joined.
+    """
     path = folder_of(profile, node) / CONFIGURATION
     try:
         address = f"{HOST}:{msgspec.yaml.decode(path.read_bytes(), type=_Configuration).port}"
@@ -70,7 +73,7 @@ async def call_kubelet(profile: Profile, tasks: Tasks, node: str, call: KubeletC
         raise DialError("kubesim has no route to Pods on real nodes; use `kubectl port-forward`")
     ours, theirs = session_pair()
     if call.path == PORT_FORWARD and not call.options["port"]:
-        return ours  # The apiserver only tests its way to the Pod; a kubelet would log an error for port 0.
+        return ours  # The API server is only testing the connection; a kubelet would log an error for port 0.
     files = certificates.files_of(profile.folder)
     context = ssl.create_default_context(cafile=files.authority)
     context.load_cert_chain(files.admin, files.admin_key)
@@ -93,7 +96,7 @@ async def call_kubelet(profile: Profile, tasks: Tasks, node: str, call: KubeletC
 async def _carry(
     context: ssl.SSLContext, node: str, address: str, call: KubeletCall, session: Session, opened: Opened
 ) -> None:
-    """One connection from its beginning to its end."""
+    """Opens one connection and relays its data until it closes."""
     path, query = request_of(call)
     url = URL(f"https://{address}/{path}").with_query(query)
     connector = aiohttp.TCPConnector(ssl=context)

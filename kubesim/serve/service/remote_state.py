@@ -23,7 +23,7 @@ from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop, Simulation
 REACH_SECONDS_MAX = 10.0
 NAMESPACES = b"/registry/namespaces/"
 LEASES = b"/registry/leases/"
-PROTOBUF = b"k8s\0"  # What the values of a real apiserver begin with.
+PROTOBUF = b"k8s\0"  # The prefix of the values that a real API server stores.
 
 
 class LeaseSpec(msgspec.Struct, frozen=True, rename="camel"):
@@ -45,7 +45,7 @@ class RemoteState:
         self._urls = settings.etcd_servers
         self._clients = [client_of(url, settings) for url in self._urls.split(",")]
         self.is_new = False
-        self.unix_ns = 0  # The cluster's last time, judged by its heartbeats; 0 for a new one.
+        self.unix_ns = 0  # The cluster's last time, derived from its Leases; 0 for a new cluster.
         self.found: list[str] = []
 
     async def reach(self) -> None:
@@ -71,7 +71,7 @@ class RemoteState:
         self.unix_ns = max([renewed_ns(kv.value) for kv in await self._first(LEASES)], default=0)
 
     async def _first(self, prefix: bytes, limit: int = 0) -> Sequence[KeyValue]:
-        """The first keys that begin so, from whichever member answers."""
+        """The first keys with this prefix, from the first member that responds."""
         why = ""
         for client in self._clients:
             try:
@@ -103,7 +103,7 @@ class RemoteState:
         """Does nothing: a remote etcd keeps its own log."""
 
     async def end(self, cluster: SimCluster) -> None:
-        """Hangs up."""
+        """Closes the connection to etcd."""
         await cluster.etcd.end()
 
 
@@ -114,7 +114,7 @@ def renewed_ns(lease: bytes) -> int:
 
 
 def client_of(url: str, settings: Settings) -> GrpcClient:
-    """A client of one member; ServiceError if the files for TLS cannot be used."""
+    """A client for one member. Raises ServiceError if the TLS files are invalid."""
     address = urlsplit(url)
     context = None
     if address.scheme == "https":
@@ -122,7 +122,7 @@ def client_of(url: str, settings: Settings) -> GrpcClient:
             context = ssl.create_default_context(cafile=settings.etcd_cafile or None)
             if settings.etcd_certfile:
                 context.load_cert_chain(settings.etcd_certfile, settings.etcd_keyfile)
-        except OSError as error:  # An error of TLS is one, too.
+        except OSError as error:  # Includes ssl.SSLError.
             files = ", ".join(filter(None, (settings.etcd_cafile, settings.etcd_certfile, settings.etcd_keyfile)))
             raise ServiceError(f"invalid certificates for --etcd-servers: {files} ({error})") from None
         context.set_alpn_protocols(["h2"])

@@ -30,12 +30,13 @@ async def body_of(request: web.BaseRequest, bytes_max: int) -> object:
 
 
 async def send_in_chunks(request: web.BaseRequest, news: Object, headers: Mapping[str, str]) -> web.StreamResponse:
-    """Sends the dashboard's news. Those of 10,000 Pods are some 40 MB, so others get their turns in between."""
+    """Streams the dashboard's updates. For 10,000 Pods these are about 40 MB, so other tasks run between chunks."""
     response = web.StreamResponse(headers={**headers, "Content-Type": "application/json"})
-    changes = [dict(change) for change in news["changes"]]  # The feed takes `shows` from the rows that it forgets.
+    # Copied: the feed removes `shows` from the rows that it evicts.
+    changes = [dict(change) for change in news["changes"]]
     rest = orjson.dumps({key: value for key, value in news.items() if key != "changes"})
     await response.prepare(request)
-    with suppress(ConnectionError):  # The reader has left.
+    with suppress(ConnectionError):  # The client has disconnected.
         await response.write(rest[:-1] + b',"changes":[')
         for begin in range(0, len(changes), CHANGES_AT_ONCE):
             await response.write(b"," * bool(begin) + orjson.dumps(changes[begin : begin + CHANGES_AT_ONCE])[1:-1])

@@ -35,7 +35,7 @@ from kubesim.sim.faults import UnknownTargetError
 PATH = "/kubesim/v1/faults"
 VARIABLE = "KUBESIM_FAULTS"
 FAULTS_MAX = 1000
-# Of two reasons with one code the later wins: 409 is Conflict.
+# If two reasons share a code, the later one wins: 409 is Conflict.
 ERRORS_BY_CODE = {kind.code: kind for kind in ERRORS_BY_REASON.values()}
 Verb = Literal["", "get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"]
 
@@ -51,27 +51,27 @@ class RequestAttributes(msgspec.Struct, frozen=True):
 
 
 class RequestFault(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
-    """One fault; a field that is empty matches every request. `struck` counts up to `times`."""
+    """One fault. An empty field matches every request. `struck` counts how often it was triggered, up to `times`."""
 
     do: Literal["refuse", "delay", "lose-answer", "break-watches", "crash", "restart"]
     verb: Verb = ""
     resource: str = ""  # As in a Role: `pods`, `deployments/status`.
     namespace: str = ""
-    name: str = ""  # Of the object in the path, or of what crashes.
-    user_agent: str = ""  # A part of it.
+    name: str = ""  # The object in the request path, or the target of a crash.
+    user_agent: str = ""  # A substring.
     code: int = 500
     seconds: Annotated[float, msgspec.Meta(ge=0, le=3600)] = 1.0
     times: Annotated[int, msgspec.Meta(ge=1)] = 1
     struck: int = 0
 
     def matches(self, asked: RequestAttributes) -> bool:
-        """Whether a request is meant."""
+        """Whether a request matches the fault's fields."""
         fields = ("verb", "resource", "namespace", "name")
         is_alike = all(getattr(self, field) in ("", getattr(asked, field)) for field in fields)
         return is_alike and self.user_agent in asked.user_agent
 
     def awaits(self, asked: RequestAttributes) -> bool:
-        """Whether it strikes this request. A watch is struck only if that verb is named."""
+        """Whether this request triggers the fault. A watch does so only if the fault specifies that verb."""
         is_open = self.do in ("refuse", "delay", "lose-answer") and self.struck < self.times
         return is_open and self.matches(asked) and (asked.verb != "watch" or bool(self.verb))
 
@@ -82,7 +82,7 @@ class RequestFaults:
     def __init__(self, cluster: SimCluster) -> None:
         self._cluster = cluster
         self._faults: list[RequestFault] = []
-        self._watches: dict[int, web.BaseRequest] = {}  # By identity: a request has no hash.
+        self._watches: dict[int, web.BaseRequest] = {}  # Keyed by identity, because a request is not hashable.
         if text := os.environ.get(VARIABLE):
             try:
                 self.add(text.encode(), f"${VARIABLE}")
@@ -90,7 +90,7 @@ class RequestFaults:
                 raise ServiceError(error.message) from None
 
     def add(self, text: bytes, source: str = "the body") -> None:
-        """Takes one fault or a list of them, in JSON: all or none."""
+        """Adds one fault or a list of faults from JSON. If one is invalid, none is added."""
         try:
             found = msgspec.json.decode(text, type=RequestFault | list[RequestFault])
             faults: list[RequestFault] = found if isinstance(found, list) else [found]
@@ -107,7 +107,7 @@ class RequestFaults:
                 fault.struck = 1
 
     def wrap(self, handle: Handle) -> Handle:
-        """The same handler, with faults and their path."""
+        """Wraps a handler so that it injects the faults and serves their endpoint."""
 
         async def disturbed(request: web.BaseRequest) -> web.StreamResponse:
             try:
@@ -146,7 +146,7 @@ class RequestFaults:
         return web.json_response({"faults": msgspec.to_builtins(self._faults)})
 
     async def _strike(self, request: web.BaseRequest, handle: Handle) -> None:
-        """Returns if the request is still to be answered."""
+        """Applies the first matching fault. Returns normally if the request should still be handled."""
         asked = self._asked(request)
         fault = next((each for each in self._faults if asked is not None and each.awaits(asked)), None)
         if fault is None:
@@ -169,7 +169,7 @@ class RequestFaults:
                 fault.struck += 1
 
     def _asked(self, request: web.BaseRequest) -> RequestAttributes | None:
-        """None for discovery and other pages."""
+        """The attributes of a resource request; None for discovery and other non-resource paths."""
         server = self._cluster.apiserver
         target = parse_path(request.rel_url.raw_path, server.catalogue.find) if server is not None else None
         if target is None:
@@ -180,7 +180,7 @@ class RequestFaults:
 
 
 def hang_up(request: web.BaseRequest) -> NoReturn:
-    """Breaks the connection instead of answering. The handler ends as it does when the client has hung up."""
+    """Aborts the connection without a response. The handler ends as if the client had disconnected."""
     if request.transport is not None:
         request.transport.abort()
     raise asyncio.CancelledError

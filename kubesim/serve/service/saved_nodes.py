@@ -16,14 +16,14 @@ from kubesim.kubelet import NodeConfig
 from kubesim.serve.service.control.nodes import new_node
 from kubesim.serve.service.profile import Settings
 
-if TYPE_CHECKING:  # Only some clusters play scenarios.
+if TYPE_CHECKING:  # Only some clusters run scenarios.
     from kubesim.lessons.scenario import Loaded
 
 Described = Mapping[str, NodeConfig]  # The nodes of a scenario's file, by name.
 
 
 def described_nodes(loaded: Loaded | None) -> Described:
-    """The machines that a scenario's file describes, by name."""
+    """The nodes that a scenario's file describes, by name."""
     if loaded is None:
         return {}
     from kubesim.lessons.scenario.nodes import nodes_of
@@ -32,7 +32,7 @@ def described_nodes(loaded: Loaded | None) -> Described:
 
 
 def machines_of(settings: Settings, described: Described) -> list[NodeConfig]:
-    """The machines that a profile has: as they were, as the scenario describes them, or plain ones."""
+    """The nodes of a profile: as stored, as described by the scenario, or with the defaults."""
     nodes: list[NodeConfig] = []
     for name in settings.nodes:
         if name in settings.machines:
@@ -68,5 +68,5 @@ def node_overrides(node: NodeConfig, described: Described) -> dict[str, Any]:
 
 def fields(node: NodeConfig) -> dict[str, Any]:
     """A node's fields as plain values."""
-    builtins: dict[str, Any] = msgspec.to_builtins(node, enc_hook=dict)  # Read-only mappings are no dicts.
+    builtins: dict[str, Any] = msgspec.to_builtins(node, enc_hook=dict)  # Read-only mappings are not dicts.
     return builtins

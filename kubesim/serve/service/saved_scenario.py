@@ -41,8 +41,8 @@ from kubesim.sim.blocking_work import off_loop
 
 LEFT_OUT = ("Event", "Lease", "Endpoints", "EndpointSlice")
 FIRST_NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
-PROGRAMS = ("kubectl", "helm", "Helm")  # Managers of users' objects from before the known past.
-TOGETHER_SECONDS = 0.25  # What one command does to several objects is one step.
+PROGRAMS = ("kubectl", "helm", "Helm")  # Field managers that identify users' objects from before the retained history.
+TOGETHER_SECONDS = 0.25  # Changes within this interval, such as those of one command, form one step.
 
 
 async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files: Files) -> Files:
@@ -81,7 +81,7 @@ def read_user_actions(
         change = moment.change
         origin = moment.origin
         seconds = (moment.time_ns - cluster.booted_ns) / 1e9
-        # An outside program is no component of the cluster, and does not react to another change.
+        # An external client is not a cluster component, and its write is not caused by another change.
         is_users = origin.by == "kubectl" or (origin.by and origin.by not in components and not origin.causes)
         if change.kind in LEFT_OUT or (change.kind, change.new.name) in own:
             continue
@@ -90,14 +90,14 @@ def read_user_actions(
                 gone[change.new.name] = node_spec(change.object)
                 writer.deeds.append(UserAction(seconds, other={"fault": {"stop": change.new.name}}))
             writer.change(seconds, change)
-    for record in past.records:  # Also those from before the known past: a machine may be off since then.
+    for record in past.records:  # Includes those from before the retained history: a node may still be off.
         if record.event in (FAULT, REGISTRY) and record.time_ns >= cluster.booted_ns:
             writer.deeds.append(UserAction((record.time_ns - cluster.booted_ns) / 1e9, other=step_of(record)))
     return list(gone.values())
 
 
 def step_of(record: Record) -> Object:
-    """A fault, or a change of a registry, as a scenario's file has it."""
+    """Converts a fault or a registry change to a scenario step."""
     if record.event == REGISTRY:
         return {"registry": record.fields["change"]}
     fields = {key.removesuffix("_seconds"): value for key, value in record.fields.items()}
@@ -151,7 +151,7 @@ def zipped(files: Files, folder: str) -> bytes:
 
 
 def nodes_of(cluster: SimCluster, gone: list[Object]) -> int | list[Object]:
-    """The machines as a scenario has them."""
+    """The `nodes` field of the scenario: a count or a list."""
     runtime = cluster.nodes[0].runtime if cluster.nodes else "containerd"
     if not gone and runtime == "containerd" and cluster.nodes == default_nodes(len(cluster.nodes)):
         return len(cluster.nodes)
@@ -159,7 +159,7 @@ def nodes_of(cluster: SimCluster, gone: list[Object]) -> int | list[Object]:
 
 
 def machine(node: NodeConfig) -> Object:
-    """The fields of one machine that differ from the defaults."""
+    """The fields of one node that differ from the defaults."""
     plain = NodeConfig(name=node.name)
     found: dict[str, Any] = {"name": node.name}
     found |= {key: node.capacity[key] for key in ("cpu", "memory") if node.capacity[key] != plain.capacity[key]}

@@ -20,14 +20,14 @@ from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import SimulationError
 
 LINES_MAX = 200
-OF_THE_AUTHOR = ("say", "step", "output", "met", "failed")  # The page's own story has the rest.
+OF_THE_AUTHOR = ("say", "step", "output", "met", "failed")  # The dashboard's narration shows the other styles.
 
 
 class Player:
     """Runs scenarios on one cluster; `pause` stops its clock."""
 
     def __init__(self, cluster: SimCluster, pause: Callable[[], Awaitable[object]], log: Callable[..., None]) -> None:
-        self.is_watched: Callable[[], bool] = lambda: self._was_shown  # Whether questions are put.
+        self.is_watched: Callable[[], bool] = lambda: self._was_shown  # Whether to pause at questions.
         self._was_shown = False
         self._cluster = cluster
         self._pause = pause
@@ -36,7 +36,7 @@ class Player:
         self._sheet: dict[str, Any] = {}
 
     def sheet(self) -> dict[str, Any]:
-        """The last scenario as a page shows it: title, about, lines, the question that it waits at, its end."""
+        """The last scenario for the dashboard: its title, description, lines, pending question and final message."""
         self._was_shown = bool(self._sheet)
         return self._sheet
 
@@ -69,7 +69,7 @@ class Player:
         return {"scenario": name, "held": result.ok, "seconds": round(result.seconds, 3), "expectations": expectations}
 
     async def play_first(self, loaded: Loaded) -> None:
-        """The scenario that a cluster was started with; a failure is only logged."""
+        """Runs the scenario that a cluster was started with. A failure is only logged."""
         try:
             await self.play(loaded)
         except (ScenarioError, NotReachedError, SimulationError) as error:
@@ -80,7 +80,7 @@ class Player:
         if self.is_watched():
             self._sheet["question"] = question.as_data()
             await self._pause()
-            await asyncio.sleep(1e-6)  # Which takes until the clock runs again.
+            await asyncio.sleep(1e-6)  # Returns once the clock runs again.
             self._sheet["question"] = None
 
     def _log_line(self, line: Line) -> None:

@@ -16,11 +16,12 @@ from kubesim.serve.service.profile import Profile
 
 
 def make_place(profile: Profile, name: str, contexts: Sequence[str]) -> ScriptEnvironment:
-    """Makes HOME/PROFILE/NAME anew. Its kubeconfig has the cluster under each of the contexts; the first is current.
+    """Recreates HOME/PROFILE/NAME. Its kubeconfig has the cluster under each of the contexts; the first is current.
 
-    The kubeconfig has a separate certificate, which opens the whole Kubernetes API but not the control endpoint.
+    The kubeconfig has a separate certificate, which grants full access to the Kubernetes API but none to the control
+    API.
     """
-    from kubesim.serve.service.certificates import issue_admin  # A browser imports this module and has no cryptography.
+    from kubesim.serve.service.certificates import issue_admin  # Lazy: the browser has no cryptography.
 
     place = ScriptEnvironment(profile.folder / name)
     shutil.rmtree(place.folder, ignore_errors=True)
@@ -34,7 +35,7 @@ def make_place(profile: Profile, name: str, contexts: Sequence[str]) -> ScriptEn
 
 @contextmanager
 def speed_up_clock(profile: Profile) -> Iterator[None]:
-    """Lets the cluster's time pass faster while scripts run, also if it stood still."""
+    """Speeds up the cluster's clock while scripts run, even if it was paused."""
     before: dict[str, Any] = ask(profile, "GET", "clock")
     ask(profile, "POST", "speed", {"speed": max(SPEED, before["speed"])})
     ask(profile, "POST", "resume")
@@ -47,7 +48,7 @@ def speed_up_clock(profile: Profile) -> Iterator[None]:
 
 
 def real_kubectl() -> str:
-    """The user's kubectl; ServiceError if there is none."""
+    """The path of the user's kubectl. Raises ServiceError if it is not installed."""
     found = shutil.which("kubectl")
     if found is None:
         raise ServiceError("the scripts of this exercise need kubectl, and it is not installed")

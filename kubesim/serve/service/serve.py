@@ -14,7 +14,7 @@ from __future__ import annotations
 import gc
 
 if __name__ == "__main__":
-    gc.disable()  # As in the command line: nothing that imports make is garbage. `sim.run` turns it on again.
+    gc.disable()  # As in the command line: imports create no garbage. `sim.run` enables it again.
 
 import asyncio
 import errno
@@ -55,10 +55,10 @@ from kubesim.serve.service.tls import admin_digest, server_context
 from kubesim.sim import NANOSECONDS_PER_SECOND, SimLoop, Tasks, run
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
 
-BOOT_SECONDS_MAX = 300  # In virtual time: a boot has an end, whatever it begins with.
+BOOT_SECONDS_MAX = 300  # In virtual time. Every boot ends, whatever the initial state.
 BOOT_SECONDS = 10  # How long a boot takes in virtual time, however many nodes there are.
 
-if TYPE_CHECKING:  # Only some clusters play scenarios or are on a bus; the others start without reading these.
+if TYPE_CHECKING:  # Only some clusters use MQTT or a served or external etcd; the others do not import these.
     from kubesim.serve.service.bus import Bus
     from kubesim.serve.service.etcd_ports import EtcdPorts
     from kubesim.serve.service.remote_state import RemoteState
@@ -116,7 +116,7 @@ class Service:
             tasks.spawn(enforce_history_limit(cluster, self._settings.history_bytes), "history")
             tasks.spawn(state.keep_log_short(cluster.etcd), "log")
             if self._scenario is not None and self._exercise is None and state.is_new:
-                if self._profile.exercise_file.exists():  # The page of a course has asked for it, and is on its way.
+                if self._profile.exercise_file.exists():  # A course page has requested it and is about to connect.
                     control.player.is_watched = lambda: True
                 tasks.spawn(control.player.play_first(self._scenario), "scenario")
             ended_by = await self._ending
@@ -130,7 +130,7 @@ class Service:
         await front.stop()
         await cluster.stop()
         if ended_by == signal.SIGHUP:
-            await cluster.etcd.end()  # The next cluster goes on with nothing of this one.
+            await cluster.etcd.end()  # The next cluster reuses none of this state.
             return ended_by
         await state.end(cluster)
         await self._keep_story(cluster)
@@ -157,7 +157,7 @@ class Service:
         cluster.on_apiserver.append(equip)
 
     async def _keep_story(self, cluster: SimCluster) -> None:
-        """The cluster itself is safe by now."""
+        """Stores the last narrated lines. The cluster's state is already saved, so a failure is only logged."""
         from kubesim.serve.service.story import save_story
 
         try:
@@ -189,7 +189,7 @@ class Service:
             epoch = max(wall_now() - timedelta(seconds=TAKE_OVER_SECONDS), kept)
         seed = self._settings.seed or int(
             epoch.timestamp()
-        )  # Another one at every start, or names and uids would come again.
+        )  # A new seed at every start, so that names and UIDs do not repeat.
         trust = served_trust(self._profile.folder)
         cluster = self._described.cluster(seed, epoch=epoch, writes_policy=True, trust=trust, etcd=state.make_etcd)
         cluster.sim.trace.subscribe(self._log.record(cluster.sim.clock))
@@ -216,7 +216,7 @@ class Service:
         )
         page_terminal = "kubesim.serve.service.dashboard_terminal:PageTerminal"
         terminal = cache(lambda: resolve_name(page_terminal)(cluster, self._profile, self._exercise))
-        control.commands |= {  # They are about the profile, not its cluster; imported at the first request.
+        control.commands |= {  # These act on the profile, not its cluster, and are imported on first use.
             "POST course": lambda body: resolve_name("kubesim.serve.service.course:course_overview")(
                 self._profile, body
             ),
@@ -232,7 +232,7 @@ class Service:
         return earlier_story(self._profile)
 
     def _bus(self, cluster: SimCluster, control: Control) -> Bus | None:
-        """The bus, if the profile is on one; it begins at once."""
+        """Starts the MQTT bus, if the profile has a broker."""
         if not self._settings.mqtt:
             return None
         from kubesim.serve.bridge.address import parse_address
@@ -272,7 +272,7 @@ class Service:
         return server
 
     async def _serve_etcd(self, cluster: SimCluster) -> EtcdPorts | None:
-        """The etcd of the cluster, for clients of its own, if the profile wants that."""
+        """Serves the cluster's etcd to external clients, if the profile enables that."""
         if not self._settings.etcd_port:
             return None
         from kubesim.serve.service.etcd_ports import EtcdPorts
@@ -282,7 +282,7 @@ class Service:
         return ports
 
     def _audit(self) -> Callable[[bytes], Any] | None:
-        """Where the audit log goes, each line at once."""
+        """The unbuffered writer for the audit log, if there is one."""
         if not self._settings.audit_log:
             return None
         try:
@@ -293,7 +293,7 @@ class Service:
             ) from None
 
     def _keep(self, **changes: Any) -> None:
-        """Changes the profile's settings, for this run and the next one."""
+        """Updates the profile's settings for this run and later ones."""
         self._settings = msgspec.structs.replace(self._settings, **changes)
         try:
             self._profile.save(self._settings)
@@ -320,9 +320,9 @@ async def boot(
     goes_on: bool = False,
     first: Callable[[SimCluster], Awaitable[None]] | None = None,
 ) -> None:
-    """Everything up to the moment in which virtual and real time agree.
+    """Boots the cluster, and runs it until virtual time has caught up with real time.
 
-    `goes_on`: it restarts from stored state. `first`: what is done before the cluster is served.
+    `goes_on` is true for a restart from stored state. `first` runs before the cluster is served.
     """
     try:
         with follow_boot(cluster, tell):
@@ -342,17 +342,17 @@ async def boot(
 
 
 def port_in_use(port: int) -> str:
-    """The sentence about it."""
+    """The error message for a port that is in use."""
     return f"port {port} is in use by another program; choose another with --port, or 0 for a free one"
 
 
 def run_service(profile: Profile, settings: Settings, tell: Tell, out: TextIO) -> int:
-    """Runs a service in this process until a signal ends it; the result is the signal."""
+    """Serves a cluster in this process until it receives a signal, and returns the signal."""
     return run(lambda: Service(profile, settings, tell, out).run())
 
 
 def main(arguments: list[str]) -> int:
-    """The background process: waits until its certificates are there, then serves."""
+    """The entry point of the background process: waits for its certificates, then serves."""
     home, name, report = arguments
     profile = Profile(Path(home), name)
     with os.fdopen(int(report), "w") as reports:
@@ -366,13 +366,13 @@ def main(arguments: list[str]) -> int:
                     reports.close()
 
         if not sys.stdin.readline():
-            return 1  # The parent process gave up.
+            return 1  # The parent process has aborted the start.
         try:
             service = Service(profile, profile.settings(), tell, sys.stderr)
             while run(service.run) == signal.SIGHUP:
                 profile.begin_exercise()
                 service = Service(profile, profile.settings(), tell, sys.stderr)
-                gc.collect()  # The cluster before it is full of cycles, and `run` takes all there is for permanent.
+                gc.collect()  # The previous cluster has reference cycles, and `run` freezes all existing objects.
         except ServiceError as error:
             tell({"error": str(error)})
             return 2
@@ -381,5 +381,5 @@ def main(arguments: list[str]) -> int:
 
 if __name__ == "__main__":
     code = main(sys.argv[1:])
-    gc.freeze()  # Else `kubesim stop` waits until Python has taken the cluster apart.
+    gc.freeze()  # Otherwise `kubesim stop` waits until Python has freed the cluster's objects.
     sys.exit(code)

@@ -38,7 +38,7 @@ PURPOSES = {  # By their names in `ExtendedKeyUsageOID`.
 
 
 class RsaSigner:
-    """RS256 with the key of a profile's folder."""
+    """Signs tokens with RS256, using the key in a profile's directory."""
 
     algorithm = "RS256"
 
@@ -54,14 +54,14 @@ class RsaSigner:
         return encoded(hashlib.sha256(self._key().public_key().public_bytes(*encoding)).digest())
 
     def sign(self, message: bytes) -> bytes:
-        """The signature."""
+        """Returns the signature of a message."""
         from cryptography.hazmat.primitives import hashes
         from cryptography.hazmat.primitives.asymmetric import padding
 
         return self._key().sign(message, padding.PKCS1v15(), hashes.SHA256())
 
     def verify(self, message: bytes, signature: bytes) -> bool:
-        """Whether it is ours."""
+        """Whether the signature was created with this key."""
         from cryptography.exceptions import InvalidSignature
         from cryptography.hazmat.primitives import hashes
         from cryptography.hazmat.primitives.asymmetric import padding
@@ -112,7 +112,7 @@ class Authority:
         self._files = files_of(folder)
 
     def sign(self, request_pem: str, seconds: int, usages: tuple[str, ...]) -> str:
-        """The certificate, as PEM; ValueError if the request is none or its signature is not its key's."""
+        """Issues a certificate as PEM. Raises ValueError if the request or its signature is invalid."""
         from cryptography import x509
         from cryptography.hazmat.primitives import hashes, serialization
         from cryptography.x509.oid import ExtendedKeyUsageOID
@@ -146,7 +146,7 @@ class Authority:
             names = request.extensions.get_extension_for_class(x509.SubjectAlternativeName)
             builder = builder.add_extension(names.value, critical=names.critical)
         except x509.ExtensionNotFound:
-            pass  # Most requests of clients name nothing but a subject.
+            pass  # Most client requests have only a subject.
         return builder.sign(pair.key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
 
 

@@ -24,10 +24,10 @@ from kubesim.sim import Simulation
 class State:
     """The state of one profile, for one run of its cluster."""
 
-    make_etcd: Callable[[Simulation, str], Etcd] | None = None  # The cluster makes its own.
+    make_etcd: Callable[[Simulation, str], Etcd] | None = None  # The cluster creates its built-in etcd.
 
     def __init__(self, profile: Profile, log: Log) -> None:
-        """Reads what is there; ServiceError if it is damaged."""
+        """Reads the stored state. Raises ServiceError if it is corrupted."""
         self._profile = profile
         self._log = log
         try:
@@ -41,13 +41,13 @@ class State:
             raise ServiceError(f"{profile.etcd_folder} cannot be written ({error}); free some disk space") from None
         self._first_release = read_first_release(profile) if self._storage.is_new else None
         self.is_new = self._storage.is_new and self._first_release is None  # The profile never had a cluster.
-        self.unix_ns = self._storage.unix_ns  # What the cluster's clock said last; 0 for a new one.
+        self.unix_ns = self._storage.unix_ns  # The cluster's last recorded time; 0 for a new one.
         if self._first_release is not None:
             self.unix_ns = self._first_release.unix_ns
         self.found = recovery_notes(self._storage)  # Messages for the user about the last run's end.
 
     async def install(self, etcd: Etcd, *, survives_power_loss: bool) -> None:
-        """Puts the state into a new etcd, which keeps its writes here from now on."""
+        """Loads the state into a new etcd, which stores its writes here from now on."""
         if self._first_release is not None:
             assert isinstance(etcd, Member), "the first release knew no other"
             restore(etcd.machine, self._first_release)
@@ -73,7 +73,7 @@ class State:
 
 
 def recovery_notes(storage: Storage) -> list[str]:
-    """Sentences about a run that did not end in good order; none if it did."""
+    """Messages about an unclean shutdown; empty after a clean one."""
     if not storage.logged:
         return []
     told = f"The last run was not stopped cleanly; {storage.logged} writes were recovered from its log."

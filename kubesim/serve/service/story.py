@@ -44,5 +44,5 @@ def earlier_story(profile: Profile) -> list[Object]:
 
 
 def is_line(line: object) -> TypeGuard[Object]:
-    """Whether it has all fields of one."""
+    """Whether a value has all fields of a narrated line."""
     return isinstance(line, dict) and all(isinstance(line.get(field), str) for field in ("date", *FIELDS))

@@ -45,7 +45,7 @@ class Supervisor:
         loop.call_later(seconds, self._restart, process, context=Context())
 
     def _failed(self) -> Process | None:
-        """The process whose task is the one that failed, if it is still that run of it."""
+        """The process that owns the failed task, unless it has stopped or restarted since."""
         life = LIFE.get()
         hosts = self._sim.faults.hosts.values()
         processes = (process for host in hosts for process in host.processes.values())

@@ -24,7 +24,7 @@ from kubesim.serve.service.profile import Profile, write_atomically
 from kubesim.serve.service.script_place import make_place, speed_up_clock
 
 PLACE = "task"
-SCRIPT_SECONDS_MAX = 60.0  # Real ones: an hour of the cluster.
+SCRIPT_SECONDS_MAX = 60.0  # In real time, which is an hour of virtual time.
 
 
 class TaskProgress(msgspec.Struct, frozen=True):
@@ -35,14 +35,14 @@ class TaskProgress(msgspec.Struct, frozen=True):
 
     @classmethod
     def of(cls, profile: Profile) -> TaskProgress:
-        """As it was kept; the beginning if nothing was."""
+        """Loads the stored progress, or the initial progress if there is none."""
         try:
             return msgspec.json.decode(standing_file(profile).read_bytes(), type=cls)
         except (OSError, msgspec.MsgspecError):
             return cls()
 
     def goals(self, task: Task) -> list[Result]:
-        """Every goal as it was found last: a check each, or where steps follow each other a step each."""
+        """The last result of every goal: one per check, or one per step if the steps are sequential."""
         if task.in_order:
             seen = {self.step: next((each.seen for each in self.results if not each.holds), "")}
             return [
@@ -53,12 +53,12 @@ class TaskProgress(msgspec.Struct, frozen=True):
         return list(self.results) or [Result(check.say, holds=False, points=check.points) for check in checks]
 
     def keep(self, profile: Profile) -> None:
-        """Writes it down."""
+        """Stores the progress."""
         write_atomically(standing_file(profile), msgspec.json.encode(self))
 
 
 def standing_file(profile: Profile) -> Path:
-    """Where it is kept."""
+    """The file that stores a task's progress."""
     return profile.folder / "task.json"
 
 
@@ -84,9 +84,9 @@ class TaskRun:
         return self._set_up(0)
 
     def check(self) -> list[str]:
-        """Judges the open steps, keeps the results, and goes on to the next step when one is done.
+        """Checks the open steps, stores the results, and advances to the next step when one is done.
 
-        The result is what went wrong while that was prepared.
+        Returns the errors from setting up that step.
         """
         standing = TaskProgress.of(self._profile)
         checks = [check for step in self._task.open_steps(standing.step) for check in step.checks]
@@ -97,7 +97,7 @@ class TaskRun:
             standing = TaskProgress(standing.step + 1)
             problems = self._set_up(standing.step)
             if self._task.steps[standing.step :] and not any(step.checks for step in self._task.steps[standing.step :]):
-                standing = TaskProgress(len(self._task.steps))  # Only texts follow.
+                standing = TaskProgress(len(self._task.steps))  # The remaining steps have no checks.
         else:
             standing = TaskProgress(standing.step, results)
         standing.keep(self._profile)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 
 class Files(NamedTuple):
-    """Where a profile keeps its certificates."""
+    """The paths of a profile's certificates and keys."""
 
     authority: Path
     authority_key: Path
@@ -25,17 +25,18 @@ def files_of(folder: Path) -> Files:
 
 
 def admin_digest(folder: Path) -> str:
-    """The SHA-256 of the administrator's certificate, as `ClientCertificate.digest` has it."""
+    """The SHA-256 of the administrator's certificate, in the format of `ClientCertificate.digest`."""
     return hashlib.sha256(ssl.PEM_cert_to_DER_cert(files_of(folder).admin.read_text(encoding="ascii"))).hexdigest()
 
 
 def server_context(folder: Path) -> ssl.SSLContext:
-    """TLS as a kube-apiserver speaks it: a client may bring a certificate of our authority, or none."""
+    """The server's TLS context. As with kube-apiserver, a client may present a certificate from the CA, or none."""
     files = files_of(folder)
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=str(files.authority))
     context.load_cert_chain(files.server, files.server_key)
     context.verify_mode = ssl.CERT_OPTIONAL
-    context.set_ecdh_curve("prime256v1")  # Every client knows it. OpenSSL 3.0 takes three times as long to choose one.
+    # All clients support it. OpenSSL 3.0 takes three times as long to negotiate one.
+    context.set_ecdh_curve("prime256v1")
     context.sslobject_class = AlertingSSLObject
     return context
 
@@ -43,17 +44,17 @@ def server_context(folder: Path) -> ssl.SSLContext:
 class AlertingSSLObject(ssl.SSLObject):
     """Sends a TLS alert when a client certificate is rejected. asyncio would close the connection before sending it.
 
-    A kube-apiserver ends the handshake and answers 401; Python's TLS cannot take a certificate without trusting it.
+    kube-apiserver completes the handshake and returns 401, but Python's TLS cannot accept an untrusted certificate.
     """
 
     _refusal: ssl.SSLError | None = None
 
     def do_handshake(self) -> None:
-        """Fails one step later than OpenSSL's."""
+        """Raises a verification error one call later than OpenSSL, so that the alert is sent first."""
         if self._refusal is not None:
             raise self._refusal
         try:
             super().do_handshake()
         except ssl.SSLCertVerificationError as error:
             self._refusal = error
-            raise ssl.SSLWantReadError from error  # Upon this asyncio sends what is waiting.
+            raise ssl.SSLWantReadError from error  # This makes asyncio flush the pending output.

@@ -26,7 +26,7 @@ async def _play(loaded: Loaded, seconds: float, body: dict[str, object]) -> dict
     kept[0].on_booted.append(lambda: booted.set_result(None))
     try:
         await booted
-        # Steps of the same moment are taken first.
+        # Steps at the same time run first.
         await asyncio.sleep(min(seconds + 1e-6, loaded.scenario.spec.until - 1e-6))
         return await trace_packet_path(kept[0], body)
     finally:

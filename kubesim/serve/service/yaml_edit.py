@@ -14,7 +14,7 @@ import yaml
 
 WIDTH = 1 << 30  # No line is folded.
 
-Edit = tuple[int, int, str]  # What stands from here to there is replaced by this.
+Edit = tuple[int, int, str]  # The start and end offsets, and the replacement text.
 
 
 def apply_edits(text: str, wanted: yaml.MappingNode) -> str:
@@ -23,7 +23,8 @@ def apply_edits(text: str, wanted: yaml.MappingNode) -> str:
         content = plain(wanted)
         newline = "\r\n" if "\r\n" in text else "\n"
         changed = text
-        # PyYAML's own reader counts characters, whichever libyaml is installed. From the end, so that places hold.
+        # PyYAML's pure-Python reader counts characters, whichever libyaml is installed. Edits are applied from the end,
+        # so that the offsets stay valid.
         root = yaml.compose(text, Loader=yaml.SafeLoader)
         for begin, end, new in reversed(sorted(_edits(text, root, content), key=lambda edit: edit[0])):  # noqa: C413
             changed = changed[:begin] + new.replace("\n", newline) + changed[end:]
@@ -34,7 +35,7 @@ def apply_edits(text: str, wanted: yaml.MappingNode) -> str:
 
 
 def plain(node: yaml.Node | None) -> Any:
-    """A tree as lists and dicts, with every scalar as its letters."""
+    """Converts a tree to lists and dicts, with every scalar as a string."""
     if isinstance(node, yaml.MappingNode):
         return {str(key.value): plain(value) for key, value in node.value}
     return [plain(item) for item in node.value] if isinstance(node, yaml.SequenceNode) else node and node.value
@@ -84,7 +85,7 @@ def _appended(text: str, node: yaml.CollectionNode, more: object) -> Edit:
 
 
 def _block(value: object, column: int) -> str:
-    """A value in lines, of which the first begins at `column`."""
+    """Formats a value in block style, with its first line starting at `column`."""
     written = yaml.dump(value, Dumper=yaml.CSafeDumper, sort_keys=False, allow_unicode=True, width=WIDTH)
     return written.rstrip("\n").replace("\n", "\n" + " " * column)
 
@@ -95,10 +96,10 @@ def _last(node: yaml.Node) -> yaml.Node:
 
 
 def _end(node: yaml.Node) -> int:
-    """Where a value's last letter is. The mark of a block is further on, behind the comments that follow it."""
+    """The offset at which a value ends. A block's end mark is later, after the comments that follow it."""
     while isinstance(node, yaml.CollectionNode) and not node.flow_style:
         node = _last(node)
-    return int(node.end_mark.index) - (node.end_mark.column == 0)  # A `|` text takes its line break with it.
+    return int(node.end_mark.index) - (node.end_mark.column == 0)  # A `|` scalar includes its line break.
 
 
 def _line_end(text: str, index: int) -> int:

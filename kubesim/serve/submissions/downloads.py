@@ -64,7 +64,7 @@ def exercise_of_download(content: bytes) -> str | None:
 
 
 def replay_download(download: Path, exercise_file: Path, seconds_max: float) -> Outcome:
-    """Raises ServiceError if the file cannot be replayed within so many real seconds."""
+    """Replays a download in a subprocess. Raises ServiceError if that fails or exceeds `seconds_max` of real time."""
     command = (sys.executable, "-P", "-m", "kubesim.serve.submissions.downloads", str(download), str(exercise_file))
     try:
         ended = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=seconds_max, check=False)

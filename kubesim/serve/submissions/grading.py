@@ -116,12 +116,12 @@ def grade_submission(submission: Submission, seconds_max: float | None, profile:
 
 
 def solution_names(submission: Submission) -> list[str]:
-    """The files of each solution, as a teacher reads them."""
+    """The file names of each solution, for the teacher's report."""
     return [*submission.downloads, *(each.name for each in submission.solutions)]
 
 
 def grade_solutions(submission: Submission, seconds_max: float | None, profile: Profile) -> Iterator[tuple[str, Grade]]:
-    """The name and the grade of one solution after the other."""
+    """Grades the solutions one at a time, and yields each one's name and grade."""
     attempt = GradingAttempt(submission.student, submission.exercise, submission.directory)
     for name, download in submission.downloads.items():
         yield name, grade_download(attempt, name, download, seconds_max or REPLAY_SECONDS)

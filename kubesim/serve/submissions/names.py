@@ -59,7 +59,7 @@ class ExerciseNames:
         return next((name for name, pattern in self._patterns.items() if pattern.search(text)), None)
 
     def removed_from(self, text: str) -> str:
-        """`ana` of `wrong-port-ana`."""
+        """Removes the exercise's name from the text: `wrong-port-ana` becomes `ana`."""
         name = self.found_in(text)
         return text if name is None else self._patterns[name].sub("", text, count=1).strip(SEPARATORS)
 

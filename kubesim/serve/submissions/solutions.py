@@ -38,7 +38,7 @@ class Plan(NamedTuple):
 
 
 def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]) -> Plan:
-    """There are no solutions if nothing that was submitted can be graded."""
+    """Decides what to run. The plan has no solutions if none of the submitted files can be graded."""
     files = {str(file.path): file._replace(content=with_unix_text(file.content)) for file in submitted}
     contents = {path: file.content for path, file in files.items()}
     read = {name: path for name in files_to_read(exercise) if (path := find_file(name, contents))}
@@ -111,7 +111,7 @@ def find_file(name: str, paths: Iterable[str]) -> str | None:
 
 
 def comparable(name: str) -> str:
-    """`answer.txt` for `Answer (1).TXT` and for `answer.txt.txt`, as Notepad saves it."""
+    """Normalizes a file name: `Answer (1).TXT` and Notepad's `answer.txt.txt` both become `answer.txt`."""
     name = re.sub(r"(\.\w+)\.txt$", r"\1", COPY_NUMBER.sub("", name).casefold())
     return re.sub(r"\.(yml|json)$", ".yaml", name)
 
@@ -201,7 +201,7 @@ def used_by_scripts(inside: Mapping[str, str], script_text: str, contents: Mappi
 
 
 def why_unused(path: str, content: bytes, scripts: Sequence[str], rivals: Sequence[str]) -> str:
-    """The reason that a teacher reads."""
+    """Why a file was not used, for the teacher's report."""
     if scripts[0]:
         return f"not used by {posixpath.basename(scripts[0])}"
     if path in rivals:

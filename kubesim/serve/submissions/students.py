@@ -42,7 +42,7 @@ class Roster:
 
     def __init__(self, root: Entry, graded: ExerciseNames, known: ExerciseNames) -> None:
         self.students: dict[str, Student] = {}
-        self.ignored: list[Ignored] = []  # What belongs to no student.
+        self.ignored: list[Ignored] = []  # Entries that belong to no student.
         self._graded = graded
         self._known = known
         self._add_class(root, root.children(), ())
@@ -131,7 +131,7 @@ def work_in(entry: Entry) -> list[Entry]:
 
 
 def may_hold_work(entry: Entry) -> bool:
-    """False for what platforms put beside the students, such as a spreadsheet or an index page."""
+    """False for the extra files in a platform's export, such as a spreadsheet or an index page."""
     has_known_name = entry.name.lower().endswith(SOLUTION_SUFFIXES) or parse_platform_name(entry.name) is not None
     return entry.is_container or has_known_name or holds_download(entry)
 

@@ -19,7 +19,7 @@ from kubesim.serve.browser.site.fetching import PYTHON, WHEELS, Files, Progress,
 
 HERE = Path(__file__).parent
 STANDARD = f"lib/python{PYTHON}"
-# What only serves sockets, processes, other people's clusters, tests and debugging.
+# Modules that are only needed for sockets, processes, real clusters, tests and debugging.
 LEFT_OUT = re.compile(
     r"(kubesim/(serve/(bridge|submissions)|serve/browser/(page|site)|cli/(coverage|top)|etcd/grpc"
     r"|interop/(importing|what_if)|history/web/page|testing)"
@@ -32,7 +32,7 @@ LEFT_OUT = re.compile(
 
 
 def bundle(progress: Progress) -> bytes:
-    """The file, not compressed yet."""
+    """Builds the uncompressed bundle."""
     pyodide = npm_package("pyodide", progress)
     with ZipFile(BytesIO(pyodide["python_stdlib.zip"])) as archive:
         files = {each.filename: archive.read(each) for each in archive.infolist() if not each.is_dir()}
@@ -49,14 +49,14 @@ def bundle(progress: Progress) -> bytes:
 
 
 def joined(files: Files) -> bytes:
-    """Files of one type stand together, which compresses better."""
+    """Concatenates the files after an index, grouped by type because that compresses better."""
     names = sorted(files, key=lambda name: (Path(name).suffix, name))
     index = json.dumps([(name, len(files[name])) for name in names]).encode()
     return b"".join([index, b"\n", *(files[name] for name in names)])
 
 
 def in_node(bundled: bytes, program: str) -> Files:
-    """Runs a Python program as a tab would, but in Node. The result is what it writes into /out."""
+    """Runs a Python program in Pyodide on Node.js, and returns the files that it writes to /out."""
     scripts = {"python.mjs": HERE.parent / "page" / "python.js", "in_node.mjs": HERE / "in_node.mjs"}
     given = npm_package("pyodide") | {name: path.read_bytes() for name, path in scripts.items()}
     with TemporaryDirectory() as name:
@@ -68,13 +68,13 @@ def in_node(bundled: bytes, program: str) -> Files:
 
 
 def empty_zip() -> bytes:
-    """Stands for the standard library that Pyodide insists on loading."""
+    """A placeholder for the standard library archive, which Pyodide always loads."""
     ZipFile(content := BytesIO(), "w").close()
     return content.getvalue()
 
 
 def write(folder: Path, files: Files) -> None:
-    """Writes files, with the folders that they need."""
+    """Writes files, creating their parent directories."""
     for name, content in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_bytes(content)

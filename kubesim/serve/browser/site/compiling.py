@@ -28,7 +28,10 @@ def try_tabs() -> None:
 
 
 def compile_imported(out: Path) -> None:
-    """Without docstrings and assertions, a fifth of the size; but the command line's docstrings are its help."""
+    """Compiles the imported modules.
+
+    Removing docstrings and assertions saves space, but the command line keeps its docstrings, which are its help text.
+    """
     for module in list(sys.modules.values()):
         source = getattr(module, "__file__", None) or ""
         if source.endswith(".py") and Path(source).is_file():

@@ -45,11 +45,11 @@ Progress = Callable[[str], None]
 
 
 class SiteError(Exception):
-    """No site can be built; the message says why and what to do."""
+    """The site cannot be built; the message says why and what to do."""
 
 
 def cache_folder() -> Path:
-    """Where fetched packages are kept, and what takes long to make of them."""
+    """The cache directory for downloaded packages and slow build artifacts."""
     base = os.environ.get("XDG_CACHE_HOME", "")
     folder = (Path(base) if base.startswith("/") else Path.home() / ".cache") / "kubesim" / "site"
     folder.mkdir(parents=True, exist_ok=True)
@@ -57,7 +57,7 @@ def cache_folder() -> Path:
 
 
 def npm_package(name: str, progress: Progress = lambda _: None) -> Files:
-    """The files of a package of NPM."""
+    """The files of a package listed in `NPM`."""
     version, digest = NPM[name]
     command = ["npm", "pack", "--ignore-scripts", f"{name}@{version}"]
     with tarfile.open(fetched(f"{name} {version}", digest, command, progress)) as archive:
@@ -66,9 +66,9 @@ def npm_package(name: str, progress: Progress = lambda _: None) -> Files:
 
 
 def wheel(name: str, progress: Progress = lambda _: None) -> Files:
-    """The files of a package of WHEELS."""
+    """The files of a package listed in `WHEELS`."""
     version, digest = WHEELS[name]
-    pip = [sys.executable, "-m", "pip"] if find_spec("pip") else ["pip3"]  # Environments of uv and pipx have none.
+    pip = [sys.executable, "-m", "pip"] if find_spec("pip") else ["pip3"]  # uv and pipx environments have no pip.
     wanted = ["--only-binary=:all:", f"--python-version={PYTHON}", *(f"--platform={each}" for each in PLATFORMS)]
     command = [*pip, "download", "--disable-pip-version-check", "--no-deps", *wanted, f"{name}=={version}"]
     with ZipFile(fetched(f"{name} {version}", digest, command, progress)) as archive:
@@ -90,7 +90,10 @@ def fetched(what: str, digest: str, command: Sequence[str], progress: Progress) 
 
 
 def call(command: Sequence[str], folder: Path, failure: str) -> None:
-    """Runs a program in a folder; SiteError begins with `failure` and ends with the program's last words."""
+    """Runs a program in a directory.
+
+    On failure, raises SiteError with `failure` and the end of the program's stderr.
+    """
     program = shutil.which(command[0])
     if program is None:
         raise SiteError(

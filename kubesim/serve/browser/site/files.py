@@ -54,7 +54,7 @@ CDN = f"https://cdn.jsdelivr.net/pyodide/v{PYODIDE}/full/"
 FOLDER = re.compile(r"kubesim-[0-9a-f]{12}")
 BUILDS_KEPT = 3
 WORKERS_MAX = 8
-# By their name in others/. Some servers do not know that .mjs is JavaScript.
+# Keyed by file name in others/. Some servers do not serve .mjs as JavaScript.
 OTHERS = {
     "xterm.js": ("@xterm/xterm", "lib/xterm.mjs"),
     "xterm.css": ("@xterm/xterm", "css/xterm.css"),
@@ -66,15 +66,18 @@ OTHERS = {
 
 
 class BuildArtifacts(msgspec.Struct, frozen=True):
-    """What takes a minute to make: the large files with their lengths when unpacked, and the data of each film."""
+    """The artifacts that take a minute to build: the large files with their unpacked sizes, and each lesson's data."""
 
     packed: dict[str, tuple[bytes, int]]
     films: dict[str, bytes]
-    recordings: dict[str, str]  # The SHA-256 of the run that each film shows.
+    recordings: dict[str, str]  # The SHA-256 of each lesson's recording.
 
 
 def build_site(folder: Path, progress: Progress = lambda _: None, cdn: str = "") -> int:
-    """Writes a site, over an earlier one; the result is its bytes. `cdn` is where Pyodide is, if not in the site."""
+    """Writes a site, replacing an earlier one, and returns its size in bytes.
+
+    `cdn` is the URL of an external Pyodide.
+    """
     index = folder / "index.html"
     try:
         if index.exists() and not FOLDER.search(index.read_text("utf-8", "replace")):
@@ -91,7 +94,7 @@ def build_site(folder: Path, progress: Progress = lambda _: None, cdn: str = "")
 
 
 def build_artifacts(progress: Progress = lambda _: None) -> BuildArtifacts:
-    """From the cache, unless kubesim or its library has changed."""
+    """Builds the slow artifacts, or loads them from the cache if kubesim and its library are unchanged."""
     for name in NPM:
         npm_package(name, progress)
     sources = {name: content for name, content in own_files().items() if "/page/" not in name}
@@ -114,14 +117,17 @@ def build_artifacts(progress: Progress = lambda _: None) -> BuildArtifacts:
 
 
 def compressed(content: bytes) -> bytes:
-    """As xz, with a checksum that the page's decoder knows; neither kind of code is aligned to words (`pb`)."""
+    """Compresses with xz, using a checksum that the page's decoder supports.
+
+    `pb` is 0 as the code is not word-aligned.
+    """
     return lzma.compress(
         content, check=lzma.CHECK_CRC32, filters=[{"id": lzma.FILTER_LZMA2, "preset": 6, "pb": 0, "lc": 4}]
     )
 
 
 def record_lesson(path: Path) -> tuple[bytes, str]:
-    """Plays a lesson as `kubesim run --report` does: the data of its page, and the hash of its recording."""
+    """Runs a lesson like `kubesim run --report`, and returns its page data and the hash of its recording."""
     loaded, recording = load_scenario(path), BytesIO()
     run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording))
     data = data_of(decode_lines(recording.getvalue().splitlines()))
@@ -167,7 +173,7 @@ def step_files(films: Files) -> Files:
 
 
 def licences(packages: dict[str, Files]) -> bytes:
-    """A published site hands on the work of others, under their terms."""
+    """The licenses of the third-party software that a published site redistributes."""
     parts = [b"Pyodide holds CPython, under the Python Software Foundation License Version 2."]
     for name, package in packages.items():
         said = json.loads(package.get("package.json", b"{}"))
@@ -179,23 +185,23 @@ def licences(packages: dict[str, Files]) -> bytes:
 
 
 def below(found: Files, folder: str) -> Files:
-    """The files in a folder, by their path from there."""
+    """The files in a directory, keyed by relative path."""
     return {name.removeprefix(folder): content for name, content in found.items() if name.startswith(folder)}
 
 
 def hash_of(found: Files) -> str:
-    """Twelve digits that change with any name or content."""
+    """A 12-digit hash of all names and contents."""
     return sha256(msgspec.msgpack.encode(found, order="sorted")).hexdigest()[:12]
 
 
 class SiteHandler(SimpleHTTPRequestHandler):
-    """Serves a folder without a log; what never changes it compresses and lets browsers keep, as public hosts do."""
+    """Serves a directory without logging. Immutable files are compressed and cacheable, as on public hosts."""
 
     def do_GET(self) -> None:
-        """Answers one request."""
+        """Handles one request."""
         path = Path(self.translate_path(self.path))
         takes_gzip = "gzip" in self.headers.get("Accept-Encoding", "")
-        with suppress(ConnectionError):  # The browser has gone on to another page.
+        with suppress(ConnectionError):  # The browser has navigated to another page.
             if not (takes_gzip and FOLDER.search(str(path)) and path.suffix != ".xz" and path.is_file()):
                 super().do_GET()
                 return
@@ -209,7 +215,7 @@ class SiteHandler(SimpleHTTPRequestHandler):
             self.wfile.write(content)
 
     def log_message(self, *_: object, **__: object) -> None:
-        """Says nothing."""
+        """Suppresses the request log."""
 
 
 def server_of(folder: Path, port: int, handler: type[SimpleHTTPRequestHandler] = SiteHandler) -> ThreadingHTTPServer:
@@ -218,5 +224,5 @@ def server_of(folder: Path, port: int, handler: type[SimpleHTTPRequestHandler] =
         server = ThreadingHTTPServer(("127.0.0.1", port), partial(handler, directory=str(folder)))
     except OSError as error:
         raise SiteError(f"port {port} cannot be opened ({error.strerror}); choose another with --port") from None
-    server.socket.listen(128)  # A page asks for all its modules at once.
+    server.socket.listen(128)  # A page requests all its modules at once.
     return server

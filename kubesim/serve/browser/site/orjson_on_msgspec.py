@@ -12,7 +12,7 @@ OPT_INDENT_2, OPT_SORT_KEYS, OPT_APPEND_NEWLINE = 1, 32, 1024
 
 
 def dumps(value: object, default: Callable[[Any], Any] | None = None, option: int | None = None) -> bytes:
-    """JSON without blanks, unless an option says otherwise."""
+    """Encodes compact JSON, unless an option changes the format."""
     if not option:
         return msgspec.json.encode(value, enc_hook=default)
     data = msgspec.json.encode(value, enc_hook=default, order="sorted" if option & OPT_SORT_KEYS else None)
@@ -22,7 +22,7 @@ def dumps(value: object, default: Callable[[Any], Any] | None = None, option: in
 
 
 def loads(data: bytes | str) -> Any:
-    """Plain values; JSONDecodeError for anything but JSON."""
+    """Decodes JSON. Raises JSONDecodeError if it is invalid."""
     try:
         return msgspec.json.decode(data)
     except (msgspec.DecodeError, UnicodeError) as error:

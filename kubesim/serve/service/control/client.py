@@ -17,17 +17,17 @@ from kubesim.serve.service.profile import Profile
 
 ANSWER_SECONDS_MAX = 60.0
 PREFIX = "/kubesim/v1/"
-# In a browser tab: what answers (method, path, body) in place of a service.
+# In the browser version: the function that handles (method, path, body) instead of the background process.
 IN_PROCESS: ContextVar[Callable[[str, str, Any], dict[str, Any]] | None] = ContextVar("in_process", default=None)
 
 
 def ask(
     profile: Profile, method: str, path: str, body: dict[str, object] | None = None, *, patient: bool = False
 ) -> dict[str, Any]:
-    """Sends one request to the service of a profile; ServiceError if it refuses, or if none runs.
+    """Sends one request to a profile's background process. Raises ServiceError if it fails, or if none is running.
 
-    `path` is of the control endpoint, or with a leading "/" of the Kubernetes API.
-    `patient`: the answer may take however long it takes.
+    `path` is relative to the control API, or a Kubernetes API path if it starts with "/". `patient` disables the
+    timeout.
     """
     if (answer_here := IN_PROCESS.get()) is not None:
         return answer_here(method, path, body or {})
@@ -64,7 +64,7 @@ def ask(
 
 
 def admin_context(profile: Profile) -> ssl.SSLContext:
-    """TLS as the administrator of a profile's cluster."""
+    """A TLS context that authenticates as the administrator of a profile's cluster."""
     folder = profile.folder
     context = ssl.create_default_context(cafile=str(folder / "ca.crt"))
     context.load_cert_chain(folder / "admin.crt", folder / "admin.key")

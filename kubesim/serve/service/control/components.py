@@ -37,13 +37,13 @@ def states(cluster: SimCluster) -> list[Object]:
 async def switch(
     cluster: SimCluster, pods: ControlPlanePods | None, name: str, verb: str, body: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """Stops or starts a component, and its Pod in kube-system if the cluster shows `pods`."""
+    """Stops or starts a component, and updates its Pod in kube-system if `pods` is given."""
     node = str(body.get("node") or "")
     processes = _processes(cluster, name, node)
     known = cluster.faults.targets()
     if missing := [process for process in processes if process not in known]:
         raise NotFoundError(f'this cluster has no "{missing[0]}"')
-    if not processes:  # An etcd of one member has no machine that could be switched off.
+    if not processes:  # A single-member etcd has no process that could be stopped.
         network = cluster.sim.network
         etcd = cluster.etcd.name
         cluster.sim.trace.emit("fault", verb=verb, name=etcd)

@@ -34,16 +34,16 @@ if TYPE_CHECKING:
 
 PREFIX = "/kubesim/v1/"
 
-# Gets the body of the request, then what stands in its path for each `*`. It may be async, and raises ApiError.
+# Receives the request body, then the path segment for each `*`. It may be async, and may raise ApiError.
 Command = Callable[..., Object | Awaitable[Object]]
 
 
 class Control:
     """Executes control commands on the cluster called `name`.
 
-    `made_of` is what a scenario says of the cluster beside its nodes, and the files that this names; `earlier` are the
-    last lines of its earlier runs. `exercise` is the one that it was made for, `control_plane` the Pods that show it;
-    `browsers` is the file that remembers the browsers of the dashboard.
+    `made_of` returns the cluster section of a saved scenario, except the nodes, and the files that it refers to.
+    `earlier` returns the last narrated lines of earlier runs. `exercise` is the exercise that the cluster was created
+    for, and `control_plane` has the control plane's Pods. `browsers` is the file that stores the dashboard's sessions.
     """
 
     def __init__(
@@ -72,10 +72,10 @@ class Control:
         self.commands = self._table(cluster, addons or Addons(cluster))
 
     def _table(self, cluster: SimCluster, addons: Addons) -> dict[str, Command]:
-        """Method and path → what answers. The functions say what their bodies hold."""
+        """Maps method and path to a handler. Each handler documents its request body."""
 
         def late(name: str) -> Command:
-            """A function of cluster and body whose module is imported at the first request: `start` stays quick."""
+            """A handler of (cluster, body) whose module is imported on the first request, to keep `start` fast."""
             return lambda body: resolve_name(name)(cluster, body)
 
         pods = self._control_plane
@@ -123,7 +123,7 @@ class Control:
         }
 
     async def handle(self, user: User, method: str, path: str, body: Any) -> Object:
-        """Answers one request; `path` begins with PREFIX. Raises ApiError when it refuses."""
+        """Handles one request, whose `path` starts with PREFIX. Raises ApiError if it is rejected."""
         if MASTERS not in user.groups:
             raise ForbiddenError(f'User "{user.name}" cannot {method.lower()} path "{path}"')
         if not isinstance(body, Mapping | None):
@@ -132,10 +132,10 @@ class Control:
             return await self._act(method, path, dict(body or {}))
         finally:
             if self._dashboard is not None:
-                self._dashboard.wake()  # The clock may go otherwise now.
+                self._dashboard.wake()  # The clock's mode or speed may have changed.
 
     async def stop(self) -> None:
-        """Hangs up on the browsers."""
+        """Closes the dashboard's connections."""
         if self._dashboard is not None:
             await self._dashboard.stop()
 
@@ -191,5 +191,5 @@ class Control:
         return self._dashboard
 
     async def _on_button(self, path: str, body: object) -> Object:
-        """Carries out a request from a button of the dashboard."""
+        """Executes the request of a dashboard button."""
         return await self.handle(User("kubesim-dashboard", groups=(MASTERS,)), "POST", PREFIX + path, body)

@@ -11,7 +11,7 @@ from kubesim.etcd import EtcdError, RangeRequest, prefix_end
 
 
 def stored_keys(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
-    """The keys that a range finds, {"key": …, "prefix": bool, "revision": N, "limit": N, "keys_only": bool}."""
+    """Runs a range request: {"key": …, "prefix": bool, "revision": N, "limit": N, "keys_only": bool}."""
     key = str(body.get("key") or "\0").encode()
     try:
         request = RangeRequest(

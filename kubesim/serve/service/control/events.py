@@ -11,7 +11,7 @@ from typing import Any
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 
-EVENTS_MAX = 50  # The newest of them.
+EVENTS_MAX = 50  # Only the newest are returned.
 
 
 def events_about(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:

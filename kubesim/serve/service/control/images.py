@@ -15,7 +15,7 @@ from kubesim.runtime.image_service import ImageService
 from kubesim.runtime.layers import library_manifest
 from kubesim.runtime.registry import Refusal
 
-REGISTRY = "registry_changed"  # A record of the trace.
+REGISTRY = "registry_changed"  # The name of a trace event.
 
 
 def list_images(cluster: SimCluster) -> dict[str, Any]:
@@ -45,7 +45,7 @@ def load_image(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def change_registry(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
-    """One change, with the fields that a scenario has for it: {"publish": "example.com/app:2"}."""
+    """Applies one change, written as in a scenario: {"publish": "example.com/app:2"}."""
     from pydantic import ValidationError
 
     from kubesim.lessons.scenario.problems import words_of

@@ -54,7 +54,7 @@ def _service(found: Any, port: Any) -> Object:
 
 
 async def trace_packet_path(cluster: SimCluster, body: Object) -> Object:
-    """The way of a packet: {"from", "to", "namespace"}."""
+    """Traces the path of a packet: {"from", "to", "namespace"}."""
     source = str(body.get("from") or "")
     target = str(body.get("to") or "")
     if not source or not target:

@@ -27,7 +27,7 @@ def list_nodes(cluster: SimCluster) -> Object:
 
 
 def add_node(cluster: SimCluster, body: Object) -> Object:
-    """One more node, {"name": …}; without a name node-N."""
+    """Adds a node: {"name": …}. The default name is node-N."""
     taken = cluster.faults.targets()
     name = str(body.get("name") or free_name(taken))
     if not NODE_NAME.fullmatch(name):
@@ -42,7 +42,7 @@ def add_node(cluster: SimCluster, body: Object) -> Object:
 
 
 async def switch_node(cluster: SimCluster, name: str, verb: str) -> Object:
-    """Shuts a machine down or switches it on; or lets its container runtime die alone, or starts that again."""
+    """Powers a node off or on, or crashes or restarts only its container runtime."""
     node = node_named(cluster, name)
     if verb == "stop":
         await cluster.faults.stop(name)
@@ -58,7 +58,7 @@ async def switch_node(cluster: SimCluster, name: str, verb: str) -> Object:
 
 
 async def delete_node(cluster: SimCluster, name: str) -> Object:
-    """Deletes first the machine, then its Node: a kubelet that still ran would register it again."""
+    """Removes the machine before its Node object, because a running kubelet would register the Node again."""
     await cluster.remove_node(node_named(cluster, name).name)
     with suppress(NotFoundError):
         await cluster.client.delete(NODES, name)
@@ -73,7 +73,7 @@ def _row(cluster: SimCluster, node: NodeConfig) -> Object:
 
 
 def node_named(cluster: SimCluster, name: str) -> NodeConfig:
-    """The node; NotFoundError if there is none of that name."""
+    """The node with this name. Raises NotFoundError if there is none."""
     for node in cluster.nodes:
         if node.name == name:
             return node
@@ -85,9 +85,9 @@ def node_named(cluster: SimCluster, name: str) -> NodeConfig:
 def new_node(
     name: str, others: tuple[NodeConfig, ...], runtime: str = "", size: Mapping[str, str] = MappingProxyType({})
 ) -> NodeConfig:
-    """A node with addresses that no other has: those of its number, unless another node has them.
+    """A node with unique addresses: those derived from its number, unless another node uses them.
 
-    Its container runtime, CPUs and memory are those of the first node, unless they are given.
+    Its container runtime, CPUs and memory default to those of the first node.
     """
     like = others[0] if others else NodeConfig(name=name)
     capacity = {
@@ -117,13 +117,13 @@ def free_name(taken: list[str]) -> str:
 
 def machine_state(host: Host) -> str:
     """Whether a machine is on, and if not, why."""
-    # A dead container runtime alone is no dead machine: the node stays up and says so itself.
+    # A crashed container runtime does not count: the node stays up and reports the problem itself.
     states = [process.state for name, process in host.processes.items() if not name.startswith("runtime/")]
     return next((state.value for state in states if state is not State.RUNNING), State.RUNNING.value)
 
 
 def machine_named(cluster: SimCluster, name: str) -> NodeConfig:
-    """The node; ApiError if the machine is unknown or off."""
+    """The node with this name. Raises ApiError if it does not exist or is powered off."""
     node = node_named(cluster, name)
     if not cluster.faults.hosts[name].is_on:
         raise ConflictError(f"{name} is powered off; `kubesim node start {name}` powers it on")

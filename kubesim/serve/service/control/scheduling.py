@@ -11,7 +11,7 @@ from kubesim.cluster import SimCluster
 from kubesim.history.recording import ATTEMPT, ATTEMPT_SUMMARY, latest_scheduling_results, scheduling_history_of
 from kubesim.sim import Record
 
-EXPLAINED_MAX = 10  # So many attempts of one Pod are explained at once, the latest; one that is asked for always.
+EXPLAINED_MAX = 10  # Only a Pod's latest attempts are explained, unless a specific one is requested.
 FORGOTTEN = "the history no longer has the cluster's state at that time; `kubesim start --history` raises the limit"
 
 
@@ -21,7 +21,7 @@ def list_attempts(cluster: SimCluster) -> list[Object]:
 
 
 async def explain_schedule(cluster: SimCluster, namespace: str, name: str, number: int | None = None) -> Object:
-    """The attempts for one Pod (of several of this name the latest), or only the one of that number."""
+    """Explains the attempts for a Pod (the latest one with this name), or only the attempt with this number."""
     key = f"{namespace}/{name}"
     records = [record for record in _attempts(cluster) if record.fields["pod"] == key]
     stored = cluster.get(PODS, key)
@@ -42,7 +42,7 @@ async def explain_schedule(cluster: SimCluster, namespace: str, name: str, numbe
 
 
 async def explain_asked(cluster: SimCluster, body: Object) -> Object:
-    """The answer for {"namespace", "pod", "attempt"}."""
+    """Handles the request {"namespace", "pod", "attempt"}."""
     number = body.get("attempt")
     if number is not None and (isinstance(number, bool) or not isinstance(number, int) or number < 1):
         raise BadRequestError(f"attempt must be a positive integer, not {number}")
@@ -50,7 +50,7 @@ async def explain_asked(cluster: SimCluster, body: Object) -> Object:
 
 
 async def _explain(cluster: SimCluster, record: Record) -> Object:
-    """One attempt, with its table as far as the past is still known."""
+    """One attempt, with its table if the history still has the cluster's state at that time."""
     from kubesim.scheduler.explain.past_attempt import PastAttempt, placed_before
 
     story = _facts(record)

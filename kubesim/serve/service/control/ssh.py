@@ -24,12 +24,12 @@ SHELL = re.compile("/kubesim/v1/nodes/([^/]+)/ssh")
 
 
 async def serve_shell(http: web.BaseRequest, cluster: SimCluster, user: User, name: str) -> web.StreamResponse:
-    """Answers one request, from its upgrade until the shell ends; ApiError if the machine is unknown or off."""
+    """Serves one shell, from the WebSocket upgrade until it exits. Raises ApiError if the node is unknown or off."""
     if MASTERS not in user.groups:
         raise ForbiddenError(f'User "{user.name}" cannot {http.method.lower()} path "{http.path}"')
     node = machine_named(cluster, name)
     if not wants_websocket(http):
-        return web.json_response({})  # Asked beforehand, since a refused upgrade says nothing.
+        return web.json_response({})  # The client checks first, because a rejected upgrade has no message.
     options = exec_options(parse_query(http))
     async with Tasks(f"ssh/{name}") as tasks:
         theirs, ours = session_pair()

@@ -18,7 +18,7 @@ from kubesim.serve.service.profile import SPEED_MAX, SPEED_MIN, STEP_SECONDS_MAX
 from kubesim.sim import NANOSECONDS_PER_SECOND, Mode, SimLoop
 from kubesim.sim.tasks import settle
 
-EVENT_SECONDS_MAX = 3600  # An idle cluster of living nodes writes more often.
+EVENT_SECONDS_MAX = 3600  # Even an idle cluster with running nodes writes more often.
 DONE = {"create": "created", "delete": "deleted", "deletecollection": "deleted"}
 
 
@@ -30,8 +30,8 @@ class TimeControl:
         assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
         self._loop = loop
         self._cluster = cluster
-        self._steps: list[asyncio.Future[None]] = []  # The ends of the steps that are under way.
-        self._goes_on = False  # Whether time passes as before once they are over.
+        self._steps: list[asyncio.Future[None]] = []  # Resolved when the steps in progress end.
+        self._goes_on = False  # Whether the clock resumes after these steps.
 
     async def clock(self, _: Object) -> Object:
         """The current time, mode and speed."""
@@ -79,7 +79,7 @@ class TimeControl:
         return await self.clock(body)
 
     async def skip(self, body: Object) -> Object:
-        """Some virtual seconds pass as fast as they go, then time passes as before; while paused this is a step."""
+        """Fast-forwards by some virtual seconds, then resumes the previous speed. While paused, this is a step."""
         if self._is_paused() and not self._goes_on:
             return await self.step(body)
         seconds = number(body, "seconds", STEP_SECONDS_MAX)
@@ -103,7 +103,7 @@ class TimeControl:
         return self._loop.mode is Mode.PAUSED
 
     async def _pass(self, step_ns: int) -> None:
-        """Lets time go on by so much, or until `_end_steps`."""
+        """Advances the clock by `step_ns`, or until `_end_steps` is called."""
         over = self._loop.create_future()
         self._steps.append(over)
         self._loop.step(step_ns)
@@ -115,12 +115,12 @@ class TimeControl:
             self._steps.remove(over)
 
     def _end_steps(self) -> None:
-        """Ends all steps that are under way: their callers get an answer."""
+        """Ends all steps in progress, so that their requests return."""
         for over in self._steps:
             settle(over)
 
     async def _next_write(self) -> str:
-        """Lets components go on until one of them has changed something; what that was, in words."""
+        """Runs the components until one of them has changed an object, and describes that write."""
         if self._steps:
             raise ConflictError("another step is in progress; `kubesim pause` stops it")
         observer = self._cluster.observer
@@ -138,13 +138,14 @@ class TimeControl:
                 observer.flush()
                 beside = [change.revision for change in changes if change.resource.plural in ALWAYS_PASS]
                 written = [revision for revision in origins if revision > before and revision not in beside]
-                if any(origins[revision].by == request.user_agent for revision in written):  # Else it was refused.
+                # Otherwise it was rejected.
+                if any(origins[revision].by == request.user_agent for revision in written):
                     return describe_write(request, [change for change in changes if change.revision in written])
         finally:
             unsubscribe()
 
     async def _arrival(self) -> None:
-        """Lets time go on until a component wants to write."""
+        """Advances the clock until a component attempts a write."""
         gate = self._cluster.gate
         if gate.waiting:
             return
@@ -157,7 +158,7 @@ class TimeControl:
             self._loop.pause()  # The rest of the step is dropped.
 
     async def _end_of_instant(self) -> None:
-        """Until nothing is left to do that takes no time."""
+        """Waits until all work at the current virtual time is done."""
         over = self._loop.create_future()
         self._loop.call_at_end_of_instant(settle, over)
         await over
@@ -179,7 +180,7 @@ def describe_write(request: Request, changes: list[Change]) -> str:
 
 
 def number(body: Object, key: str, most: float, least: float = 0) -> float:
-    """A number of a body, above 0 and from `least` to `most`."""
+    """Reads a positive number between `least` and `most` from a body. Raises BadRequestError otherwise."""
     value = body.get(key)
     if isinstance(value, bool) or not isinstance(value, int | float) or not (value > 0 and least <= value <= most):
         bounds = f"from {least:g} to {most:g}" if least else f"above 0 and at most {most:g}"

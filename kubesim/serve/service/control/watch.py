@@ -23,8 +23,8 @@ from kubesim.sim import Mode, SimLoop
 from kubesim.sim.clock import wall_seconds
 
 LINES_MAX = 5000
-CAUSES_REMEMBERED = 10_000  # Changes, by a narrator that may listen for days: 10 MB beside `--history`.
-FORGOTTEN_SECONDS = 30.0  # Of real time.
+CAUSES_REMEMBERED = 10_000  # In changes. A narrator may run for days; this takes 10 MB on top of `--history`.
+FORGOTTEN_SECONDS = 30.0  # In real time.
 
 Body = Mapping[str, Any]
 Fields = dict[str, Any]
@@ -50,12 +50,12 @@ class NarrationStream:
         return self._is_over
 
     def after(self, number: int | None) -> Fields:
-        """The lines after the `number`th; without a number no lines, only the number to ask with next."""
+        """The lines after the `number`th. Without a number, returns only the position for the next request."""
         self._asked = wall_seconds()
         loop = self._cluster.sim.loop
         assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
         if loop.mode is Mode.PAUSED:
-            self._narrator.flush()  # While time stands still, lines held back for grouping would never be sent.
+            self._narrator.flush()  # While paused, lines held back for grouping would never be sent.
         first = self._count - len(self._lines)
         lines = [] if number is None else list(self._lines)[max(0, number - first) :]
         return {"lines": lines, "next": self._count, "missed": 0 if number is None else max(0, first - number)}
@@ -82,7 +82,7 @@ class NarrationStreams:
         self._narrators: dict[str, NarrationStream] = {}
 
     def lines(self, body: Body) -> Fields:
-        """The answer for {"tell", "after"}."""
+        """Handles the request {"tell", "after"}."""
         how_much = body.get("tell", "story")
         after = body.get("after")
         if how_much not in DETAIL_LEVELS:
@@ -96,7 +96,10 @@ class NarrationStreams:
 
 
 def narrator_of(cluster: SimCluster, tell: Callable[[Line], None], how_much: str = "story") -> Narrator:
-    """One that can follow a running cluster from now on. Its seconds count from the beginning of the cluster."""
+    """Creates a narrator that can follow a running cluster from now on.
+
+    Its times are relative to the cluster's start.
+    """
     clock = cluster.sim.clock
     narrator = Narrator(tell, how_much, time_of_day(clock.unix_ns() - clock.now_ns()), CAUSES_REMEMBERED)
     narrator.go_live(cluster.sim)

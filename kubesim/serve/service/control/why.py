@@ -1,7 +1,9 @@
 """Control API: explains the state of an object, now or at an earlier time.
 
-GET deadlines pending timers, and the nodes' last heartbeats POST why {"object": "pod/web-1", "namespace": …, "at": …}
-`at`: a date, a time of day, or how long ago ("5m")
+    GET  deadlines    pending timers, and the nodes' last heartbeats
+    POST why {"object": "pod/web-1", "namespace": …, "at": …}
+
+`at` is a date, a time of day, or how long ago ("5m").
 """
 
 from __future__ import annotations
@@ -28,11 +30,11 @@ Fields = dict[str, Any]
 AGO = re.compile(r"(?:(\d+)h)?(?:(\d+)m)?(?:(\d+(?:\.\d+)?)s?)?")
 TIME_OF_DAY = re.compile(r"\d{1,2}:\d\d(:\d\d(\.\d+)?)?")
 NAMES_SHOWN_MAX = 5
-REFUSAL = "refusal"  # Asked for like a kind: `refusal`, or `refusal/USER`.
+REFUSAL = "refusal"  # Requested like a kind: `refusal`, or `refusal/USER`.
 
 
 async def explain_object(cluster: SimCluster, body: Body) -> Fields:
-    """The answer for {"object", "namespace", "at"}."""
+    """Handles the request {"object", "namespace", "at"}."""
     clock = cluster.sim.clock
     until_ns = moment(clock, str(body.get("at") or "")) if body.get("at") else None
     past = ClusterHistory(cluster, until_ns)
@@ -42,7 +44,7 @@ async def explain_object(cluster: SimCluster, body: Body) -> Fields:
 
 
 def what_is_due(cluster: SimCluster, _: Body | None = None) -> Fields:
-    """Everything that is due in a cluster, the first first, and each node's last heartbeat."""
+    """The cluster's pending timers, earliest first, and each node's last heartbeat."""
     clock = cluster.sim.clock
     began_ns = clock.unix_ns() - clock.now_ns()
     return {
@@ -88,7 +90,7 @@ def youngest_of(past: History, prefix: str) -> str:
 
 
 def resource_and_name(past: History, wanted: str) -> tuple[Resource, str]:
-    """`pod/web-1`, `deploy/web`, or a Pod's name alone."""
+    """Parses `pod/web-1`, `deploy/web`, or a bare Pod name."""
     kind, slash, name = wanted.partition("/")
     if not slash:
         kind = "pods"
@@ -107,7 +109,7 @@ def some_of(names: list[str]) -> str:
 
 
 def moment(clock: Clock, text: str) -> int:
-    """The virtual time that a user means: a date, a time of day (the last one before now), or how long ago."""
+    """Parses a date, a time of day (its latest occurrence) or a duration ago into a virtual time."""
     now_ns = clock.now_ns()
     began_ns = clock.unix_ns() - clock.now_ns()
     ago = AGO.fullmatch(text)

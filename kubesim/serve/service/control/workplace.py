@@ -13,14 +13,14 @@ LOG_LINES_MAX = 200
 
 
 async def logs(cluster: SimCluster, body: Object) -> Object:
-    """{"namespace", "name"}: what `kubectl logs` prints of all its containers."""
+    """The output of `kubectl logs` for all containers of the Pod {"namespace", "name"}."""
     words = ["logs", f"pod/{body.get('name')}", f"--namespace={body.get('namespace')}", "--all-containers"]
     printed = await cluster.kubectl(shlex.join([*words, f"--tail={LOG_LINES_MAX}"]), check=False)
     return {"out": str(printed), "err": printed.stderr}
 
 
 async def scale(cluster: SimCluster, body: Object) -> Object:
-    """{"kind", "namespace", "name", "by"}: one replica more or fewer than the workload has now."""
+    """Scales the workload {"kind", "namespace", "name"} up or down by one replica, according to "by"."""
     kind, name, namespace = (str(body.get(field)) for field in ("kind", "name", "namespace"))
     if kind not in ("Deployment", "StatefulSet", "ReplicaSet") or body.get("by") not in (1, -1):
         raise BadRequestError("only a Deployment, StatefulSet or ReplicaSet can be scaled, by 1 or -1")
