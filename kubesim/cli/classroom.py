@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from kubesim.serve.bridge.address import BrokerAddress
     from kubesim.serve.bridge.roster import Roster
 
-SETTLE_SECONDS = 1.5  # Until what a broker holds has arrived.
+SETTLE_SECONDS = 1.5  # The time to receive a broker's retained messages.
 REFRESH_SECONDS = 0.5
 HEADS = ("CLUSTER", "BUS", "NODES", "PODS", "DATE", "SPEED", "GOALS", "HINTS", "IDLE", "TROUBLE")
 
@@ -72,7 +72,7 @@ def classroom(url: str, once: bool, page: bool, port: int, remove_gone: bool, ou
 
 
 def check_can_listen(address: BrokerAddress) -> None:
-    """A ClickException if this machine cannot listen there."""
+    """Raises ClickException if this machine cannot listen at the address."""
     try:
         family = socket.AF_INET6 if ":" in address.host else socket.AF_INET
         socket.create_server((address.host, address.port), family=family).close()
@@ -82,7 +82,7 @@ def check_can_listen(address: BrokerAddress) -> None:
 
 
 async def remove_offline_clusters(address: BrokerAddress, roster: Roster) -> None:
-    """Removes the clusters that are off."""
+    """Removes the offline clusters from the roster and the broker."""
     from kubesim.serve.bridge.classroom_listener import remove_gone
 
     await gather(address, roster)
@@ -105,7 +105,7 @@ async def gather(address: BrokerAddress, roster: Roster) -> None:
 
 
 async def show_table(address: BrokerAddress, roster: Roster) -> None:
-    """The table on the terminal, until Ctrl-C."""
+    """Shows a live table on the terminal until Ctrl-C."""
     from rich.live import Live
 
     from kubesim.serve.bridge.classroom_listener import listen
@@ -122,7 +122,7 @@ async def show_table(address: BrokerAddress, roster: Roster) -> None:
 
 
 async def show_page(address: BrokerAddress, roster: Roster, port: int) -> None:
-    """The page, until Ctrl-C."""
+    """Serves the web page until Ctrl-C."""
     from kubesim.serve.bridge.page import serve_page
 
     try:

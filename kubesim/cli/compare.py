@@ -36,7 +36,7 @@ class ToleranceType(click.ParamType["Tolerance"]):
     name = "2s,5%"
 
     def convert(self, value: object, param: click.Parameter | None, ctx: click.Context | None) -> Tolerance:
-        """How far times may be apart."""
+        """Parses the allowed timing difference."""
         from kubesim.history.compare.findings import Tolerance
 
         if isinstance(value, Tolerance):
@@ -56,7 +56,7 @@ class ToleranceType(click.ParamType["Tolerance"]):
 
 
 def recording_options(command: Command) -> Command:
-    """The options about runs that have yet to be made, as one parameter `wish`; None without --scenario."""
+    """Adds the options for new runs as one parameter `wish`, which is None without --scenario or --selftest."""
 
     @functools.wraps(command)
     def wrapper(*args: Any, scenario: str | None, selftest: bool, **options: Any) -> Any:
@@ -167,7 +167,7 @@ def compare(
 
 
 def show(result: Report, *, everything: bool, report: Path | None, output: str) -> int:
-    """The result, in all the forms that were asked for; 1 if anything differs."""
+    """Outputs the result in all requested formats. Returns 1 if anything differs."""
     from kubesim.cli.compare_table import print_report
     from kubesim.history.compare.runs import as_object
 

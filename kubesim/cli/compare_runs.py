@@ -25,7 +25,7 @@ RUNS_MAX = 50
 
 
 class RealRuns(NamedTuple):
-    """What to play, where, how often, and what is allowed there."""
+    """Which scenario to run on which real cluster, how often, and what it may do there."""
 
     scenario: str
     kubeconfig: Path | None
@@ -42,9 +42,9 @@ class RealRuns(NamedTuple):
 
 @contextmanager
 def recorded(wish: RealRuns) -> Iterator[tuple[Path, Path]]:
-    """Plays all runs; the folders with the recordings of the real ones, and of the simulated ones.
+    """Records all runs, and yields the directories with the real and the simulated recordings.
 
-    Without `keep` they are gone afterwards.
+    Without `keep`, they are deleted afterwards.
     """
     with contextlib.ExitStack() as stack:
         folder = wish.keep or Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kubesim-compare-")))
@@ -67,14 +67,14 @@ def recorded(wish: RealRuns) -> Iterator[tuple[Path, Path]]:
 
 
 def loaded_for(wish: RealRuns) -> Loaded:
-    """The scenario; one that makes no sense on a real cluster is refused."""
+    """Loads the scenario, and rejects it if it cannot run on a real cluster."""
     from kubesim.cli.replay import load
 
     return load(wish.scenario, force=False)
 
 
 def simulate(loaded: Loaded, seed: int, file: Path) -> None:
-    """Plays one run in virtual time, without narration."""
+    """Records one run in virtual time, without narration."""
     from kubesim.cli.run import write_trace
     from kubesim.cluster import NotReachedError
     from kubesim.lessons.scenario import ScenarioError, run_scenario
@@ -96,7 +96,7 @@ def hollow(loaded: Loaded) -> Loaded:
 
 
 def has_hollow_nodes(wish: RealRuns) -> bool:
-    """Whether the nodes of the real cluster are kubemark's: kubelets without containers. False if it does not say."""
+    """Whether the real cluster has only kubemark's hollow nodes, which run no containers. False on an error."""
     from kubesim.api.errors import ApiError, TransportError
     from kubesim.api.resources import NODES
     from kubesim.client.client import Client
@@ -123,7 +123,7 @@ def has_hollow_nodes(wish: RealRuns) -> bool:
 
 
 def play(wish: RealRuns, loaded: Loaded, file: Path) -> None:
-    """Plays one run on the real cluster."""
+    """Records one run on the real cluster."""
     from kubesim.cli import replay
     from kubesim.cli.main import INTERRUPTED
     from kubesim.cli.real_options import until_interrupted
@@ -150,7 +150,7 @@ def play(wish: RealRuns, loaded: Loaded, file: Path) -> None:
 
 
 def compared(left: tuple[str, ...], right: tuple[str, ...], rules: Rules) -> Report:
-    """The report on what lies at these places."""
+    """Compares the recordings at these paths."""
     from kubesim.history.compare.recorded_run import RecordingError
     from kubesim.history.compare.runs import compare_runs
 
@@ -161,10 +161,10 @@ def compared(left: tuple[str, ...], right: tuple[str, ...], rules: Rules) -> Rep
 
 
 def read_all(places: tuple[str, ...]) -> list[RecordedRun]:
-    """The recordings at these places, each of them once."""
+    """Reads the recordings at these paths, without duplicates."""
     from kubesim.history.compare.recorded_run import RecordingError, read_run, recordings_in
 
     paths = list(dict.fromkeys(path for place in places for path in recordings_in(place)))
     if len(paths) > RUNS_MAX:
         raise RecordingError(f"{len(paths)} runs on one side; at most {RUNS_MAX} are compared")
-    return [read_run(path, keeps_rows=number == 0) for number, path in enumerate(paths)]  # A page shows the first.
+    return [read_run(path, keeps_rows=number == 0) for number, path in enumerate(paths)]  # For the HTML report.

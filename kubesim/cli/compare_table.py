@@ -35,7 +35,7 @@ def print_report(report: Report, *, everything: bool) -> None:
 
 
 def summary(report: Report) -> list[Text]:
-    """What was compared, and how it came out."""
+    """The lines that say what was compared, and the overall result."""
     lines = [Text(report.name or "two recordings", style="bold")]
     for letter, runs in (("A", report.a), ("B", report.b)):
         server = runs[0].meta.get("server") or runs[0].meta.get("serverVersion") or ""
@@ -55,7 +55,7 @@ def summary(report: Report) -> list[Text]:
 
 
 def differences(report: Report) -> list[Text]:
-    """What differs, under its step; and what varies."""
+    """The differences grouped by step, followed by those that vary between runs."""
     lines: list[Text] = []
     step: int | None = None
     for item in report.differences:
@@ -68,7 +68,7 @@ def differences(report: Report) -> list[Text]:
 
 
 def titled(title: str, items: Sequence[Item], verdict: str, report: Report) -> list[Text]:
-    """Items under a title of their own."""
+    """The lines for some items under a separate title."""
     lines = [Text(), Text(title, style="bold")] if items else []
     for item in items:
         lines += rendered(item, verdict, report)
@@ -76,7 +76,7 @@ def titled(title: str, items: Sequence[Item], verdict: str, report: Report) -> l
 
 
 def step_title(report: Report, step: int) -> str:
-    """`step 2 (at 5 s) kill_node: node-2`."""
+    """The title of a step, such as `step 2 (at 5 s) kill_node: node-2`."""
     if not 0 <= step < len(report.a[0].steps):
         return "before the first step" if step < 0 else f"step {step}"
     seconds, what = report.a[0].steps[step]
@@ -84,7 +84,7 @@ def step_title(report: Report, step: int) -> str:
 
 
 def rendered(item: Item, verdict: str, report: Report) -> list[Text]:
-    """One item: what and where; then what either side has."""
+    """The lines for one item: the verdict and the object, then the value on each side."""
     finding, pairs = item.finding, report.pairs
     head = verdict if not finding.seconds or verdict == "varies" else f"{verdict} by {abs(finding.seconds):.1f} s"
     text = Text.assemble((f"{head:<{VERDICT_WIDTH}}", STYLES[verdict]), (finding.object, "bold"), f"  {finding.what}")
@@ -94,7 +94,7 @@ def rendered(item: Item, verdict: str, report: Report) -> list[Text]:
         text.append(f"  [{report.known.index(item.known) + 1}]", style="dim")
     lines = [text]
     if verdict != "same":
-        pairs = pairs if finding.aspect == "time" else 1  # Else it is the words that differ, not the times.
+        pairs = pairs if finding.aspect == "time" else 1  # Otherwise the text differs, not the times.
         lines.append(Text(f"{INDENT}  A {spread(item.times_a, pairs) or finding.expected}"))
         lines.append(Text(f"{INDENT}  B {spread(item.times_b, pairs) or finding.found}"))
     return lines
@@ -108,7 +108,7 @@ def footnotes(report: Report) -> list[Text]:
 
 
 def spread(times: Sequence[float], pairs: int) -> str:
-    """How the times of several runs are spread; "" for a single one."""
+    """The minimum, median and maximum time of several runs; "" for a single run."""
     if pairs == 1 or not times:
         return ""
     return f"{min(times):.3f} … {median(times):.3f} … {max(times):.3f} s after the step, in {len(times)} runs"

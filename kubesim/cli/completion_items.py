@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def scenario_names(_context: Any, _parameter: Any, incomplete: str) -> list[CompletionItem]:
-    """The library's scenarios that begin so; else the shell offers files."""
+    """The built-in scenarios with this prefix. If there are none, the shell completes file names."""
     from click.shell_completion import CompletionItem
 
     from kubesim.lessons.scenario import library
@@ -23,7 +23,7 @@ def scenario_names(_context: Any, _parameter: Any, incomplete: str) -> list[Comp
 
 
 def exercise_names(_context: Any, _parameter: Any, incomplete: str) -> list[CompletionItem]:
-    """The exercises that begin so; else the shell offers files."""
+    """The exercises with this prefix. If there are none, the shell completes file names."""
     from click.shell_completion import CompletionItem
 
     from kubesim.lessons.exercise import exercises
@@ -33,7 +33,7 @@ def exercise_names(_context: Any, _parameter: Any, incomplete: str) -> list[Comp
 
 
 def course_names(_context: Any, _parameter: Any, incomplete: str) -> list[str]:
-    """The courses that begin so."""
+    """The courses with this prefix."""
     from kubesim.lessons.exercise.course import courses
 
     return [name for name in courses() if name.startswith(incomplete)]

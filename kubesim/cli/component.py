@@ -224,7 +224,7 @@ def proxy(access: Access, any_version: bool, name: str, node_ip: str, mode: str,
 
 
 def check_writable(file: Path) -> None:
-    """Refuses a path that cannot be written before anything runs."""
+    """Rejects an unwritable path before anything runs."""
     try:
         file.touch()
     except OSError as error:
@@ -288,7 +288,7 @@ def configuration_of(name: str, node: dict[str, str]) -> NodeConfig:
 
 
 def parse_key_values(text: str, option: str) -> dict[str, str]:
-    """`a=1,b=2`."""
+    """Parses `a=1,b=2`."""
     found = [word.partition("=") for word in split_commas(text)]
     for key, sign, _ in found:
         if not key or not sign:
@@ -297,5 +297,5 @@ def parse_key_values(text: str, option: str) -> dict[str, str]:
 
 
 def split_commas(text: str) -> list[str]:
-    """Words with commas between them."""
+    """Splits a comma-separated list."""
     return [word.strip() for word in text.split(",") if word.strip()]

@@ -71,9 +71,9 @@ def start(name: str, node: str, profile_name: str, home: Path) -> None:
 
 
 def wait_for_port(profile: Profile, *, is_open: bool) -> None:
-    """Waits until the apiserver's port is opened or closed, so that the next command of a script finds it so."""
+    """Waits until the API server's port is open or closed, so that a script's next command sees the change."""
     if not profile.settings().port:
-        return  # The cluster of a browser tab has none.
+        return  # The browser version has no port.
     from kubesim.cli.start import is_free
 
     for _ in range(round(PORT_SECONDS_MAX / POLL_SECONDS)):

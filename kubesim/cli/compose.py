@@ -32,7 +32,7 @@ def compose() -> None:
 
 
 def file_options(command: Command) -> Command:
-    """Adds the files of a project and how they are read."""
+    """Adds the arguments for a project's Compose files, and the options for loading them."""
     profile = click.option(
         "--compose-profile", "chosen", multiple=True, metavar="NAME",
         help="Include the services of this Compose profile; may be repeated.",

@@ -128,7 +128,7 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
     if not skip and loaded == learned.at and profile.pid() and profile.settings().exercise:
         if not finish(profile, seconds):
             return 1
-    elif not skip and learned.at not in learned.done:  # It was interrupted, or its cluster is gone.
+    elif not skip and learned.at not in learned.done:  # It was interrupted, or its cluster was deleted.
         start_step(profile, move_to_step(learned, "", learned.at), replace=False)
         return 0
     if step := learned.next_step():
@@ -204,7 +204,7 @@ def finish(profile: Profile, seconds: float) -> bool:
 
 
 def print_outline(outline: dict[str, Any], at: str) -> None:
-    """The chapters of a course with their times and steps."""
+    """Prints the chapters of a course with their durations and steps."""
     from kubesim.cli.exercise_texts import print_prose
 
     click.secho(outline["title"], bold=True)
@@ -218,5 +218,5 @@ def print_outline(outline: dict[str, Any], at: str) -> None:
 
 
 def hours(minutes: int) -> str:
-    """`1:05`."""
+    """Formats minutes as hours, such as `1:05`."""
     return f"{minutes // 60}:{minutes % 60:02}"

@@ -17,7 +17,7 @@ from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.profile import existing_profile
 
 # -- etcd snapshot -------------------------------------------------------------------------------------
-# `kubesim etcd snapshot`: the state of an etcd in a file that a real etcd takes, too.
+# `kubesim etcd snapshot`: saves and restores snapshots in the file format of a real etcd.
 
 FILE = click.Path(dir_okay=False, path_type=Path)
 
@@ -136,7 +136,7 @@ def restore(file: Path, folder: Path) -> None:
     click.echo(f"Revision {revision} is restored; `kubesim etcd serve --data-dir {folder}` serves it")
 
 
-SNAPSHOT_BYTES_MAX = 8 << 30  # The largest database that etcd advises.
+SNAPSHOT_BYTES_MAX = 8 << 30  # The largest database size that etcd recommends.
 
 
 def content_of(file: Path) -> bytes:
@@ -245,7 +245,7 @@ def get(key: str, output: str, profile_name: str, home: Path, **wanted: Any) -> 
 
 
 def format_value(value: str) -> str:
-    """A value, laid out if it is JSON, as the apiserver's are."""
+    """Formats a value, indented if it is JSON like the API server's values."""
     try:
         return printable(json.dumps(json.loads(value), indent=2, ensure_ascii=False))
     except ValueError:
@@ -253,5 +253,5 @@ def format_value(value: str) -> str:
 
 
 def printable(text: str) -> str:
-    """Text that cannot steer a terminal."""
+    """Escapes the characters that could control a terminal."""
     return "".join(c if c.isprintable() or c == "\n" else c.encode("unicode-escape").decode() for c in text)

@@ -15,14 +15,14 @@ def check_packages() -> None:
     """Raises ClickException with installation advice if the gRPC packages are missing."""
     try:
         missing = [name for name in PACKAGES if find_spec(name) is None]
-    except ModuleNotFoundError:  # Not even the package around it.
+    except ModuleNotFoundError:  # Its parent package is also missing.
         missing = [PACKAGES[-1]]
     if missing:
         raise click.ClickException(f"cannot import {' and '.join(missing)}: gRPC needs {install_advice('etcd')}")
 
 
 def check_etcd_port(_: click.Context, __: click.Parameter, port: int | None) -> int | None:
-    """A port needs the packages for gRPC."""
+    """Checks that the gRPC packages are installed if a port is given."""
     if port:
         check_packages()
     return port

@@ -18,7 +18,7 @@ FILES = ("etcd_cafile", "etcd_certfile", "etcd_keyfile")
 
 
 def urls(_: click.Context, __: click.Parameter, text: str | None) -> str | None:
-    """URLs with commas between them, or "" for an etcd of the cluster's own."""
+    """Validates comma-separated etcd URLs; "" selects the built-in etcd."""
     if text:
         check_packages()
         for url in text.split(","):
@@ -32,17 +32,17 @@ def is_address(url: str) -> bool:
     try:
         found = urlsplit(url)
         return found.scheme in ("http", "https") and url == f"{found.scheme}://{found.netloc}" and bool(found.port)
-    except ValueError:  # Of the port.
+    except ValueError:  # The port is invalid.
         return False
 
 
 def absolute_path(_: click.Context, __: click.Parameter, file: Path | None) -> str | None:
-    """A file, wherever the service runs."""
+    """Makes a path absolute, so that the background process finds it from any directory."""
     return None if file is None else str(file.absolute())
 
 
 def etcd_servers_options(command: Command) -> Command:
-    """Adds them; the command gets None for each that was not given."""
+    """Adds the options for an external etcd. The command gets None for each one that was not given."""
     readable = click.Path(exists=True, dir_okay=False, path_type=Path)
     for name, help_text in zip(
         FILES,
@@ -60,7 +60,7 @@ def etcd_servers_options(command: Command) -> Command:
 
 
 def check_etcd_servers(profile: Profile, changes: dict[str, Any]) -> None:
-    """An etcd elsewhere is for a new cluster, and has its members and its port already."""
+    """Validates the options: an external etcd needs a new cluster, and excludes the options for the built-in one."""
     settings = profile.readable_settings()
     if (changes["etcd_certfile"] is None) != (changes["etcd_keyfile"] is None):
         raise ServiceError("a certificate needs its key: specify both --etcd-certfile and --etcd-keyfile")

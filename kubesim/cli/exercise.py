@@ -29,7 +29,7 @@ Command = Callable[..., Any]
 
 
 def exercise_options(command: Command) -> Command:
-    """Adds -p, whose default is a profile for exercises alone, and --data-dir."""
+    """Adds -p, which defaults to a separate profile for exercises, and --data-dir."""
     option = click.option(
         "-p",
         "--profile",
@@ -110,7 +110,7 @@ def start(
 
 
 def open_exercise(profile: Profile, found: Exercise | Task, *, replace: bool, **classroom: str) -> None:
-    """Gives the profile the cluster of an exercise, and the student its question and files."""
+    """Starts the exercise's cluster in the profile, and gives the student its question and files."""
     from kubesim.cli.exercise_cluster import ask_before_replacing, begin
     from kubesim.cli.exercise_texts import location_notes
     from kubesim.serve.service.task_run import PLACE
@@ -126,7 +126,7 @@ def open_exercise(profile: Profile, found: Exercise | Task, *, replace: bool, **
 
 
 def print_for_profile(profile: Profile, text: str) -> None:
-    """Prints a sentence whose commands are for this profile."""
+    """Prints a message, with this profile added to its kubesim commands."""
     click.echo(with_profile_flag(text, profile.name))
 
 
@@ -192,7 +192,7 @@ def check_goals(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]],
     """The goals and whether all are reached. Polls until the timeout while the rest can still be reached."""
     from kubesim.serve.service.control.client import ask
 
-    if seconds and exercise_settings(profile).exercise_scripts:  # They take a while, so they run once.
+    if seconds and exercise_settings(profile).exercise_scripts:  # The scripts are slow, so they run only once.
         ask(profile, "POST", "skip", {"seconds": seconds})
         seconds = 0
     for tries_left in range(math.ceil(seconds / ASK_SECONDS), -1, -1):
@@ -343,7 +343,7 @@ def try_solutions(found: Exercise) -> bool:
 
 
 def exercise_settings(profile: Profile) -> Settings:
-    """The settings of a profile that is an exercise; ServiceError if it is none."""
+    """The settings of an exercise's profile. Raises ServiceError if it has no exercise."""
     refuse_other_clusters(profile)
     if not profile.settings().exercise:
         raise ServiceError("no exercise was started; `kubesim exercise list` lists the exercises")
@@ -372,7 +372,7 @@ def exercise_named(name: str) -> Exercise | Task:
 
 
 def refuse_other_clusters(profile: Profile) -> None:
-    """An exercise takes its profile as a whole, so the profile must not be a cluster of the user's own."""
+    """Rejects a profile with a regular cluster, because an exercise would replace it."""
     if profile.exists() and not profile.settings().exercise and not profile.exercise_file.exists():
         raise ServiceError(f'profile "{profile.name}" is a regular cluster, not an exercise; choose another with -p')
 
@@ -387,14 +387,14 @@ def step_of(profile: Profile) -> int:
 
 
 def current_texts(profile: Profile) -> Texts:
-    """The texts of the step that the student is at."""
+    """The texts of the student's current step."""
     from kubesim.cli.exercise_texts import texts_of
 
     return texts_of(current_exercise(profile), step_of(profile), profile.name)
 
 
 def print_question(profile: Profile, step: int) -> None:
-    """Prints the question of the step that the student is at."""
+    """Prints the question of a step."""
     from kubesim.cli.exercise_texts import texts_of
 
     click.echo()

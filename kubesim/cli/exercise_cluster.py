@@ -22,9 +22,9 @@ SCRIPTS_SHOWN = 5
 
 
 def begin(profile: Profile, exercise: Exercise | Task, files: Path, **classroom: str) -> None:
-    """Replaces what the profile had by the exercise's beginning, and points kubectl at it.
+    """Replaces the profile's cluster with the exercise's initial state, and points kubectl at it.
 
-    `files` is the folder in which the student works.
+    `files` is the student's working directory.
     """
     path = kubeconfig.target(None)
     kubeconfig.check(path, profile.name)

@@ -24,7 +24,7 @@ class Texts(NamedTuple):
 
     question: str
     hints: tuple[str, ...]
-    commands: tuple[str, ...]  # That solve it.
+    commands: tuple[str, ...]  # The solution.
     because: str
     is_markdown: bool = False
 
@@ -38,7 +38,7 @@ class Texts(NamedTuple):
             self._print(text, f"{number}. ")
 
     def print_solution(self) -> None:
-        """Commands, and why they help."""
+        """Prints the solution's commands and its explanation."""
         for command in self.commands:
             click.echo(visible(command))
         if self.commands:
@@ -109,7 +109,7 @@ def write_command(name: str, parts: list[str | Value]) -> str:
 
 
 def print_prose(text: str, first: str = "") -> None:
-    """Prose, as wide as the terminal; an empty line begins a new paragraph."""
+    """Prints text wrapped to the terminal's width. An empty line starts a new paragraph."""
     from kubesim.cli.terminal import Terminal, prose_width, wrapped
 
     width = prose_width(Terminal())
@@ -120,7 +120,7 @@ def print_prose(text: str, first: str = "") -> None:
 
 
 def print_markdown(text: str) -> None:
-    """Markdown, as far as a terminal can show it."""
+    """Renders Markdown on the terminal."""
     from rich.markdown import Markdown
 
     from kubesim.cli.terminal import Terminal, prose_width

@@ -111,7 +111,7 @@ def _of_lines(lines: list[Fields], where: str, namespace: str, pod: str | None, 
 
 
 def _untried(story: Fields, pod: str) -> str:
-    """Why no attempt of the scheduler can be shown: that is an answer, too."""
+    """Explains why a Pod has no scheduling attempts."""
     if story.get("gates"):
         return (
             f'The Pod "{pod}" has no scheduling attempt yet: it is blocked by its scheduling gates '

@@ -178,7 +178,7 @@ def student_jobs(exercises: Sequence[Exercise | Task], path: Path, scratch: Path
 
 
 def ask_before_scripts(exercises: Sequence[Exercise | Task], jobs: Sequence[Job]) -> None:
-    """Asks before scripts run that others have written: those of tasks, and those that students have handed in."""
+    """Asks before running third-party scripts: those of tasks, and those that students have submitted."""
     from kubesim.cli.exercise_cluster import confirm_scripts
     from kubesim.lessons.exercise import Task
 
@@ -205,7 +205,7 @@ def run(jobs: Sequence[Job], parallel: int, output: str) -> list[Grade]:
             profile = free.get()
             try:
                 return job.grade(profile)
-            except Exception as error:  # One try must not cost the class its table.
+            except Exception as error:  # One failed attempt must not abort the grading of the class.
                 stop(profile)
                 return not_graded(job.attempt, f"internal error, grade it by hand: {type(error).__name__}: {error}")
             finally:

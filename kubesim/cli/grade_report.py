@@ -21,7 +21,7 @@ FORMULA = re.compile(r"(^|[;\t\n])(?=[\s\"]*[=+@-])")
 
 
 def print_grades(grades: Sequence[Grade]) -> None:
-    """A table with a row for each student and a column for each exercise; the other way round if that is narrower."""
+    """Prints a table with a row per student and a column per exercise, transposed if that is narrower."""
     students = list(dict.fromkeys(each.student for each in grades))
     exercises = list(dict.fromkeys(each.exercise for each in grades))
     cells = {
@@ -90,12 +90,12 @@ def print_csv(grades: Sequence[Grade]) -> None:
 
 
 def cell(text: str) -> str:
-    """A text that a spreadsheet does not take for a formula."""
+    """Escapes text so that a spreadsheet does not interpret it as a formula."""
     return FORMULA.sub(r"\1'", visible(text))
 
 
 def points(tries: Sequence[Grade]) -> str:
-    """`2/3` points, and of several tries how many have solved it."""
+    """The points, such as `2/3`, or for several attempts how many solved the exercise."""
     if len(tries) > 1:
         return f"{sum(each.solved for each in tries)} of {len(tries)} attempts"
     return f"{tries[0].points}/{tries[0].possible}{' ✔' * tries[0].solved}"

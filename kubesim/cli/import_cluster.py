@@ -76,7 +76,7 @@ def import_cluster(
 
 
 def check(path: Path) -> None:
-    """Loads the written scenario, so that an error shows now."""
+    """Loads the written scenario, so that errors are reported right away."""
     from kubesim.lessons.scenario import ScenarioError, load_scenario
 
     try:
@@ -125,7 +125,7 @@ def objects_of(access: Access, namespace: str = "") -> list[Object]:
 
 
 def start(path: Path, profile_name: str) -> int:
-    """`kubesim start --scenario`."""
+    """Runs `kubesim start --scenario`."""
     from kubesim.cli.start import start as command
 
     arguments = ["--scenario", str(path)] + (["-p", profile_name] if profile_name else [])

@@ -39,7 +39,7 @@ ON_THE_PAGE = {
 
 
 class UnansweredError(Exception):
-    """Ends an attempt; the arguments are method, path and body of its request."""
+    """Aborts an attempt. The arguments are the method, path and body of its unanswered request."""
 
 
 def attempt(
@@ -60,7 +60,7 @@ def attempt(
     def ask(method: str, path: str, body: Object) -> Object:
         if not left:
             raise UnansweredError(method, path, json.loads(json.dumps(body)))
-        return dict(json.loads(json.dumps(left.pop(0))))  # As over HTTP: lists for tuples, and its own to change.
+        return dict(json.loads(json.dumps(left.pop(0))))  # A copy, with lists for tuples as over HTTP.
 
     with TemporaryDirectory() as root:
         Profile(Path(root)).save(Settings())

@@ -51,9 +51,9 @@ def kubectl(arguments: tuple[str, ...], builtin: bool, profile_name: str, home: 
 
 
 def kubectl_environment(profile: Profile) -> dict[str, str]:
-    """The environment in which kubectl talks to a profile that runs; ServiceError if it does not run.
+    """The environment that points kubectl at a running profile. Raises ServiceError if it is not running.
 
-    Its kubeconfig is written only when it no longer fits, so that what `kubectl config` changes in it stays.
+    Its kubeconfig is only rewritten when it is outdated, which preserves changes made with `kubectl config`.
     """
     path = profile.folder / KUBECTL_CONFIG
     written = path.read_bytes() if profile.pid() is not None and path.exists() else b""

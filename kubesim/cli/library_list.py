@@ -30,9 +30,9 @@ def print_library(
     more: Callable[[str], Mapping[str, Any]] = lambda _: {},
     told: str = "",
 ) -> None:
-    """Lists the steps of one kind. In JSON they keep the order of their numbers, and have `more` fields.
+    """Lists the steps of one kind. In JSON they keep their numeric order, and have the fields from `more`.
 
-    `told`: the field that is shown instead of the title.
+    `told` names the field that is shown instead of the title.
     """
     from kubesim.kubectl.command import unknown
     from kubesim.lessons.exercise.course import CourseProgress, files, matches_search, overview

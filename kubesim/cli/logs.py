@@ -37,7 +37,7 @@ def logs(profile_name: str, home: Path, follow: bool, lines: int) -> None:
         Event().wait(POLL_SECONDS)
         size = path.stat().st_size if path.exists() else 0
         if size < position:
-            position = 0  # It began anew.
+            position = 0  # The log was truncated.
         with path.open("rb") as file:
             file.seek(position)
             more = file.read()

@@ -104,7 +104,7 @@ COMMANDS = {name: target for name, (target, _) in TABLE.items()}
 SUMMARIES = {name: summary for name, (_, summary) in TABLE.items()}
 # On Windows, listing imports the commands to mark those that do not work there. These are too slow to import.
 HEAVY = {name: SUMMARIES[name] for name in ("run", "scenarios", "what-if", "replay", "record", "fidelity")}
-LISTS = "kubesim.lists"  # In a context's meta: only names and summaries of commands are wanted.
+LISTS = "kubesim.lists"  # A key in a context's meta: only the names and summaries of commands are needed.
 FAILED, BAD_INPUT, OUR_BUG, INTERRUPTED = 1, 2, 3, 130
 
 
@@ -184,7 +184,7 @@ def not_on_windows(name: str) -> click.Command:
 
 
 def show_version(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
-    """`kubesim --version`."""
+    """Handles `kubesim --version`."""
     if wanted:
         from kubesim.cli.version import version
 
@@ -213,8 +213,8 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
     atexit.register(gc.freeze)  # Skips the teardown of all objects, a tenth of the run time of a lesson.
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
-            stream.reconfigure(errors="replace")  # A terminal that has no arrows gets question marks.
-    name = "minikube" if os.path.basename(sys.argv[0]) == "minikube" else "kubesim"  # By a link: see output.py.
+            stream.reconfigure(errors="replace")  # A terminal that cannot encode arrows gets question marks.
+    name = "minikube" if os.path.basename(sys.argv[0]) == "minikube" else "kubesim"  # Via a symlink; see output.py.
     try:
         code: Any = kubesim.main(args=arguments, prog_name=name, standalone_mode=False)
         sys.exit(code if isinstance(code, int) else 0)

@@ -8,7 +8,7 @@ import click
 
 from kubesim.extras import install_advice
 
-MANY = 200  # With fewer nodes the gain is not worth a line.
+MANY = 200  # With fewer nodes, the speedup is not worth a note.
 
 
 def advise_numpy(nodes: int) -> None:

@@ -43,7 +43,7 @@ def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
     server, offered = MCPServer("kubesim", log_level="WARNING"), AgentTools(profile)
     for tool in (getattr(offered, name) for name in names):
         server.add_tool(with_tool_errors(tool), description=inspect.getdoc(tool))
-    gc.enable()  # It lives long.
+    gc.enable()  # This is a long-running process.
     server.run()
 
 

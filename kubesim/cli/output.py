@@ -8,12 +8,12 @@ from typing import Any
 import click
 
 Command = Callable[..., Any]
-FORM = "kubesim.output"  # In a context's meta: what --output said.
+FORM = "kubesim.output"  # A key in a context's meta: the value of --output.
 MINIKUBE = "minikube"
 
 
 def output_option(command: Command, *others: str) -> Command:
-    """Adds --output. The command gets "text" or "json": YAML is the same data, which `print_json` writes otherwise."""
+    """Adds --output. The command gets "text" or "json"; for YAML, `print_json` converts the same data."""
 
     def remember(ctx: click.Context, _: click.Parameter, form: str) -> str:
         ctx.meta[FORM] = form
@@ -36,7 +36,7 @@ def is_minikube() -> bool:
 
 
 def print_json(value: object) -> None:
-    """For programs."""
+    """Prints a value as JSON, or as YAML with `--output yaml`."""
     import orjson
 
     encoded, ctx = orjson.dumps(value, option=orjson.OPT_INDENT_2), click.get_current_context(silent=True)

@@ -33,7 +33,7 @@ def profile() -> None:
 
 
 def active_name() -> str:
-    """The profile that is meant without -p."""
+    """The profile that is used without -p."""
     return os.environ.get("KUBESIM_PROFILE") or DEFAULT_NAME
 
 
@@ -87,7 +87,7 @@ def list_profiles(home: Path, output: str) -> None:
 
 
 def as_minikube(found: Profile) -> dict[str, object]:
-    """Those fields of minikube's profile that mean something here."""
+    """A profile in minikube's format, with the fields that apply to kubesim."""
     settings = found.readable_settings()
     software = {"KubernetesVersion": KUBERNETES_VERSION, "ContainerRuntime": settings.container_runtime}
     nodes = [

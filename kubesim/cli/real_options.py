@@ -54,7 +54,7 @@ def real_options(command: Command) -> Command:
 
 
 def until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, int]]) -> int:
-    """Runs in wall time; a first Ctrl-C ends it with its clean-up, a second one without."""
+    """Runs in real time. The first Ctrl-C stops it with cleanup, and a second one without."""
     from kubesim.sim.real_time import run_in_wall_time
 
     interrupted: list[int] = []

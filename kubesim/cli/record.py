@@ -86,7 +86,7 @@ def record(
 def attach(
     access: Access, options: Options, namespace: str, seconds: float | None, file: Path, draft_folder: Path | None
 ) -> int:
-    """Records a namespace; Ctrl-C is the usual end."""
+    """Records a namespace until Ctrl-C or the time limit."""
     from kubesim.interop.realcluster.namespace_recording import attach as attach_to
     from kubesim.interop.realcluster.scenario_draft import draft
     from kubesim.sim.real_time import run_in_wall_time

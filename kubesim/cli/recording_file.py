@@ -12,7 +12,7 @@ from kubesim.serve.service import ServiceError
 
 
 def read(path: Path) -> list[dict[str, Any]]:
-    """The lines of a recording; ServiceError if the file is none."""
+    """The lines of a recording. Raises ServiceError if the file is not a recording."""
     from kubesim.history.compare.recorded_run import RecordingError, checked_lines
 
     try:

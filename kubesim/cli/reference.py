@@ -44,7 +44,7 @@ def reference() -> str:
 
 
 def command_entries(command: click.Command, context: click.Context, indent: str) -> Iterator[str]:
-    """A command and those below it, an entry each."""
+    """Yields an entry for a command and for each of its subcommands."""
     usage = " ".join(piece for piece in command.collect_usage_pieces(context) if not piece.startswith("[OPTIONS]"))
     if isinstance(command, click.Group):
         usage = ""

@@ -76,7 +76,7 @@ def load(scenario: str, *, force: bool) -> Loaded:
 
 
 async def remove_leftovers(sim: Simulation, access: Access, options: Options) -> int:
-    """`--clean-up`."""
+    """Implements `--clean-up`: removes what earlier runs left in the cluster."""
     from kubesim.interop.realcluster.errors import RealClusterError
     from kubesim.interop.realcluster.session import Session
 

@@ -212,7 +212,7 @@ class RunPrinter:
         self._started = wall_seconds()
 
     def tell(self, line: Line) -> None:
-        """The next line of the run."""
+        """Prints the next line of the narration, or folds it into a chapter."""
         if not self._folds:
             self._show(line)
             return
@@ -250,7 +250,7 @@ class RunPrinter:
         loop, asked = asyncio.get_running_loop(), wall_seconds()
         assert isinstance(loop, SimLoop)
         if self._speed is not None:
-            loop.pause()  # Else the clock would make up for the time of thinking.
+            loop.pause()  # Otherwise the clock would catch up on the time that the user took to answer.
         self._quiz.ask(Question.model_validate(line.ask))
         self._started += wall_seconds() - asked
         if self._speed is not None:
@@ -264,7 +264,7 @@ class OutputFiles(NamedTuple):
     report: Path | None
 
     def check(self) -> None:
-        """Where a file cannot be written is known before the run."""
+        """Checks before the run that the files can be written."""
         if self.trace is not None:
             write_trace(self.trace, b"")
         if self.report is not None:
@@ -292,7 +292,7 @@ class RecordingSinks(NamedTuple):
     bus: RunBus | None
 
     def write(self, line: bytes) -> None:
-        """Writes one line to all outlets."""
+        """Writes one line to all sinks."""
         for outlet in self:
             if outlet is not None:
                 outlet.write(line)
@@ -315,7 +315,7 @@ def bus_for(url: str | None, name: str) -> RunBus | None:
 def play(
     loaded: Loaded, telling: RunPrinter, options: RunOptions, outlets: RecordingSinks
 ) -> tuple[RunResult | None, str]:
-    """Runs it as fast as the machine goes, or paced. Returns its verdicts, and a line if an error ended it."""
+    """Runs the scenario at maximum or the given speed. Returns its result, and a message if an error ended it."""
 
     def begin(cluster: SimCluster) -> None:
         telling.timeline.follow(cluster.sim.clock, loaded.scenario.spec.until)
@@ -324,7 +324,7 @@ def play(
         if options.speed is not None:
             pace_when_booted(cluster, options.speed)
         if options.log is not None:
-            from kubesim.cli.run_logs import log_to  # structlog costs start-up time that only a log is worth.
+            from kubesim.cli.run_logs import log_to  # Lazy: structlog is slow to import.
 
             log_to(cluster.sim, sys.stderr, as_json=options.log == "json")
 
@@ -361,7 +361,7 @@ def pace_when_booted(cluster: SimCluster, speed: float) -> None:
 
 
 def write_trace(path: Path, content: bytes) -> None:
-    """Writes the recording; compressed without a date inside, so that equal runs are equal files."""
+    """Writes the recording. A .gz file has no timestamp, so that identical runs produce identical files."""
     try:
         if path.suffix == ".gz":
             content = gzip.compress(content, mtime=0)

@@ -15,7 +15,7 @@ from kubesim.sim import Record, Simulation
 
 
 def log_to(sim: Simulation, out: TextIO, *, as_json: bool) -> None:
-    """Writes every later record of `sim` to `out`, for people or as JSON."""
+    """Writes every later record of `sim` to `out`, as text or as JSON."""
     renderer: Any = structlog.processors.JSONRenderer(serializer=lambda event, **_: orjson.dumps(event).decode())
     if not as_json:
         renderer = structlog.dev.ConsoleRenderer(colors=out.isatty(), sort_keys=False, pad_event_to=24)

@@ -63,7 +63,7 @@ def _cells(end: Fields, name: str) -> tuple[str, ...]:
 
 
 def _play(scenario: str, config: str, seed: int | None, overrides: tuple[str, ...]) -> Fields:
-    """The end of one run."""
+    """Runs the scenario with one configuration, and returns the final placement."""
     from kubesim.cli.trust import load_with_consent
     from kubesim.cluster import NotReachedError, SimCluster
     from kubesim.lessons.scenario import ScenarioError, find_scenario, run_scenario
@@ -91,7 +91,7 @@ def _file(config: str, folder: Path) -> Path:
 
 
 def _end(cluster: Any) -> Fields:
-    """Utilisation by node, Pods that wait, and the skew."""
+    """The utilization of each node, the pending Pods, and the skew."""
     from kubesim.api.resources import NODES, PODS
     from kubesim.api.views import Node, Pod
     from kubesim.scheduler.pod_info import CPU, MEMORY, add, amounts, pod_requests

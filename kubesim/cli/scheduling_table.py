@@ -16,7 +16,7 @@ COMPARED = ("chosen", "nominated", "message", "error", "evaluated", "table")
 
 
 def story_in_lines(story: Fields) -> list[str]:
-    """All attempts for one Pod; one that came to the same as the one before is a line."""
+    """Formats all attempts for one Pod. An attempt with the same result as the previous one takes a single line."""
     lines: list[str] = []
     before: Fields | None = None
     for attempt in story["attempts"]:
@@ -30,7 +30,7 @@ def story_in_lines(story: Fields) -> list[str]:
 
 
 def attempt_in_lines(attempt: Fields) -> list[str]:
-    """The table and its sentences."""
+    """Formats one attempt: its score table and the explanation."""
     if "error" in attempt:
         return [f"The attempt failed: {attempt['error']}"]
     table: Fields | None = attempt.get("table")
@@ -47,7 +47,7 @@ def attempt_in_lines(attempt: Fields) -> list[str]:
 
 
 def _without_table(attempt: Fields) -> list[str]:
-    """The attempt as its record has it, when the history for the table is compacted."""
+    """Formats an attempt from its trace record, when the history for the table has been compacted."""
     lines = [f"The score table is not available: {attempt['forgotten']}."] if "forgotten" in attempt else []
     if attempt.get("scores"):
         best = ", ".join(f"{node} {total}" for node, total in attempt["scores"].items())
@@ -71,9 +71,9 @@ def _looked_at(attempt: Fields) -> list[str]:
 
 
 def scores_in_lines(table: Fields, chosen: str) -> list[str]:
-    """The points of every node by plugin, normalised and weighted, the raw score in brackets.
+    """Formats each node's scores by plugin, normalized and weighted, with the raw score in brackets.
 
-    A plugin that scores all nodes alike is named below instead of in a column.
+    A plugin that gives all nodes the same score is listed below the table instead of in a column.
     """
     weights: Mapping[str, int] = table["plugins"]
     entries = table["feasible"]
@@ -102,7 +102,7 @@ def scores_in_lines(table: Fields, chosen: str) -> list[str]:
 
 
 def in_columns(rows: Sequence[Sequence[str]]) -> list[str]:
-    """Columns with three blanks between them."""
+    """Aligns rows in columns that are three spaces apart."""
     widths = [max(len(row[column]) for row in rows) for column in range(len(rows[0]))]
     return ["   ".join(f"{cell:<{width}}" for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
 
@@ -139,6 +139,6 @@ def verdict(attempt: Fields, table: Fields) -> str:
 
 
 def pods_in_lines(pods: Sequence[Fields]) -> list[str]:
-    """Which Pods were tried, and what came of it."""
+    """Formats the Pods that have scheduling attempts, and their results."""
     rows = [(one["pod"], str(one["attempts"]), one["node"] or f"none: {one['message']}") for one in pods]
     return in_columns([("POD", "ATTEMPTS", "NODE"), *rows])

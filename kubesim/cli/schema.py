@@ -13,7 +13,7 @@ import click
 
 Schema = dict[str, Any]
 KINDS = ("scenario", "exercise", "course", "behavior")
-DRAFT = "http://json-schema.org/draft-07/schema#"  # The one that all editors read.
+DRAFT = "http://json-schema.org/draft-07/schema#"  # The draft that all editors support.
 PARAMETER = {"type": "string", "pattern": r"\$\{\w+\}"}
 OR_ITS_TEXT = {"type": ["object", "string", "number", "boolean"]}  # A question or a choice.
 
@@ -34,7 +34,7 @@ def schema(kind: str) -> None:
 
 
 def with_schema(kind: str, text: str) -> dict[str, str]:
-    """A new file by its name, with the line that editors read, and the schema that the line names."""
+    """The new YAML file, with a schema comment for editors, and the schema file that it refers to, by name."""
     name = f".{kind}.schema.json"
     return {f"{kind}.yaml": f"# yaml-language-server: $schema=./{name}\n{text}", name: schema_text(kind)}
 
@@ -84,7 +84,7 @@ def _as_written(model: Any) -> Schema:
 
 
 def _with_short_forms(whole: Schema) -> Schema:
-    """Several faults in a step, loops, and `${NAME}` in place of any value."""
+    """Adds the short forms: several faults in a step, loops, and `${NAME}` in place of any value."""
     parts = whole["$defs"]
     step, spec = (
         parts["Step"]["properties"],

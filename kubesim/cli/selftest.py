@@ -68,7 +68,7 @@ def machine(wish: RealRuns) -> dict[str, Any]:
 
 
 def summary(result: dict[str, Any]) -> str:
-    """One lesson in a few words."""
+    """A short summary of one lesson's result."""
     if "problem" in result:
         return f"not run: {result['problem']}"
     count = len(result["differences"])

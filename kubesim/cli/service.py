@@ -67,7 +67,7 @@ def services(items: list[dict[str, Any]], namespace: str | None) -> list[dict[st
 
 
 def show(found: list[dict[str, Any]], output: str) -> None:
-    """The list, for people or programs."""
+    """Prints the Services as a table or as JSON."""
     if output == "json":
         print_json(found)
         return

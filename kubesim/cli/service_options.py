@@ -77,7 +77,7 @@ def profile_options(command: Command) -> Command:
 
 
 def each_profile(command: Command, *, may_be_missing: bool = False) -> Command:
-    """Adds -p and --all, and calls the command for every `profile` that is meant; one failure does not stop it."""
+    """Adds -p and --all, and calls the command for each selected `profile`, even if it fails for one of them."""
 
     @functools.wraps(command)
     def wrapper(profile_name: str, home: Path, *, everything: bool, **options: Any) -> None:
@@ -106,7 +106,7 @@ def each_profile(command: Command, *, may_be_missing: bool = False) -> Command:
 
 
 def print_table(heads: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> None:
-    """Columns as kubectl prints them."""
+    """Prints a table in kubectl's format."""
     rows = [tuple(map(visible, row)) for row in rows]
     widths = [max(len(row[column]) for row in (heads, *rows)) for column in range(len(heads))]
     for row in (heads, *rows):

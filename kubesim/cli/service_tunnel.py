@@ -26,7 +26,7 @@ HALF_CLOSED_SECONDS = 5.0
 def run_tunnels(
     profile: Profile, namespace: str, name: str, ports: Sequence[int], announce: Callable[[str], None]
 ) -> NoReturn:
-    """Opens a local port for each of the Service's ports and announces its URL. StoppedError when the cluster stops."""
+    """Opens a local port for each Service port and announces its URL. Raises StoppedError when the cluster stops."""
     settings = profile.settings()
     control = f"https://{HOST}:{settings.control_port or settings.port}{PREFIX}"
     tunnels = [f"{control}namespaces/{namespace}/services/{name}/tunnel/{port}" for port in ports]

@@ -84,7 +84,7 @@ async def run_shell(profile: Profile, script: str | None, folder: Path | None) -
 
 
 async def relay_terminal(student: StudentShell, script: str | None, *, is_terminal: bool) -> int:
-    """Carries keys and output until the shell ends, or its window is closed."""
+    """Relays input and output until the shell exits or its terminal is closed."""
     from kubesim.kubectl.process import raw_terminal
 
     ours, theirs = session_pair()
@@ -107,7 +107,7 @@ async def relay_terminal(student: StudentShell, script: str | None, *, is_termin
 
 
 async def edit(usual_mode: list[Any], path: str, text: str) -> str | None:
-    """The user's editor. It blocks the loop on purpose: meanwhile no other task may read keys or print."""
+    """Opens the user's editor. It blocks the loop on purpose, so that no other task reads keys or prints meanwhile."""
     raw_mode = termios.tcgetattr(sys.stdin)
     termios.tcsetattr(sys.stdin, termios.TCSADRAIN, usual_mode)
     extension = posixpath.splitext(path)[1]

@@ -13,7 +13,7 @@ import click
 from kubesim.cli.main import FAILED
 from kubesim.cli.visible import visible
 
-PORT = 8036  # A browser keeps its clusters by address, so it is the same every time.
+PORT = 8036  # Fixed, because a browser stores its clusters per origin.
 LINK_LETTERS_SAFE = 8000
 ESCAPE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
@@ -55,7 +55,7 @@ def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
         raise click.UsageError("specify a FOLDER for the site, or use --serve")
     try:
         folder = folder or cache_folder() / "served"
-        with server_of(folder, port) if serve else nullcontext() as server:  # A taken port is known before the build.
+        with server_of(folder, port) if serve else nullcontext() as server:  # Fails early if the port is taken.
             try:
                 size = build_site(folder, show_progress, CDN if cdn else "")
             finally:
@@ -73,7 +73,7 @@ def site(folder: Path | None, port: int, *, serve: bool, cdn: bool) -> None:
 
 
 def show_progress(text: str) -> None:
-    """One line that changes, on a terminal."""
+    """Updates the progress line, on a terminal only."""
     if sys.stderr.isatty():
         click.echo(f"\r\x1b[K{text and f'{text} …'}", err=True, nl=False)
 
@@ -105,7 +105,7 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
         raise click.UsageError(
             f"{folder} is not a directory with an {' or a '.join(MAIN_FILES)}; `kubesim new` creates one"
         )
-    with TemporaryDirectory() as place:  # What the link carries is checked, not what lies here.
+    with TemporaryDirectory() as place:  # Validates the link's content, not the local directory.
         try:
             main = unpack(text := pack_directory(folder), Path(place))
             (load_scenario if main.name == "scenario.yaml" else load_exercise)(main)
@@ -131,7 +131,7 @@ def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:
         raise click.UsageError(str(error)) from None
     click.echo(visible(f"{path}: {shared or ended.step or 'three nodes'}, {ended.seconds:.0f} s of virtual time"))
     for line in [] if quiet else ESCAPE.sub("", ended.terminal).split("\n"):
-        click.echo(visible(f"│ {line.rstrip().rpartition(chr(13))[2]}"))  # A line that was edited is drawn anew.
+        click.echo(visible(f"│ {line.rstrip().rpartition(chr(13))[2]}"))  # The shell redraws an edited line.
     if ended.sheet:
         print_goals(ended.sheet["goals"])
         click.echo(f"{'Solved' if ended.sheet['solved'] else 'Not solved'}; hints used: {len(ended.sheet['hints'])}.")

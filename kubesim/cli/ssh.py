@@ -55,10 +55,10 @@ def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Pat
     if node is None and command and not is_minikube():
         node, command = command[0], command[1:]
     command = command[command[:1] == ("--",) :]
-    command = command[command[:1] == ("sudo",) :]  # Its user is root already.
+    command = command[command[:1] == ("sudo",) :]  # The user is already root.
     node = node or next(iter(profile.settings().nodes), "node-1")
     path = f"nodes/{quote(node, safe='')}/ssh"
-    ask(profile, "GET", path)  # Says what is wrong.
+    ask(profile, "GET", path)  # Reports an unknown or powered-off node.
     if ask(profile, "GET", "clock")["mode"] == "paused":
         click.echo(PAUSED, err=True)
     is_terminal = not command and sys.stdin.isatty()
@@ -124,6 +124,6 @@ def forward_stdin(session: Session) -> Iterator[None]:
 
 
 def exit_code(status: Status) -> int:
-    """The exit code in the last word of a session."""
+    """The exit code in the final Status of a session."""
     causes = (status.get("details") or {}).get("causes") or ()
     return next((int(each["message"]) for each in causes if each.get("reason") == "ExitCode"), 0)

@@ -32,7 +32,7 @@ Command = Callable[..., Any]
 AMOUNT = re.compile(r"(\d+)([kmg]?)i?b?", re.IGNORECASE)
 MEBIBYTES = {"k": 1 / 1024, "": 1, "m": 1, "g": 1024}
 MEBIBYTES_MIN = 512
-WITHOUT_EFFECT = {  # By the reason; a name with "=" needs a value.
+WITHOUT_EFFECT = {  # Keyed by reason; a name with "=" takes a value.
     "the nodes are simulated, in one process": "driver= vm-driver= vm disk-size= base-image= iso-url= native-ssh "
     "no-vtx-check force-systemd auto-update-drivers",
     "the certificates are always embedded in the kubeconfig": "embed-certs",
@@ -63,7 +63,7 @@ class MemoryType(click.ParamType[str]):
 
 
 def addon_names(ctx: click.Context, param: click.Parameter, value: tuple[str, ...]) -> tuple[str, ...] | None:
-    """`--addons a,b --addons c`; None if none are named."""
+    """Parses `--addons a,b --addons c`; None if no addon is given."""
     names = tuple(dict.fromkeys(name for names in value for name in names.split(",") if name))
     if names:
         from kubesim.addons import ADDONS
@@ -93,7 +93,7 @@ def note_version(_ctx: click.Context, _param: click.Parameter, value: str | None
 
 
 def minikube_options(command: Command) -> Command:
-    """Adds them; the command gets `addons`, `cpus` and `memory`, each None if it was not given."""
+    """Adds minikube's options. The command gets `addons`, `cpus` and `memory`, each None if it was not given."""
     silent: dict[str, Any] = {"expose_value": False, "is_eager": False}
     options: tuple[Callable[[Command], Command], ...] = (
         click.option("--kubernetes-version", metavar="V", callback=note_version, help="Has no effect.", **silent),
@@ -148,7 +148,7 @@ class SizeType(click.ParamType[int]):
 
 
 def require_odd(_: click.Context, __: click.Parameter, members: int | None) -> int | None:
-    """Refuses an even number of members, which tolerates no more failures than one less."""
+    """Rejects an even number of members, which tolerates no more failures than one member fewer."""
     if members is not None and members % 2 == 0:
         raise click.BadParameter(f"{members} members tolerate no more failures than {members - 1}; use 1, 3 or 5")
     return members
@@ -272,7 +272,7 @@ def start(
     if changes["mqtt"]:
         from kubesim.cli.bus_options import classroom_settings
 
-        classroom_settings(changes["mqtt"], profile.name)  # Says what is wrong with it before anything starts.
+        classroom_settings(changes["mqtt"], profile.name)  # Validates the URL before anything starts.
     if changes["scenario"]:
         changes |= scenario_settings(profile, changes)
     elif scenario := profile.settings().scenario:
@@ -319,7 +319,7 @@ def scenario_settings(profile: Profile, changes: dict[str, Any]) -> dict[str, An
 
 
 def checked_scenario(name: str) -> Loaded:
-    """The scenario, with the user's consent: the service that loads it next has no terminal to ask on."""
+    """Loads the scenario with the user's consent. The background process has no terminal, so it cannot ask."""
     from kubesim.cli.trust import load_with_consent
     from kubesim.lessons.scenario import ScenarioError
 
@@ -384,7 +384,7 @@ def chosen_settings(profile: Profile, changes: dict[str, Any]) -> Settings:
 
 
 def chosen_port(wanted: int | None, last: int) -> int:
-    """The port that was asked for, which must be free; or the last one if it still is; 0 for any."""
+    """The requested port, which must be free; otherwise the previous port if it is free, or 0 for any."""
     if wanted is None:
         return last if is_free(last) else 0
     if not is_free(wanted):
@@ -395,7 +395,7 @@ def chosen_port(wanted: int | None, last: int) -> int:
 
 
 def is_free(port: int) -> bool:
-    """Whether a server could listen there now."""
+    """Whether a server could listen on the port now."""
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
@@ -509,12 +509,12 @@ def run_in_foreground(profile: Profile, settings: Settings, path: Path, lock: in
 
 
 def show_progress(text: str) -> None:
-    """One line that is written over and over, on a terminal only."""
+    """Updates the progress line, on a terminal only."""
     if sys.stderr.isatty():
         click.echo(f"\r\x1b[K{text}", nl=False, err=True)
 
 
 def hide_progress() -> None:
-    """Removes that line."""
+    """Clears the progress line."""
     if sys.stderr.isatty():
         click.echo("\r\x1b[K", nl=False, err=True)

@@ -15,7 +15,7 @@ from kubesim.serve.service.control.client import ask
 from kubesim.serve.service.profile import existing_profile
 
 PARTS = ("Host", "Kubelet", "APIServer", "Kubeconfig")
-HOST_DOWN, CLUSTER_DOWN, KUBECONFIG_WRONG = 1, 2, 4  # minikube's exit code is the sum of what is the matter.
+HOST_DOWN, CLUSTER_DOWN, KUBECONFIG_WRONG = 1, 2, 4  # minikube's exit code is the sum of these flags.
 FIELD = re.compile(r"\{\{\s*\.(\w+)\s*\}\}")
 
 
@@ -66,7 +66,7 @@ def minikube_statuses(state: dict[str, Any], names: tuple[str, ...]) -> list[dic
 
 
 def show_as_minikube(nodes: list[dict[str, Any]], output: str, template: str | None) -> int:
-    """Prints them; returns minikube's exit code."""
+    """Prints the nodes' statuses, and returns minikube's exit code."""
     if template is not None:
         if "{{" in FIELD.sub("", template) or {*FIELD.findall(template)} - {"Name", *PARTS}:
             raise click.UsageError("--format takes text with " + ", ".join(f"{{{{.{n}}}}}" for n in ("Name", *PARTS)))
@@ -85,7 +85,7 @@ def show_as_minikube(nodes: list[dict[str, Any]], output: str, template: str | N
 
 
 def show(state: dict[str, Any]) -> None:
-    """For people."""
+    """Prints the status as text."""
     for key in ("profile", "status", "server", "pid"):
         if key in state:
             click.echo(f"{key + ':':<9}{state[key]}")

@@ -23,7 +23,7 @@ def stop(profile: Profile) -> None:
     """
     stopped = daemon.stop(profile)
     click.echo(f'"{profile.name}" has stopped' if stopped else f'Profile "{profile.name}" was not running.')
-    if stopped and any(profile.etcd_folder.glob("*.wal")):  # An end in good order leaves a snapshot alone.
+    if stopped and any(profile.etcd_folder.glob("*.wal")):  # A clean shutdown leaves only a snapshot.
         click.echo(
             f"Its snapshot was not written; is the disk of {profile.etcd_folder} full? "
             "Nothing is lost: the next start reads its log instead.",

@@ -24,7 +24,7 @@ CAUSES_MAX = 10
 
 
 def parse_vary(_: click.Context, __: click.Parameter, values: Sequence[str]) -> dict[str, tuple[str, ...]]:
-    """`nodes=3,5` as a name and its values."""
+    """Parses `nodes=3,5` into a name and its values."""
     found = {}
     for value in values:
         name, equals, choices = value.partition("=")
@@ -123,13 +123,14 @@ def check_consent(target: str, variants: Sequence[Planned], *, untrusted: bool) 
 
 
 def earlier_results(path: Path, target: str, *, resume: bool, anew: bool) -> list[Outcome]:
-    """The results that are there already. A line that was cut off is taken away."""
+    """Reads the results of an earlier sweep, and removes a truncated line from the file."""
     from kubesim.testing.sweep_results import read_results, write_results
 
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         done = read_results(path) if path.exists() else []
-        done = [] if anew else done  # Read all the same: a file that holds no results is not ours to empty.
+        # It is still read, so that a file that does not contain results is never overwritten.
+        done = [] if anew else done
         if done and not resume:
             raise click.ClickException(
                 f"{path} already has results: add --resume or --again, or choose another file with --results"
@@ -143,7 +144,7 @@ def earlier_results(path: Path, target: str, *, resume: bool, anew: bool) -> lis
 
 
 def is_newer(target: str, results: Path) -> bool:
-    """Whether a scenario or a test of the user's own was edited after the results were written."""
+    """Whether the user's scenario or test was edited after the results were written."""
     path = Path(target.partition("::")[0])
     files = path.rglob("*.y*ml") if path.is_dir() else [path]
     return any(file.is_file() and file.stat().st_mtime > results.stat().st_mtime for file in files)
@@ -200,7 +201,7 @@ def reproduce_command(target: str, outcome: Outcome) -> str:
 
 
 def draw(path: Path, outcomes: Sequence[Outcome], figure: str | None) -> None:
-    """Writes the picture of a figure."""
+    """Writes the plot of a metric."""
     from kubesim.testing.sweep_results import plot
 
     name = figure or next((name for outcome in outcomes for name in outcome.figures), "")

@@ -27,14 +27,14 @@ STYLES = {
 REPLIES = {True: ("✔", "Correct. ", "green"), False: ("✘", "Not quite. ", "yellow"), None: ("→", "", "")}
 ACTOR_COLUMN = 10 + 2
 ACTOR_WIDTH = 25
-COLUMNS_MIN = 90  # On a narrower terminal the text begins right after who acted.
+COLUMNS_MIN = 90  # On a narrower terminal, the text starts right after the actor.
 LASTED_SECONDS_MIN = 0.2
 PROGRESS_AFTER_SECONDS = 2.0
 PROGRESS_EVERY_SECONDS = 0.2
 
 
 class Timeline:
-    """Renders lines to a stream. `time_of` writes the seconds of a line; by default as minutes since the start."""
+    """Renders lines to a stream. `time_of` formats the time of a line, by default as minutes since the start."""
 
     def __init__(self, out: TextIO, *, quiet: bool = False, time_of: Callable[[float], str] = clock) -> None:
         self._console = Terminal(file=out, highlight=False, markup=False, emoji=False, soft_wrap=True)
@@ -49,7 +49,7 @@ class Timeline:
         self._has_progress = False
 
     def title(self, scenario: Scenario, seed: int | None) -> None:
-        """What is about to be played."""
+        """Prints the scenario's title and introduction."""
         if self._quiet:
             return
         self._console.print(
@@ -62,11 +62,11 @@ class Timeline:
         self._console.print()
 
     def follow(self, virtual: Clock, until: float) -> None:
-        """From here on a run that takes long shows how far it is."""
+        """Enables the progress line for a long run."""
         self._clock, self._until = virtual, until
 
     def show_line(self, line: Line) -> None:
-        """Prints one line of the narration. A question is for `Quiz` to ask."""
+        """Prints one line of the narration. Questions are left to `Quiz`."""
         if line.style == "ask":
             return
         if self._quiet and line.style not in ("met", "failed"):
@@ -78,12 +78,12 @@ class Timeline:
         self._console.print(self._rendered(line, with_time=line.style == "chapter"))
 
     def paragraph(self, text: str = "", style: str = "", mark: str = "") -> None:
-        """Prints prose; with a `mark` before it, in the column of the actors."""
+        """Prints wrapped text. With a `mark` before it, the text starts in the actors' column."""
         first = f"{mark:>{ACTOR_COLUMN - 2}}  " if mark else ""
         self._console.print("\n".join(wrapped(text, self._width, first, " " * len(first))), style=style)
 
     def verdicts(self, result: RunResult, wall: float) -> None:
-        """The end of the story."""
+        """Prints how many expectations were met, and how long the run took."""
         from kubesim.lessons.scenario import Verdict
 
         self.end_progress()
@@ -140,7 +140,7 @@ class Timeline:
 
 
 class Quiz:
-    """Asks the questions of a lesson on a terminal. It blocks the event loop, so virtual time stands still."""
+    """Asks the questions of a lesson on a terminal. It blocks the event loop, so virtual time is paused."""
 
     def __init__(self, timeline: Timeline) -> None:
         self.judged: list[bool] = []
@@ -199,9 +199,9 @@ class Quiz:
 
 
 def lay_out_line(line: Line, width: int) -> tuple[str, str, str]:
-    """Who, what and why, from the actor's column on. What does not fit goes on below itself.
+    """Lays out a line's actor, text and cause, starting at the actor's column and wrapping with a hanging indent.
 
-    The cause stands behind the text, or below it if it does not fit there.
+    The cause follows the text, or goes below it if it does not fit.
     """
     is_wide = width >= COLUMNS_MIN
     actor = f"{line.actor:<{ACTOR_WIDTH}} " if is_wide else f"{line.actor}: " if line.actor else "  "

@@ -79,7 +79,7 @@ def in_scenario(name: str, seconds: float | None, body: dict[str, object]) -> di
 
 
 def show(answer: dict[str, Any]) -> None:
-    """One line a hop, the rules below it, the verdict last."""
+    """Prints a line per hop with its rules below it, and then the verdict."""
     width = max(len(hop["at"]) for hop in answer["hops"])
     for number, hop in enumerate(answer["hops"], 1):
         click.echo(f"{number:>2}  {hop['at']:<{width}}  {hop['kind']:<9}  {hop['text']}")

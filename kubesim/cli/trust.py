@@ -14,11 +14,11 @@ from kubesim.lessons.scenario import Loaded, ScenarioError, find_scenario, load_
 from kubesim.lessons.scenario.library import library_folder
 from kubesim.serve.service.home import home_of_environment
 
-TRUSTED_LIST = "trusted-folders"  # A file beside the profiles, with one directory per line.
+TRUSTED_LIST = "trusted-folders"  # A file in the data directory, with one directory per line.
 
 
 def load_with_consent(name: str, overrides: Sequence[str] = (), *, refuses: bool = False) -> Loaded:
-    """The scenario of that name or path; ScenarioError if it is invalid or needs consent that the user withholds."""
+    """Loads a scenario by name or path. Raises ScenarioError if it is invalid, or if the user denies consent."""
     path = find_scenario(name)
     return load_scenario(path, overrides, consent=consent_for(path, refuses=refuses))
 
@@ -40,7 +40,7 @@ class Prompt:
         self._warned: set[str] = set()
 
     def ask(self, action: str, subject: str) -> None:
-        """ScenarioError unless the action may go ahead."""
+        """Raises ScenarioError unless the action is allowed."""
         message = visible(f"{self._path} {action} ({subject})")
         if self._refuses:
             raise ScenarioError(f"{message}; --untrusted forbids that")
@@ -66,7 +66,7 @@ def has_terminal() -> bool:
 
 
 def trusted_directories(list_file: Path) -> list[str]:
-    """The folders that the user trusts."""
+    """The directories that the user trusts."""
     try:
         return list_file.read_text(encoding="utf-8").splitlines()
     except (OSError, UnicodeDecodeError):

@@ -9,7 +9,7 @@ import click
 from kubesim import KUBERNETES_VERSION
 from kubesim.cli.output import is_minikube, minikube_output_option, print_json
 
-MINIKUBE_VERSION = "v1.38.1"  # The one whose habits were recorded.
+MINIKUBE_VERSION = "v1.38.1"  # The version whose behavior was recorded.
 
 
 @click.command(short_help="Print the version.")

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 CARETS = {code: f"^{chr(code ^ 64)}" for code in (*range(32), 127) if chr(code) not in "\t\n"}  # An escape is `^[`.
 CARETS |= dict.fromkeys(range(128, 160), "^?")
-# Marks of direction let a line read otherwise than it is written. Arabic and Hebrew letters need none.
+# Bidirectional control characters can change the displayed order of a line. Arabic and Hebrew text works without them.
 DIRECTION_MARKS = (0x061C, 0x200E, 0x200F, *range(0x202A, 0x202F), *range(0x2066, 0x206A))
 CARETS |= dict.fromkeys(DIRECTION_MARKS, "")
 

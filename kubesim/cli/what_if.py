@@ -123,7 +123,7 @@ def load_source_cluster(
 
 
 def kubeconfig_of(profile_name: str, data_dir: Path | None) -> Path:
-    """How to reach a profile that runs."""
+    """The kubeconfig of a running profile."""
     from kubesim.cli.kubectl import own_kubeconfig
     from kubesim.serve.service import ServiceError
     from kubesim.serve.service.home import home_folder
@@ -227,7 +227,7 @@ def fit(file: Path, replicas: int | None, *, as_many: bool, copy: ClusterCopy, o
 
 
 def print_result(answer: Any, output: str) -> int:
-    """The answer, as it is wanted; 1 if something found no place."""
+    """Prints the result in the requested format. Returns 1 unless it is a success."""
     import msgspec
 
     from kubesim.cli.what_if_table import print_answer

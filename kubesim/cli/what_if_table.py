@@ -54,7 +54,7 @@ def row(move: Move) -> tuple[str, ...]:
 
 
 def summary(answer: Answer) -> str:
-    """The last line."""
+    """The final summary line."""
     if answer.not_running:
         return f"{answer.question}: inconclusive, because some Pods were not running before the change"
     if answer.no_pods:

@@ -68,7 +68,7 @@ def why(
 
 
 def of_cluster(home: Path, profile_name: str, body: dict[str, object]) -> dict[str, Any]:
-    """Asks the running cluster."""
+    """Requests the explanation from the running cluster."""
     from kubesim.serve.service.control.client import ask
     from kubesim.serve.service.profile import existing_profile
 
@@ -76,7 +76,7 @@ def of_cluster(home: Path, profile_name: str, body: dict[str, object]) -> dict[s
 
 
 def of_lines(lines: list[dict[str, Any]], wanted: str, namespace: str, at: str | None) -> dict[str, Any]:
-    """Asks a recording."""
+    """Computes the explanation from a recording."""
     from kubesim.api.errors import ApiError
     from kubesim.history.why import RecordingHistory
     from kubesim.lessons.scenario.values import parse_duration
@@ -91,7 +91,7 @@ def of_lines(lines: list[dict[str, Any]], wanted: str, namespace: str, at: str |
 
 
 def show(answer: dict[str, Any]) -> None:
-    """What it is and why in sentences, then what led to it, line by line."""
+    """Prints the object's state and its explanation, then the chain of causes line by line."""
     import sys
 
     from kubesim.cli.terminal import Terminal, prose_width, wrapped

@@ -22,7 +22,7 @@ INTRODUCTION = """\
 
 [fidelity.md](../fidelity.md) lists the known differences from Kubernetes. This page is generated: `make reference`.
 """
-# Answered by the review handlers and the token issuer, beside the registry.
+# Served by the review handlers and the token issuer instead of the registry.
 ANSWERED_APART = {"token"}
 
 
@@ -50,7 +50,7 @@ def kinds() -> Iterator[str]:
 
 
 def kind_row(row: Resource) -> str:
-    """One kind."""
+    """The table row for one kind."""
     verbs = "all" if set(ALL_VERBS) <= set(row.verbs) else ", ".join(row.verbs)
     subresources = ", ".join(sub if is_answered(row, sub) else f"~~{sub}~~" for sub in row.subresources)
     kind = kind_of(row)

@@ -19,22 +19,22 @@ from kubesim.serve.service import ServiceError
 from kubesim.sim.clock import wall_seconds
 
 ASK_SECONDS = 0.5
-QUIET_SECONDS = 4.0  # So long a line is news.
-FORGOTTEN_SECONDS = 25.0  # After so long without a request the service has dropped the feed.
+QUIET_SECONDS = 4.0  # How long a new line stays in the headline.
+FORGOTTEN_SECONDS = 25.0  # After this long without a request, the service drops the feed.
 NEWS = "dashboard/news"
 KEYS = (
     "Space pause   → step   ← back   s speed   Enter why   m manifest   p power   Esc close   Tab scroll   "
     "t theme   q quit"
 )
 SPEEDS = (1, 10, 60, 600)
-FAST = 5  # At such a speed the seconds of a countdown are no longer read.
+FAST = 5  # Above this speed, the seconds of a countdown are unreadable.
 
 Answer = dict[str, Any]
 Service = Callable[[str, dict[str, object]], Answer]
 
 
 class Answered(Message):
-    """An answer of the service, posted by the thread that waited for it; `then` handles it."""
+    """A response of the service, posted by the thread that waited for it. `then` handles it."""
 
     def __init__(self, then: Callable[[Answer], None], answer: Answer) -> None:
         super().__init__()
@@ -43,7 +43,7 @@ class Answered(Message):
 
 
 class Refused(Message):
-    """The service refused a request, or does not run any more."""
+    """The service rejected a request, or is no longer running."""
 
     def __init__(self, path: str, words: str) -> None:
         super().__init__()
@@ -52,7 +52,7 @@ class Refused(Message):
 
 
 class Top(App[None]):
-    """The screen of one cluster: `everything` is its state at first, `service` answers with news."""
+    """The screen of one cluster. `everything` is its initial state, and `service` returns the updates."""
 
     CSS_PATH = "top.tcss"
     ENABLE_COMMAND_PALETTE = False
@@ -83,15 +83,15 @@ class Top(App[None]):
         self._heard = wall_seconds()
         self._told = self._heard - QUIET_SECONDS
         self._is_asking = False
-        self._past: int | None = None  # The line that is looked at; None for now.
+        self._past: int | None = None  # The selected line in the history; None for the live view.
         self._chosen = ""
         self._why: Answer | None = None
-        self._explained = ""  # The revision of the object that `_why` speaks of.
+        self._explained = ""  # The revision of the object that `_why` explains.
         self._has_manifest = False
         self._shown = ""
 
     def compose(self) -> ComposeResult:
-        """The sentence on top, the nodes, and the story beside them."""
+        """Lays out the headline at the top, the object list, and the narration next to it."""
         yield Text(id="clock")
         yield Text(id="news")
         yield Text(id="remark")
@@ -102,18 +102,18 @@ class Top(App[None]):
         yield Text(plain(KEYS), id="keys")
 
     def on_mount(self) -> None:
-        """Begins to ask for news."""
+        """Starts polling for updates."""
         self.set_interval(self._ask_seconds, self.hear)
         self.call_after_refresh(self.draw)
 
     def on_resize(self) -> None:
-        """Lines are wrapped anew."""
+        """Redraws the screen to rewrap the lines."""
         self.call_after_refresh(self.draw)
 
     # -- the service ----------------------------------------------------------------------------------
 
     def hear(self) -> None:
-        """Requests the news from the service."""
+        """Requests updates from the service."""
         if self._is_asking:
             return
         self._is_asking = True
@@ -133,17 +133,17 @@ class Top(App[None]):
 
     def _act(self, path: str, body: dict[str, object] | None = None) -> None:
         def then(answer: Answer) -> None:
-            self._say(str(answer.get("written", "")))  # Of a step.
+            self._say(str(answer.get("written", "")))  # The write of a step.
             self.hear()
 
         self._ask(path, body or {}, then)
 
     def on_answered(self, message: Answered) -> None:
-        """Hands the answer on."""
+        """Passes the response to its handler."""
         message.then(message.answer)
 
     def on_refused(self, message: Refused) -> None:
-        """Says why. Once the service answers again, everything is asked for anew."""
+        """Shows the error. After a failed poll, the next one requests the full state."""
         if message.path == NEWS:
             self._is_asking = False
             self._story.place = ""
@@ -165,16 +165,16 @@ class Top(App[None]):
     # -- keys -----------------------------------------------------------------------------------------
 
     def action_pause(self) -> None:
-        """Lets the cluster's time stand still, or go on."""
+        """Pauses or resumes the cluster's clock."""
         self._act("resume" if self._story.clock["isPaused"] else "pause")
 
     def action_speed(self) -> None:
-        """The next speed."""
+        """Switches to the next speed."""
         now = self._story.clock["speed"]
         self._act("speed", {"speed": next((speed for speed in SPEEDS if speed > now), SPEEDS[0])})
 
     def action_step(self, direction: int) -> None:
-        """To another line of the story; at its end one component writes one thing."""
+        """Moves to the previous or next line of the narration. At its end, steps the cluster by one write."""
         beats = self._story.beats()
         place = beats.index(self._past) if self._past is not None else len(beats) - 1
         if self._past is None and direction > 0:
@@ -186,12 +186,12 @@ class Top(App[None]):
             self._go(beats[place + direction])
 
     def action_begin(self) -> None:
-        """To the first line that is known."""
+        """Jumps to the first line of the history."""
         if beats := self._story.beats():
             self._go(beats[0])
 
     def action_now(self) -> None:
-        """Back from the past."""
+        """Returns to the live view."""
         self._go(None)
 
     def _go(self, line: int | None) -> None:
@@ -200,29 +200,29 @@ class Top(App[None]):
         self.draw()
 
     def action_choose(self) -> None:
-        """Says why the object in the list is as it is."""
+        """Explains the state of the selected object."""
         self._chosen, self._has_manifest = self.query_one(ObjectList).key, False
         self._explain()
         self.draw()
 
     def on_option_list_option_selected(self) -> None:
-        """The same with the mouse."""
+        """Explains the object that was clicked."""
         self.action_choose()
 
     def action_manifest(self) -> None:
-        """The manifest of the object, or again why it is so."""
+        """Toggles between the object's manifest and its explanation."""
         is_shown = self._chosen == self.query_one(ObjectList).key and self._has_manifest
         self.action_choose()
         self._has_manifest = not is_shown
         self.draw()
 
     def action_close(self) -> None:
-        """Back to the story."""
+        """Returns to the narration."""
         self._chosen = ""
         self.draw()
 
     def action_power(self) -> None:
-        """Stops or starts a machine, or a part of the control plane."""
+        """Stops or starts a node or a control plane component."""
         key, off = self.query_one(ObjectList).key, self._story.now.whole.off
         if key.startswith("Node "):
             self._act(f"nodes/{short(key)}/{'start' if key in off else 'stop'}")
@@ -232,7 +232,7 @@ class Top(App[None]):
             self._say("Select a node or a control plane component with ↑ and ↓ to stop or start it.")
 
     def action_theme(self) -> None:
-        """Dark on light, or light on dark."""
+        """Toggles between the light and the dark theme."""
         self.theme = DARK.name if self.theme == LIGHT.name else LIGHT.name
 
     # -- the object that is shown ---------------------------------------------------------------------
@@ -264,7 +264,7 @@ class Top(App[None]):
         remark.show(plain(words))
 
     def draw(self) -> None:
-        """Shows the present, or the moment of the past that is looked at."""
+        """Draws the current state, or the selected moment in the history."""
         story, past = self._story, self._past
         until = len(story.lines) - 1 if past is None else story.end_of(past)
         picture = story.now if past is None else story.at(until)
@@ -300,6 +300,6 @@ class Top(App[None]):
         shown = f"{self._chosen} {self._has_manifest}"
         if shown != self._shown:
             self._shown = shown
-            side.anchor(not self._chosen)  # The story keeps its end in sight, until one scrolls back.
+            side.anchor(not self._chosen)  # The narration follows its last line until the user scrolls up.
             if self._chosen:
                 side.scroll_home(animate=False)

@@ -21,7 +21,7 @@ STYLES = {"fault": "bold $failed", "warning": "$waiting", "say": "italic $quiet"
 
 
 def story_page(story: Story, until: int, width: int) -> Content:
-    """The last lines up to one, which stands out."""
+    """The last lines of the narration, up to the line `until`."""
     page: list[Content] = []
     before = ""
     for line in story.lines[max(0, until + 1 - LINES_MAX) : until + 1]:
@@ -32,7 +32,7 @@ def story_page(story: Story, until: int, width: int) -> Content:
 
 
 def line_rows(line: Line, time: str, width: int) -> Iterator[Content]:
-    """What happened, then who did it and because of what."""
+    """The rows for one line: what happened, then the actor and the cause."""
     news = news_of(line)
     style = "$quiet" if line["due"] else STYLES.get(line["style"], "")
     yield from block(news.what, width, style, first=f"{time:<{TIME_WIDTH}}")
@@ -41,14 +41,14 @@ def line_rows(line: Line, time: str, width: int) -> Iterator[Content]:
 
 
 def block(text: str, width: int, style: str = "", first: str = " " * TIME_WIDTH) -> Iterator[Content]:
-    """Text that keeps clear of the column of times."""
+    """Wraps text to the right of the time column."""
     room = max(WIDTH_MIN, width - TIME_WIDTH)
     for number, piece in enumerate(wrapped(text, room)):
         yield joined(plain(first if number == 0 else " " * TIME_WIDTH, "$quiet"), plain(piece, style))
 
 
 def why_page(key: str, answer: Object, width: int) -> Content:
-    """The words of `kubesim why`."""
+    """The explanation, as `kubesim why` prints it."""
     page = [plain(key, "bold $primary"), plain("")]
     for text in (answer["now"], *answer["said"]):
         page += [plain(piece, "bold" if text == answer["now"] else "") for piece in wrapped(text, width)]
@@ -62,7 +62,7 @@ def why_page(key: str, answer: Object, width: int) -> Content:
 
 
 def manifest_page(key: str, obj: Object | None, before: Object | None) -> Content:
-    """An object as kubectl prints it; what its last change has changed is marked."""
+    """An object as kubectl prints it, with its last change highlighted."""
     if obj is None:
         return plain(f"{key} does not exist at this time.")
     now = yaml_lines(obj)

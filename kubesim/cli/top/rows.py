@@ -17,7 +17,7 @@ from kubesim.history.narration.words import number
 from kubesim.history.picture import Node, Picture, Pod, clock_of, short
 
 PROCESSES = ("controller-manager", "scheduler")
-NODES_OPEN_MAX = 6  # With more nodes than these, or more Pods, only the chosen node lists its Pods.
+NODES_OPEN_MAX = 6  # With more nodes or Pods than this, only the selected node lists its Pods.
 PODS_OPEN_MAX = 60
 SIGNS_MAX = 20
 
@@ -62,7 +62,7 @@ def rows(picture: Picture, seconds: float, chosen: str) -> Iterator[Row]:
 
 
 def node_row(name: str, node: Node, pods: Mapping[str, Pod], clock: str, lists_pods: bool) -> Content:
-    """What the control plane believes of a node, how full it is, and which clock runs for it."""
+    """The row for a node: its status in the API, and its pending timer or its requested CPU."""
     used = sum(pod.cpu for pod in pods.values())
     parts = [plain(name, "bold"), plain("  "), sign(node.sign), plain(f" {node.word}")]
     if clock:
@@ -75,7 +75,7 @@ def node_row(name: str, node: Node, pods: Mapping[str, Pod], clock: str, lists_p
 
 
 def signs(states: list[str]) -> Iterator[Content]:
-    """A sign for each Pod; for very many their number."""
+    """A symbol for each Pod, or a count per state if there are many."""
     if len(states) <= SIGNS_MAX:
         yield from map(sign, states)
         return
@@ -91,39 +91,39 @@ def pod_rows(pods: Mapping[str, Pod]) -> Iterator[Row]:
 
 
 def heading(text: str) -> Row:
-    """A line that cannot be chosen."""
+    """A row that cannot be selected."""
     return Row("", plain(text, "$quiet"))
 
 
 def quiet(text: str) -> Content:
-    """Text that may be overlooked."""
+    """Dimmed text."""
     return plain(text, "$quiet")
 
 
 class Text(Static):
-    """Text that is set again and again, and mostly to the same."""
+    """A text widget that is updated often, and only redraws when its content changes."""
 
     _shown: Content | None = None
 
     def show(self, text: Content) -> None:
-        """Takes the place of what was shown."""
+        """Replaces the text, if it has changed."""
         if self._shown is None or not text.is_same(self._shown):
             self._shown = text
             self.update(text)
 
 
 class ObjectList(OptionList):
-    """Shows rows; ↑ and ↓ go from one to the next."""
+    """A list of rows that the user navigates with ↑ and ↓."""
 
     _rows: tuple[Row, ...] = ()
 
     @property
     def key(self) -> str:
-        """The object that the cursor is on."""
+        """The key of the object under the cursor."""
         return self._rows[self.highlighted].key if self.highlighted is not None else ""
 
     def show(self, rows: list[Row]) -> None:
-        """Takes the place of what was shown."""
+        """Replaces the rows, and keeps the cursor on the same object if possible."""
         old, key, place = self._rows, self.key, self.highlighted or 0
         self._rows = tuple(rows)
         if [row.key for row in rows] == [row.key for row in old]:

@@ -9,7 +9,7 @@ from kubesim.cli.visible import visible
 
 SIGNS = {
     "running": "●",
-    "believed": "○",  # The control plane still thinks so, the machine is dead.
+    "believed": "○",  # Still shows as Ready, but its node is off.
     "waiting": "◐",
     "ending": "◌",
     "ended": "✓",
@@ -47,15 +47,15 @@ LIGHT = Theme(
 
 
 def plain(text: str, style: str = "") -> Content:
-    """Text as it is: nothing in it is markup, or moves the cursor."""
+    """Literal text, without markup or control characters."""
     return Content.styled(visible(text), style)
 
 
 def sign(state: str) -> Content:
-    """The sign of a state, in its colour."""
+    """The symbol of a state, in its colour."""
     return Content.styled(SIGNS[state], f"${state}")
 
 
 def joined(*parts: Content | str) -> Content:
-    """Parts one after the other."""
+    """Concatenates the parts."""
     return Content("").join(plain(part) if isinstance(part, str) else part for part in parts)

@@ -10,19 +10,19 @@ from kubesim.api.stored import Object
 from kubesim.history.picture import Headline, Picture, headline_of, is_news
 from kubesim.sim.clock import UNIX_EPOCH
 
-CHANGES_MAX = 4000  # Then everything is asked for anew: what the cluster still remembers is less.
+CHANGES_MAX = 4000  # Beyond this, the full state is requested again, which has a shorter history.
 
 Line = dict[str, Any]
 
 
 class Story:
-    """Put together from the answers to `dashboard/news`."""
+    """The narration and the changes, assembled from the responses of `dashboard/news`."""
 
     def __init__(self, everything: Object) -> None:
         self.hear(everything)
 
     def hear(self, answer: Object) -> bool:
-        """Adds an answer: everything, or the news. True if it has new lines or changes."""
+        """Adds a response: the full state, or an update. Returns True if an update has new lines."""
         self.clock: Object = answer["clock"]
         self.place: str = answer["place"]
         if "unixSeconds" in answer:
@@ -38,7 +38,7 @@ class Story:
         return Picture(self._shown, self._until(number) + self.lines[: number + 1])
 
     def object(self, key: str, number: int | None, back: int = 0) -> Object | None:
-        """An object after a line, or now; or `back` of its changes before that. None if it was not there."""
+        """An object after a line or now, or `back` changes earlier. None if it did not exist then."""
         own = [each for each in (self._changes if number is None else self._until(number)) if key_of(each) == key]
         found = self._first.get(key)
         for change in own[: len(own) - back]:
@@ -46,20 +46,20 @@ class Story:
         return found
 
     def heading(self, picture: Picture, seconds: float, *, is_past: bool) -> str:
-        """Which cluster it is, its time, and how that passes."""
+        """The heading: the cluster's name, time and speed, and the number of Ready Pods."""
         clock, ready, wanted = self.clock, picture.whole.ready, picture.whole.wanted
         pace = "paused" if clock["isPaused"] else f"speed {clock['speed']:g}"
         parts = [self.title, self.time_of(seconds), "history (End: back to live)" if is_past else pace]
         return "   ".join([*parts, *[f"{ready} of {wanted} Pods Ready"] * bool(wanted)])
 
     def news_at(self, beat: int) -> Headline:
-        """A line in the narrator's words."""
+        """The headline for a line, with the number of similar lines that follow it."""
         news = headline_of(self.lines[beat])
         more = sum(line.get("isLike", False) for line in self.lines[beat : self.end_of(beat) + 1])
         return Headline(f"{news.what.rstrip('.')}, and {more} more", news.why) if more else news
 
     def beats(self) -> list[int]:
-        """The numbers of the lines that stand for news; similar lines in a row count once."""
+        """The numbers of the lines that become headlines. Consecutive similar lines count once."""
         return [number for number, line in enumerate(self.lines) if is_news(line)]
 
     def end_of(self, beat: int) -> int:
@@ -67,12 +67,12 @@ class Story:
         return next((each for each in self.beats() if each > beat), len(self.lines)) - 1
 
     def moment_of(self, number: int) -> str:
-        """The date of a line, for a question about that moment."""
+        """The time of a line, for a `why` request about that moment."""
         seconds = min(self.lines[number]["seconds"] + 1e-6, self.clock["seconds"])
         return f"{UNIX_EPOCH + timedelta(seconds=self._began + seconds):%H:%M:%S.%f}"
 
     def time_of(self, seconds: float) -> str:
-        """The time of the cluster's day."""
+        """The cluster's time of day."""
         return f"{UNIX_EPOCH + timedelta(seconds=self._began + seconds):%H:%M:%S}"
 
     def _until(self, number: int) -> list[Object]:
@@ -103,11 +103,11 @@ class Story:
 
 
 def whole(line: Object) -> Line:
-    """A line with what was left out since it is empty."""
+    """Fills in the empty fields that were omitted from a line."""
     return {"seconds": 0.0, "actor": "", "because": "", "objects": [], "revisions": [], "due": 0.0, **line}
 
 
 def key_of(change: Object) -> str:
-    """`Pod default/web-1`, `Node node-1`."""
+    """The key of a change's object, such as `Pod default/web-1` or `Node node-1`."""
     namespace = f"{change['namespace']}/" if change.get("namespace") else ""
     return f"{change['kind']} {namespace}{change['name']}"
