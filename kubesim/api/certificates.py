@@ -20,7 +20,7 @@ from hashlib import sha256
 from ipaddress import ip_address
 from typing import TYPE_CHECKING, NamedTuple
 
-if TYPE_CHECKING:  # Most runs need no certificate, and the package takes a moment to load.
+if TYPE_CHECKING:  # Imported lazily: most runs need no certificate, and the package is slow to load.
     from cryptography import x509
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
@@ -28,7 +28,7 @@ SELF_SIGNED = "self-signed certificate"
 SELF_SIGNED_IN_CHAIN = "self-signed certificate in certificate chain"
 NO_ISSUER = "unable to get local issuer certificate"
 EXPIRED = "certificate has expired"
-SIGNED = "signed"  # In place of certificates: those of an authority that exists by name only.
+SIGNED = "signed"  # A placeholder for certificates signed by a CA that is only simulated.
 VERIFY_CODES = {EXPIRED: 10, SELF_SIGNED: 18, SELF_SIGNED_IN_CHAIN: 19, NO_ISSUER: 20}
 CHAIN_MAX = 10
 DAYS = 365
@@ -42,7 +42,7 @@ class Names(NamedTuple):
     addresses: tuple[str, ...] = ()
 
     def fit(self, host: str) -> bool:
-        """Whether one of its alternative names is this host."""
+        """Whether one of the subject alternative names matches this host."""
         if is_ip(host):
             return host in self.addresses
         return any(matches(name, host) for name in self.dns)
@@ -69,7 +69,7 @@ def matches(pattern: str, host: str) -> bool:
 def loaded(pem: str) -> tuple[x509.Certificate, ...]:
     """The certificates in a PEM file; none if it is invalid."""
     if "-----BEGIN" not in pem:
-        return ()  # Known without the package, which a browser lacks.
+        return ()  # Handled without importing `cryptography`, which the browser version lacks.
     from cryptography import x509
 
     try:
@@ -103,10 +103,10 @@ def names_of(certificate: x509.Certificate) -> Names:
 
 
 def openssl_problem(chain: str, authorities: str, now: datetime) -> str:
-    """Why OpenSSL does not trust a chain; "" if one of the `authorities` (PEM) has signed it, or is in it."""
+    """Why OpenSSL does not trust a chain; "" if one of the `authorities` (PEM) has signed it or is part of it."""
     presented = loaded(chain)
     trusted = loaded(authorities)
-    if not presented:  # A server of which no certificate is known has made one itself.
+    if not presented:  # A server without a known certificate is assumed to use a self-signed one.
         return "" if authorities else NO_ISSUER if chain == SIGNED else SELF_SIGNED
     current = presented[0]
     path = [presented[0]]
@@ -164,7 +164,7 @@ def _one_line(name: x509.Name) -> str:
 
 
 def go_problem(chain: str, authorities: str, host: str, now: datetime) -> str:
-    """Why a program in Go does not trust a chain for `host`; "" if it does."""
+    """Why a Go program does not trust a chain for `host`; "" if it does."""
     if not (presented := loaded(chain)):
         return "" if authorities else "x509: certificate signed by unknown authority"
     certificate = presented[0]

@@ -29,7 +29,8 @@ class Consent(NamedTuple):
             self.ask(READS_OUTSIDE, str(shown))
 
 
-# For files that the user wrote or named: the Python API, and a service whose command has asked already.
+# Allows everything. For files that the user wrote or named: in the Python API, and in a service whose command has
+# already asked for consent.
 TRUSTED = Consent(Path(), lambda _action, _subject: None)
 
 

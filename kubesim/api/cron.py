@@ -26,7 +26,7 @@ DESCRIPTORS = {
 }  # fmt: skip
 EVERY = "@every "
 ZONE_PREFIXES = ("TZ=", "CRON_TZ=")
-YEARS_AHEAD = 5  # A schedule that does not fall due within five years never does.
+YEARS_AHEAD = 5  # The search for the next scheduled time stops after five years.
 SECOND = timedelta(seconds=1)
 MINUTE = timedelta(minutes=1)
 HOUR = timedelta(hours=1)
@@ -45,7 +45,7 @@ class CronError(ValueError):
 
 
 class Bounds(NamedTuple):
-    """The range of a field, and the names of its numbers."""
+    """The range of a field, and the names that its values can have."""
 
     low: int
     high: int
@@ -65,7 +65,7 @@ class Schedule(Protocol):
     """A parsed schedule."""
 
     def next(self, after: datetime) -> datetime | None:
-        """The first moment after `after` (an aware date), in UTC; None if there is none in the next five years."""
+        """The first scheduled time after `after` (timezone-aware), in UTC; None if there is none within five years."""
         ...
 
 
@@ -77,7 +77,7 @@ class Field(NamedTuple):
 
 
 class SpecSchedule(NamedTuple):
-    """Five fields, in a time zone."""
+    """A five-field cron schedule in a time zone."""
 
     minute: Field
     hour: Field
@@ -115,7 +115,7 @@ class SpecSchedule(NamedTuple):
         return by_month or by_week
 
     def _midnight(self, year: int, month: int, day: int, moment: datetime) -> datetime:
-        """The beginning of a local day; where a clock change skips midnight, the first moment behind it."""
+        """The start of a local day, or its first valid time if a daylight saving change skips midnight."""
         begin = datetime(year, month, day, tzinfo=self.zone).astimezone(UTC)
         while begin <= moment or begin.astimezone(self.zone).day != day:
             begin += HOUR
@@ -133,7 +133,7 @@ class EverySchedule(NamedTuple):
 
 
 def parse_schedule(text: str, zone: str = "") -> Schedule:
-    """Reads a schedule, in the time zone called `zone` (UTC without one); CronError if it cannot be read."""
+    """Parses a schedule in the time zone `zone` (UTC by default). Raises CronError if it is invalid."""
     if not text:
         raise CronError("empty spec string")
     location: tzinfo = time_zone(zone) if zone else UTC
@@ -201,7 +201,7 @@ def _field(text: str, bounds: Bounds) -> Field:
 
 
 def _range(part: str, bounds: Bounds) -> tuple[Sequence[int], bool]:
-    """One element of one field: `*`, `5`, `1-5`, `*/10`, `mon`."""
+    """Parses one element of a field: `*`, `5`, `1-5`, `*/10`, `mon`."""
     span, *steps = part.split("/")
     ends = span.split("-")
     is_star = ends[0] in ("*", "?")

@@ -24,7 +24,7 @@ STAGES = {"alpha": 0, "beta": 1, "": 2}
 
 
 def condition_of(definition: Object, kind: str) -> Object | None:
-    """A condition of a definition, None if it has none of that type."""
+    """The CustomResourceDefinition's condition of that type, or None."""
     for condition in (definition.get("status") or {}).get("conditions") or ():
         if condition.get("type") == kind:
             found: Object = condition
@@ -47,7 +47,7 @@ def storage_version(spec: Object) -> str:
 
 
 def rows_of(definition: Object) -> tuple[Resource, ...]:
-    """A row for each served version, the preferred one first; none before the definition is established."""
+    """A `Resource` for each served version, the preferred one first; none until the CRD is established."""
     if not is_true(definition, ESTABLISHED):
         return ()
     versions = [version for version in definition["spec"]["versions"] if version.get("served")]
@@ -56,7 +56,7 @@ def rows_of(definition: Object) -> tuple[Resource, ...]:
 
 
 def row_of(definition: Object, version: Object) -> Resource:
-    """The row of one version."""
+    """The `Resource` for one version."""
     spec = definition["spec"]
     names = (definition.get("status") or {}).get("acceptedNames") or spec["names"]
     stored = storage_version(spec)
@@ -71,7 +71,8 @@ def row_of(definition: Object, version: Object) -> Resource:
         tuple(name for name in ("status", "scale") if (version.get("subresources") or {}).get(name) is not None),
         tuple(field["jsonPath"].removeprefix(".") for field in version.get("selectableFields") or ()),
         verbs=VERBS,
-        # With several versions an object may lie in another one than is asked for: every answer is converted.
+        # With several versions, an object may be stored in a different one than requested, so every response is
+        # converted.
         stored_as=f"{spec['group']}/{stored}" if len(spec["versions"]) > 1 else "",
         custom=True,
         singular_name=names.get("singular") or "",
@@ -80,7 +81,7 @@ def row_of(definition: Object, version: Object) -> Resource:
 
 
 def storage_row(definition: Object) -> Resource:
-    """The row of the storage version."""
+    """The `Resource` for the storage version."""
     spec = definition["spec"]
     name = storage_version(spec)
     return row_of(definition, next(version for version in spec["versions"] if version["name"] == name))

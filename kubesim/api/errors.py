@@ -20,7 +20,7 @@ from kubesim.api.resources import Resource
 
 
 class FieldError(NamedTuple):
-    """One thing wrong with one field, as `field.Error` upstream. `reason` is FieldValueRequired and so on."""
+    """An error in one field, like upstream's `field.Error`. `reason` is, for example, FieldValueRequired."""
 
     reason: str
     field: str
@@ -36,7 +36,7 @@ class ApiError(Exception):
     reason: ClassVar[str] = ""
     code: ClassVar[int] = 500
     definite: ClassVar[bool] = True
-    warnings: tuple[str, ...] = ()  # What a front has warned of beside the refusal.
+    warnings: tuple[str, ...] = ()  # The warnings that were returned with the error.
 
     def __init__(self, message: str, details: dict[str, Any] | None = None) -> None:
         super().__init__(message)
@@ -44,7 +44,7 @@ class ApiError(Exception):
         self.details = details
 
     def status(self) -> dict[str, Any]:
-        """The `Status` object that goes over the wire."""
+        """The `Status` object that is sent to the client."""
         status: dict[str, Any] = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure"}
         status["message"] = self.message
         if self.reason:
@@ -84,7 +84,7 @@ class NotFoundError(ApiError):
 
 
 class MethodNotSupportedError(ApiError):
-    """The resource exists, but not with this verb."""
+    """The resource exists, but does not support this verb."""
 
     reason = "MethodNotAllowed"
     code = 405
@@ -125,7 +125,7 @@ class ExpiredError(ApiError):
         self.continue_ = continue_
 
     def status(self) -> dict[str, Any]:
-        """The `Status`, with the token."""
+        """The `Status` object, including the continue token."""
         return super().status() | ({"metadata": {"continue": self.continue_}} if self.continue_ else {})
 
 
@@ -144,7 +144,7 @@ class UnsupportedMediaTypeError(ApiError):
 
 
 class InvalidError(ApiError):
-    """The object violates its rules; `details.causes` lists the fields."""
+    """The object failed validation; `details.causes` lists the fields."""
 
     reason = "Invalid"
     code = 422
@@ -180,7 +180,7 @@ class ServerTimeoutError(ApiError):
 
 
 class TransportError(Exception):
-    """The apiserver was not reached. `definite`: the request had no effect."""
+    """The API server could not be reached. `definite` means that the request had no effect."""
 
     def __init__(self, message: str, *, definite: bool) -> None:
         super().__init__(message)
@@ -213,7 +213,7 @@ def forbidden(resource: Resource, name: str, why: str) -> ForbiddenError:
 
 
 def invalid(resource: Resource, name: str, problems: list[FieldError]) -> InvalidError:
-    """`Pod "x" is invalid: spec.containers: Required value`, several in brackets."""
+    """`Pod "x" is invalid: spec.containers: Required value`. Several errors are listed in brackets."""
     assert problems, "an InvalidError needs at least one problem"
     texts = list(dict.fromkeys(map(str, problems)))
     text = texts[0] if len(texts) == 1 else f"[{', '.join(texts)}]"

@@ -37,13 +37,13 @@ METRICS_SERVER_ENDPOINT = endpoint_of("kube-system", METRICS_SERVER)
 
 
 def is_metrics_server(image: str) -> bool:
-    """Whether an image, of whatever registry, is that of metrics-server."""
+    """Whether an image, from any registry, is the metrics-server image."""
     repository = image.partition("@")[0].rpartition("/")[2].partition(":")[0]
     return repository.endswith(METRICS_SERVER)
 
 
 def custom_metric_of(resource: Resource) -> Resource:
-    """The row of the metrics of a kind; the metric itself is a subresource of it."""
+    """The `Resource` for the custom metrics of a kind; each metric is a subresource of it."""
     plural = resource.plural if not resource.group else f"{resource.plural}.{resource.group}"
     return Resource(
         CUSTOM_METRICS_GROUP, CUSTOM_METRICS_VERSION, "MetricValueList", plural, resource.namespaced, verbs=READ,
@@ -52,7 +52,7 @@ def custom_metric_of(resource: Resource) -> Resource:
 
 
 def external_metric(name: str) -> Resource:
-    """The row of an external metric."""
+    """The `Resource` for an external metric."""
     return Resource(
         EXTERNAL_METRICS_GROUP, EXTERNAL_METRICS_VERSION, "ExternalMetricValueList", name, verbs=READ,
         has_generation=False,

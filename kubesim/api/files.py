@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO
 
-FILE_BYTES_MAX = 256 * 10**6  # `kubectl get -o yaml` of some 30,000 Pods.
+FILE_BYTES_MAX = 256 * 10**6  # Enough for `kubectl get -o yaml` of about 30,000 Pods.
 LINE_BYTES_MAX = 32 * 10**6  # A line of a recording holds one object.
 PIECE_BYTES = 1 << 20
 

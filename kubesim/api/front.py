@@ -14,7 +14,8 @@ from kubesim.api.wire import Transport
 if TYPE_CHECKING:
     from kubesim.api.http_requests import HttpRequest
 
-OWN_CERTIFICATE = "a3ViZXNpbQ=="  # In a kubeconfig it stands for the credential of the client that kubectl was given.
+# In a kubeconfig, a placeholder for the credential of the client that was passed to kubectl.
+OWN_CERTIFICATE = "a3ViZXNpbQ=="
 
 
 class Login(NamedTuple):
@@ -23,7 +24,7 @@ class Login(NamedTuple):
     cluster: Object
     user: Object
     user_name: str
-    command: str  # `kubectl get`: the header Kubectl-Command.
+    command: str  # The value of the Kubectl-Command header, such as `kubectl get`.
 
 
 class Reply(NamedTuple):
@@ -35,7 +36,7 @@ class Reply(NamedTuple):
     code: int = 200
 
     async def body(self) -> bytes:
-        """Reads all of it."""
+        """Reads the whole body."""
         pieces = []
         try:
             while piece := await self.read():
@@ -49,15 +50,15 @@ class Front(Transport, Protocol):
     """The connection to an API server for one login. The credential in a request is ignored."""
 
     async def open(self, http: HttpRequest) -> Reply:
-        """Asks for any path, in any form. Raises as `request` does."""
+        """Sends a request for any path, in any format. Raises the same errors as `request`."""
         ...
 
     def now_ns(self) -> int:
-        """The time to count ages from, in nanoseconds since 1970."""
+        """The current time for computing ages, as Unix time in nanoseconds."""
         ...
 
     async def close(self) -> None:
-        """Hangs up."""
+        """Closes the connection."""
         ...
 
 

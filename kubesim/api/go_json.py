@@ -19,7 +19,7 @@ NUMBER_PARTS = (
     (re.compile(r"(?:[eE][+-]?[0-9]+)?(?![eE])"), "in exponent of numeric literal"),
 )
 ESCAPES = '"\\/bfnrt'
-# Nothing of Kubernetes' own comes near; all our encoders can bear a little more.
+# Far deeper than any built-in Kubernetes object, and slightly below what all kubesim encoders can handle.
 NESTING_MAX = 200
 
 

@@ -9,7 +9,7 @@ GO_TYPES = {dict: "map[string]interface {}", list: "[]interface {}", str: "strin
 
 
 def go_text(value: Any) -> str:
-    """`{"a": 1, "b": ["x", None]}` → `map[a:1 b:[x <nil>]]`; keys in order."""
+    """Formats a value as Go does, with sorted keys: `{"a": 1, "b": ["x", None]}` → `map[a:1 b:[x <nil>]]`."""
     if isinstance(value, dict):
         return f"map[{' '.join(f'{name}:{go_text(value[name])}' for name in sorted(value))}]"
     if isinstance(value, list):
@@ -22,11 +22,11 @@ def go_text(value: Any) -> str:
 
 
 def json_type(value: Any) -> str:
-    """What Go's JSON decoder calls the type of a value."""
+    """The name that Go's JSON decoder uses for the type of a value."""
     names = {dict: "object", list: "array", str: "string", bool: "bool", int: "number", float: "number"}
     return names.get(type(value), "null")
 
 
 def go_type(value: Any) -> str:
-    """What Go calls the type of a value that it has decoded from JSON."""
+    """The Go type of a value that was decoded from JSON."""
     return GO_TYPES.get(type(value), "<nil>")

@@ -34,12 +34,12 @@ SCALARS = {
     r"|[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)",
 }
 OCTAL = re.compile(r"^([-+]?)0(?=[0-7])")
-FLOAT_WITHOUT_EXPONENT_MAX = 1e21  # From here on Go's JSON writes one.
-# In values; the figures are Go's.
+FLOAT_WITHOUT_EXPONENT_MAX = 1e21  # From this value on, Go's JSON encoder writes an exponent.
+# Counted in values. The limits are the same as in Go.
 ALIASED_PER_WRITTEN_MAX = 99
 ALIASED_ALWAYS = 1000
 ALIASED_MAX = 400_000
-LETTERS_PER_VALUE = 100  # A long text counts as many values.
+LETTERS_PER_VALUE = 100  # A long string counts as several values.
 
 
 def resolvers(scalars: dict[str, str]) -> dict[str | None, list[tuple[str, re.Pattern[str]]]]:
@@ -48,7 +48,7 @@ def resolvers(scalars: dict[str, str]) -> dict[str | None, list[tuple[str, re.Pa
 
 
 class Loader(SafeConstructor):
-    """Loads only what JSON has, as kubectl does. Of a duplicate key the last value counts."""
+    """Loads only JSON types, as kubectl does. If a key is duplicated, the last value wins."""
 
     yaml_implicit_resolvers = resolvers(SCALARS)
     yaml_constructors: ClassVar[dict[str | None, Any]] = {}
@@ -83,7 +83,7 @@ class Loader(SafeConstructor):
             raise problem(TOO_DEEP, node) from None
 
     def construct_mapping(self, node: yaml.MappingNode, deep: bool = False) -> dict[Any, Any]:  # noqa: ARG002
-        """An object of JSON."""
+        """Constructs a JSON object."""
         for key, _ in node.value:
             if not isinstance(key, yaml.ScalarNode) or key.tag == NULL_TAG:
                 hint = "; render the template first, for example with `helm template`"
@@ -93,12 +93,12 @@ class Loader(SafeConstructor):
         return {str(key).lower() if isinstance(key, bool) else str(key): value for key, value in pairs}
 
     def construct_whole_number(self, node: yaml.ScalarNode) -> float:
-        """An integer, unless it is too large for one."""
+        """Constructs an integer, unless the value is too large for one."""
         number = int(OCTAL.sub(r"\g<1>0o", node.value.replace("_", "")), 0)
         return number if -(2**63) <= number < 2**64 else float(number)
 
     def construct_number(self, node: yaml.ScalarNode) -> float | str:
-        """A number, or the text if it is too large for one."""
+        """Constructs a number, or a string if the value is too large."""
         if node.value.lstrip("+-.").lower() in ("inf", "nan"):
             raise problem(f"JSON cannot represent the number {node.value}", node)
         number = float(node.value.replace("_", ""))
@@ -107,7 +107,7 @@ class Loader(SafeConstructor):
         return int(number) if number.is_integer() and abs(number) < FLOAT_WITHOUT_EXPONENT_MAX else number
 
     def construct_untagged(self, node: yaml.Node) -> Any:
-        """The value behind an unknown tag."""
+        """Constructs the value of a node with an unknown tag."""
         if isinstance(node, yaml.MappingNode):
             return self.construct_mapping(node)
         return self.construct_sequence(node, deep=True) if isinstance(node, yaml.SequenceNode) else node.value
@@ -120,7 +120,7 @@ class StrictLoader(Loader):
     follows_go_syntax = False
 
     def construct_mapping(self, node: yaml.MappingNode, deep: bool = False) -> dict[Any, Any]:
-        """An object of JSON."""
+        """Constructs a JSON object."""
         seen: dict[Any, None] = {}
         for key, _ in node.value:
             if isinstance(key, yaml.ScalarNode) and key.value in seen:
@@ -150,7 +150,7 @@ def load_all(stream: str | bytes, loader: type[Loader] = Loader) -> Iterator[Any
 
 def check_aliases(root: yaml.Node) -> None:
     """Rejects excessive aliasing. Such a document loads quickly, but any code that traverses it would hang."""
-    sizes: dict[yaml.Node, int] = {}  # With aliases written out; 0 while a node's own children are counted.
+    sizes: dict[yaml.Node, int] = {}  # The size with aliases expanded; 0 while the node's children are being counted.
     written = 0
 
     def size_of(node: yaml.Node) -> int:
@@ -178,7 +178,7 @@ def check_aliases(root: yaml.Node) -> None:
 
 
 def problem(words: str, node: yaml.Node) -> yaml.YAMLError:
-    """An error with its line."""
+    """Formats an error with its line number."""
     return yaml.constructor.ConstructorError(None, None, words, node.start_mark)
 
 

@@ -37,7 +37,7 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import BOOKMARK, Request, Response, WatchEvent
 
-# Reasons that have no class of their own.
+# Status reasons without a dedicated error class.
 OTHER_REASONS: dict[str, type[ApiError]] = {"Gone": ExpiredError, "ServerTimeout": ServerTimeoutError}
 BY_CODE: dict[int, tuple[type[ApiError], str]] = {
     400: (BadRequestError, "the server rejected our request for an unknown reason"),
@@ -76,7 +76,7 @@ def response_of(request: Request, code: int, body: bytes, warnings: tuple[str, .
             warnings=warnings,
         )
     if not metadata.get("name"):
-        return Response(code, status=obj, warnings=warnings)  # A question that was answered: nothing is stored.
+        return Response(code, status=obj, warnings=warnings)  # The result of a review, which is not stored.
     return Response(code, stored=Stored(number(metadata.get("resourceVersion")), obj), warnings=warnings)
 
 
@@ -88,7 +88,7 @@ def stored_of(obj: Object, resource: Resource) -> Stored:
 
 
 def number(version: object) -> int:
-    """A resourceVersion; 0 for none."""
+    """Parses a resourceVersion; 0 if there is none."""
     text = str(version or "0")
     return int(text) if text.isdecimal() else 0
 

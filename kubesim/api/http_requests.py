@@ -38,7 +38,7 @@ def http_request(request: Request) -> HttpRequest:
     """The HTTP request for a `Request` with any verb."""
     headers = {"Accept": JSON_TYPE, "User-Agent": request.user_agent or "kubesim"}
     if request.causes:
-        headers["Kubesim-Cause"] = ",".join(map(str, request.causes))  # A real apiserver does not read it.
+        headers["Kubesim-Cause"] = ",".join(map(str, request.causes))  # A real API server ignores this header.
     body, content_type = body_of(request)
     if body is not None:
         headers["Content-Type"] = content_type
@@ -60,7 +60,7 @@ def path_of(request: Request) -> str:
 
 
 def query_of(request: Request) -> Query:
-    """The options that the verb reads."""
+    """The query parameters for the options that the verb uses."""
     options = request.options
     verb = request.verb
     if verb in COLLECTIONS:
@@ -85,7 +85,7 @@ def body_of(request: Request) -> tuple[bytes | None, str]:
 
 
 def session_query(options: Mapping[str, Any] | None) -> Query:
-    """PodLogOptions, PodExecOptions, …: a list repeats its name."""
+    """The query for PodLogOptions, PodExecOptions and so on. A list becomes a repeated parameter."""
     query: Query = []
     for name, value in (options or {}).items():
         for each in value if isinstance(value, list | tuple) else (value,):

@@ -66,7 +66,7 @@ def repository_of(image: str) -> str:
 
 
 def short_name(image: str) -> str:
-    """The last part of the repository: `nginx`. The library knows images by it, wherever they come from."""
+    """The last part of the repository: `nginx`. The image library looks images up by it, whatever their registry."""
     return repository_of(image).rsplit("/", 1)[-1]
 
 
@@ -76,7 +76,7 @@ def familiar(image: str) -> str:
 
 
 def default_pull_policy(image: str) -> str:
-    """What the apiserver fills in for an absent imagePullPolicy: Always for `:latest`, else IfNotPresent."""
+    """The default imagePullPolicy that the API server sets: Always for `:latest`, otherwise IfNotPresent."""
     return "Always" if split_image(image)[2] == f":{DEFAULT_TAG}" else "IfNotPresent"
 
 

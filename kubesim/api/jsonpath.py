@@ -49,12 +49,12 @@ END = Step("word", "end")
 
 
 def find(obj: Any, path: str) -> list[Any]:
-    """All values that one path leads to, with or without its braces; none if a field on the way is missing."""
+    """All values that a path, with or without braces, selects; none if a field along the path is missing."""
     return next(results(parse(path if path.startswith("{") else f"{{{path}}}"), obj), [])
 
 
 def results(actions: Sequence[Action], obj: Any, *, is_strict: bool = False) -> Iterator[list[Any]]:
-    """The values of each text and action of a template. `is_strict`: a missing field is an error."""
+    """The values of each text and action of a template. With `is_strict`, a missing field is an error."""
     work = WorkLimit(obj)
     try:
         for values in _results(actions, obj, is_strict, work):
@@ -87,7 +87,7 @@ def _results(actions: Sequence[Action], obj: Any, is_strict: bool, work: WorkLim
 
 @lru_cache(512)
 def parse(template: str) -> tuple[Action, ...]:
-    """The actions of a template; text between them is an action, too."""
+    """Parses a template into actions. The text between actions also becomes an action."""
     if len(template) > TEXT_LENGTH_MAX:
         raise JsonPathError(f"kubesim reads templates of at most {TEXT_LENGTH_MAX} characters")
     actions: list[Action] = []
@@ -102,7 +102,7 @@ def parse(template: str) -> tuple[Action, ...]:
 
 
 def _action(text: str) -> tuple[Action, str]:
-    """The steps up to the closing brace, and the text behind it."""
+    """Parses the steps up to the closing brace, and returns them with the remaining text."""
     steps: list[Step] = []
     while not text.startswith("}"):
         found = re.match(TOKEN, text)
@@ -219,7 +219,7 @@ def _holds(item: Any, work: WorkLimit, left: Action, sign: str, right: Action) -
 
 
 def unquoted(literal: str) -> str:
-    """The text of a Go string in its quotes; ValueError for an escape that Go does not have."""
+    """Unquotes a Go string literal. Raises ValueError for an escape sequence that is invalid in Go."""
     if re.search(r"""\\[^abfnrtvxuU0-7'"]""", literal.replace("\\\\", "")):
         raise ValueError("invalid syntax")
     return literal[1:-1].encode("latin-1", "backslashreplace").decode("unicode_escape")

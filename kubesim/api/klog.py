@@ -10,7 +10,7 @@ from kubesim.sim.clock import date_of
 
 
 def event_line(event: Object, unix_ns: int, pid: int = 1) -> str:
-    """The line with which a component logs an Event that it reports."""
+    """The line that a component logs when it reports an Event."""
     about = event.get("involvedObject") or {}
     key = "/".join(filter(None, (about.get("namespace"), about.get("name"))))
     fields = {

@@ -21,7 +21,7 @@ DROPPED_ANNOTATIONS = re.compile(
     r"|cni\.projectcalico\.org/.*|k8s\.v1\.cni\.cncf\.io/.*|kubernetes\.io/limit-ranger"
 )
 TOKEN_VOLUME = "kube-api-access-"
-# What admission computes from priorityClassName, or what is chosen anew.
+# Fields that admission computes from priorityClassName, or that are assigned again.
 POD_FIELDS = ("priority", "preemptionPolicy", "ephemeralContainers", "serviceAccount", "resourceClaims")
 SERVICE_FIELDS = ("clusterIPs", "healthCheckNodePort")
 JOB_LABELS = re.compile(r"(batch\.kubernetes\.io/)?(controller-uid|job-name)")
@@ -37,7 +37,8 @@ POD_DEFAULTS: Object = {
     "schedulerName": "default-scheduler", "enableServiceLinks": True, "serviceAccountName": "default",
 }  # fmt: skip
 CONTAINER_DEFAULTS: Object = {"terminationMessagePath": "/dev/termination-log", "terminationMessagePolicy": "File"}
-TOLERATED = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")  # By every Pod, for five minutes.
+# Every Pod tolerates these for five minutes.
+TOLERATED = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 
 
 def manifest_of(obj: Object) -> Object:
@@ -54,7 +55,7 @@ def manifest_of(obj: Object) -> Object:
 
 
 def is_own(annotation: str) -> bool:
-    """Whether a user can have written it."""
+    """Whether an annotation may have been written by a user."""
     return DROPPED_ANNOTATIONS.fullmatch(annotation) is None
 
 
@@ -69,7 +70,7 @@ def pod(obj: Object) -> Object:
 
 
 def without_label_keys(part: Any) -> Any:
-    """Terms without the expressions that `matchLabelKeys` and `mismatchLabelKeys` became when the Pod was created."""
+    """The terms without the expressions generated from `matchLabelKeys` and `mismatchLabelKeys` at Pod creation."""
     if isinstance(part, list):
         return [without_label_keys(each) for each in part]
     if not isinstance(part, dict):
@@ -86,7 +87,7 @@ def without_label_keys(part: Any) -> Any:
 
 
 def pod_spec(spec: dict[str, Any]) -> dict[str, Any]:
-    """Without the token's volume and its mounts."""
+    """A Pod spec without the ServiceAccount token volume and its mounts."""
     clean = without(spec, POD_FIELDS)
     clean["volumes"] = [each for each in spec.get("volumes") or () if not each["name"].startswith(TOKEN_VOLUME)]
     for key in ("containers", "initContainers"):
@@ -96,7 +97,7 @@ def pod_spec(spec: dict[str, Any]) -> dict[str, Any]:
 
 
 def without_token(container: dict[str, Any]) -> dict[str, Any]:
-    """A container without the mount of the token."""
+    """A container without the mount of the ServiceAccount token."""
     mounts = [each for each in container.get("volumeMounts") or () if not each["name"].startswith(TOKEN_VOLUME)]
     clean = {**container, "volumeMounts": mounts}
     return {key: value for key, value in clean.items() if value not in ([], {}, None)}
@@ -111,7 +112,7 @@ def service(obj: Object) -> Object:
 
 
 def volume(obj: Object) -> Object:
-    """With its claim, but without the claim's uid."""
+    """A PersistentVolume that keeps its claimRef, but not the claim's UID."""
     spec = dict(obj.get("spec") or {})
     if claim := spec.get("claimRef"):
         spec["claimRef"] = {key: claim[key] for key in ("apiVersion", "kind", "namespace", "name") if key in claim}
@@ -119,12 +120,12 @@ def volume(obj: Object) -> Object:
 
 
 def service_account(obj: Object) -> Object:
-    """Without its old token Secrets."""
+    """A ServiceAccount without its legacy token Secrets."""
     return without(obj, ("secrets",))
 
 
 def job(obj: Object) -> Object:
-    """Without its generated selector and labels; with `manualSelector` they are the user's."""
+    """A Job without its generated selector and labels. With `manualSelector`, the user set them and they are kept."""
     if (obj.get("spec") or {}).get("manualSelector"):
         return obj
     spec = without(obj.get("spec") or {}, ("selector",))
@@ -140,7 +141,7 @@ def without_job_labels(metadata: Object) -> Object:
 
 
 def namespace(obj: Object) -> Object:
-    """Without its finalizers, which the server sets."""
+    """A Namespace without its finalizers, which the server sets."""
     return without(obj, ("spec",))
 
 
@@ -155,7 +156,7 @@ CLEANERS: dict[str, Callable[[Object], Object]] = {
 
 
 def short_manifest_of(obj: Object) -> Object:
-    """The manifest as short as it can be: without defaults, and without a namespace, a node or a volume."""
+    """The shortest form of the manifest: without defaults, and without a namespace, a node or a volume."""
     made = manifest_of(obj)
     own = {key: made["metadata"].get(key) for key in SHORT_METADATA}
     own["annotations"] = without(own["annotations"] or {}, (DEPLOYMENT_REVISION,))

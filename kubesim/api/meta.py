@@ -25,7 +25,7 @@ def with_fields(obj: Object, changes: dict[str, Any], *path: str) -> Object:
 
 
 def merged(target: Any, patch: Object) -> Object:
-    """The target with a JSON merge patch (RFC 7386) in it; a target that is no object counts as an empty one."""
+    """Applies a JSON merge patch (RFC 7386). A target that is not an object is treated as an empty object."""
     result = dict(target) if isinstance(target, dict) else {}
     for name, value in patch.items():
         if value is None:
@@ -38,7 +38,7 @@ def merged(target: Any, patch: Object) -> Object:
 
 
 def field(obj: Object, path: str) -> Any:
-    """The value at a dotted path such as `spec.nodeName`; None when something on the way is missing."""
+    """The value at a dotted path such as `spec.nodeName`; None if any part of the path is missing."""
     value: Any = obj
     for name in path.split("."):
         if not isinstance(value, dict):

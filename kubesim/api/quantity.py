@@ -24,9 +24,9 @@ FORMAT_WRONG = "quantities must match the regular expression '^([+-]?[0-9.]+)([e
 SUFFIX_WRONG = "unable to parse quantity's suffix"
 NUMBER_WRONG = "unable to parse numeric part of quantity"
 
-NANO = 10**9  # Nothing finer is kept.
+NANO = 10**9  # The smallest unit that is stored.
 MAXIMUM = (2**63 - 1) * NANO
-EXPONENT_MAX = 99  # A bound on the work, far beyond what anything counts to.
+EXPONENT_MAX = 99  # Limits the computation; far above any realistic quantity.
 CACHE_SIZE = 8192
 
 _PATTERN = re.compile(r"([+-]?)([0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)")
@@ -46,20 +46,20 @@ class Amount(NamedTuple):
 
 @lru_cache(CACHE_SIZE)
 def milli(quantity: WireQuantity) -> int:
-    """In thousandths: `"250m"` → 250, `"2"` → 2000. What cpu is counted in."""
+    """The value in thousandths, as used for CPU: `"250m"` → 250, `"2"` → 2000."""
     return _divide_away(parse(quantity).nano, NANO // 1000)
 
 
 @lru_cache(CACHE_SIZE)
 def value(quantity: WireQuantity) -> int:
-    """In whole units: `"1Ki"` → 1024, `"250m"` → 1. What memory, Pods and all the rest are counted in."""
+    """The value in whole units, as used for memory, Pods and other resources: `"1Ki"` → 1024, `"250m"` → 1."""
     return _divide_away(parse(quantity).nano, NANO)
 
 
 @lru_cache(CACHE_SIZE)
 def parse(quantity: WireQuantity) -> Amount:
     """The exact amount. Raises ValueError with upstream's message if the quantity is invalid."""
-    match = _PATTERN.fullmatch(str(quantity))  # Python spells floats in a way that the pattern knows.
+    match = _PATTERN.fullmatch(str(quantity))  # The pattern also accepts Python's float format.
     if match is None:
         raise ValueError(FORMAT_WRONG)
     sign, number, suffix = match.groups()
@@ -134,7 +134,7 @@ def _interpret(suffix: str) -> tuple[str, int, int]:
 
 
 def _scale(digits: int, decimals: int, base: int, power: int) -> int:
-    """The number in nano units; what is finer rounds up, so that a little never becomes nothing."""
+    """The number in nano units, rounded up so that a small value never becomes zero."""
     if base == 2:
         return _divide_away((digits << power) * NANO, int(10**decimals))
     shift = power - decimals + 9

@@ -24,11 +24,11 @@ class Resource(msgspec.Struct, frozen=True):
     short_names: tuple[str, ...] = ()
     categories: tuple[str, ...] = ()
     subresources: tuple[str, ...] = ()
-    selectable_fields: tuple[str, ...] = ()  # Beyond METADATA_FIELDS.
-    indexed_fields: tuple[str, ...] = ()  # Watch events are sorted by these, so that a kubelet gets only its own Pods.
+    selectable_fields: tuple[str, ...] = ()  # In addition to METADATA_FIELDS.
+    indexed_fields: tuple[str, ...] = ()  # Watch events are indexed by these, so that a kubelet gets only its own Pods.
     has_generation: bool = True  # metadata.generation counts changes of spec.
-    verbs: tuple[str, ...] = ALL_VERBS  # Without get, nothing is stored: a review is answered at once.
-    stored_as: str = ""  # The apiVersion in which the objects are stored, if it is another.
+    verbs: tuple[str, ...] = ALL_VERBS  # A resource without get is not stored: a review is answered immediately.
+    stored_as: str = ""  # The storage apiVersion, if it is different.
     custom: bool = False  # Defined by a CustomResourceDefinition.
     singular_name: str = ""  # If it is not the kind in lower case.
     list_kind_name: str = ""  # If it is not the kind followed by "List".
@@ -40,12 +40,12 @@ class Resource(msgspec.Struct, frozen=True):
 
     @property
     def gvk(self) -> tuple[str, str]:
-        """(apiVersion, kind): what `Schema.kind` and strategic merge patches want."""
+        """(apiVersion, kind), as `Schema.kind` and strategic merge patches expect it."""
         return self.api_version, self.kind
 
     @property
     def qualified(self) -> str:
-        """How error messages name it: `deployments.apps`, `pods`."""
+        """The name used in error messages: `deployments.apps`, `pods`."""
         return f"{self.plural}.{self.group}" if self.group else self.plural
 
     @property
@@ -60,7 +60,7 @@ class Resource(msgspec.Struct, frozen=True):
 
 
 def _question(group: str, kind: str, plural: str, namespaced: bool = False) -> Resource:
-    """A kind of which objects are only posted: the answer is in the status, and nothing is stored."""
+    """A create-only resource such as a review: the result is returned in the status, and nothing is stored."""
     return Resource(group, "v1", kind, plural, namespaced, has_generation=False, verbs=CREATE_ONLY)
 
 
@@ -148,7 +148,7 @@ POD_DISRUPTION_BUDGETS = Resource(
 )
 PRIORITY_CLASSES = Resource("scheduling.k8s.io", "v1", "PriorityClass", "priorityclasses", False, ("pc",))
 
-# What workloads run on. Upstream: pkg/registry/{coordination,discovery,events,networking,node,storage,resource}.
+# Infrastructure for workloads. Upstream: pkg/registry/{coordination,discovery,events,networking,node,storage,resource}.
 LEASES = Resource(
     "coordination.k8s.io", "v1", "Lease", "leases", True, (), (), (), (), ("metadata.name",), has_generation=False
 )
@@ -231,7 +231,7 @@ PRIORITY_LEVELS = Resource(
 
 METADATA_FIELDS = ("metadata.name", "metadata.namespace")
 
-# All rows above, in their order: the server sets up its kinds in it, and `find_resource` prefers the first that fits.
+# All resources above, in order. The server sets them up in this order, and `find_resource` returns the first match.
 SERVED: tuple[Resource, ...] = tuple(row for row in globals().values() if isinstance(row, Resource))
 
 # The kinds whose objects are stored and can be listed and watched, each in one version.
@@ -269,20 +269,20 @@ BY_PLURAL: dict[tuple[str, str], Resource] = {(row.api_version, row.plural): row
 
 
 def resource_of(obj: dict[str, object]) -> Resource:
-    """The row for an object's apiVersion and kind; KeyError if it is no built-in kind."""
+    """The resource for an object's apiVersion and kind. Raises KeyError if the kind is not built in."""
     return BY_KIND[str(obj.get("apiVersion")), str(obj.get("kind"))]
 
 
 def resources_of_group(group: str, version: str) -> tuple[Resource, ...]:
-    """The rows of one group and version, by plural, as discovery lists them."""
+    """The resources of one group and version, by plural name, as discovery lists them."""
     rows = (row for row in SERVED if (row.group, row.version) == (group, version))
     return tuple(sorted(rows, key=lambda row: row.plural))
 
 
 def find_resource(word: str) -> Resource | None:
-    """The row that a user means by a plural, singular or short name, maybe with group: `deploy`, `jobs.batch`.
+    """Finds a resource by its plural, singular or short name, optionally with a group: `deploy`, `jobs.batch`.
 
-    Where several rows fit, the one first in the table wins: core before the other groups, preferred versions first.
+    If several match, the first in the table wins: the core group before the others, and preferred versions first.
     """
     name, _, group = word.lower().partition(".")
     for row in SERVED:

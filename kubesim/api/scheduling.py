@@ -37,13 +37,13 @@ def pod_requests(spec: PodSpec, defaults: Mapping[str, int] | None = None) -> Am
 
 
 def pod_level_requests(spec: PodSpec) -> Amounts:
-    """The Pod's own `spec.resources`, as far as they count."""
+    """The supported Pod-level requests in `spec.resources`."""
     asked = amounts(spec.resources.requests) if spec.resources else {}
     return {name: quantity for name, quantity in asked.items() if name in POD_LEVEL or name.startswith(HUGE_PAGES)}
 
 
 def amount(resource: str, quantity: str | float) -> int:
-    """A quantity as schedulers and kubelets count it."""
+    """A quantity in the units that the scheduler and the kubelet use."""
     return milli(quantity) if resource == CPU else value(quantity)
 
 
@@ -66,7 +66,7 @@ def is_extended(resource: str) -> bool:
 def _worst_moment_of_init(
     containers: Iterable[Container], total: Amounts, defaults: Mapping[str, int] | None
 ) -> Amounts:
-    """The most that init containers need at once; sidecars (restartPolicy Always) also stay in `total`."""
+    """The peak requests of the init containers. Sidecars (restartPolicy Always) are also added to `total`."""
     sidecars: Amounts = {}
     worst: Amounts = {}
     for container in containers:
@@ -93,7 +93,7 @@ def _raise_to(total: Amounts, least: Mapping[str, int]) -> None:
 
 
 def compile_term(term: NodeSelectorTerm | None) -> NodePredicate:
-    """All expressions and fields must hold; a term without any selects nothing."""
+    """Compiles a node selector term. All its expressions and fields must match; an empty term selects nothing."""
     if term is None or not (term.match_expressions or term.match_fields):
         return lambda _node: False
     expressions = term.match_expressions
@@ -109,13 +109,13 @@ def compile_term(term: NodeSelectorTerm | None) -> NodePredicate:
 
 
 def compile_terms(terms: Iterable[NodeSelectorTerm]) -> NodePredicate:
-    """One of the terms must hold."""
+    """Compiles node selector terms, of which at least one must match."""
     compiled = [compile_term(term) for term in terms]
     return lambda node: any(matches(node) for matches in compiled)
 
 
 def holds(requirement: NodeSelectorRequirement, value: str | None) -> bool:
-    """One requirement on a label's value; None when the node has no such label."""
+    """Whether a label's value meets a requirement. The value is None if the node lacks the label."""
     operator = requirement.operator
     values = requirement.values
     match operator:
@@ -142,7 +142,7 @@ def _compares(operator: str, value: str | None, values: tuple[str, ...]) -> bool
 
 
 def tolerates(toleration: Toleration, taint: Taint) -> bool:
-    """Whether one toleration covers one taint; an empty key or effect covers all of them."""
+    """Whether a toleration matches a taint. An empty key or effect matches all keys or effects."""
     if toleration.effect and toleration.effect != taint.effect:
         return False
     if toleration.key and toleration.key != taint.key:

@@ -39,12 +39,12 @@ _WORD_OPERATORS = {
 
 
 def parse_requirements(text: str) -> list[Requirement]:
-    """The requirements of a selector text; ValueError if it does not parse."""
+    """Parses a selector into its requirements. Raises ValueError if it is invalid."""
     return _Parser(text).requirements() if text.strip() else []
 
 
 class _Parser:
-    """Reads one selector text, token by token."""
+    """Parses one selector, token by token."""
 
     def __init__(self, text: str) -> None:
         self.tokens: list[str] = []
@@ -92,7 +92,7 @@ class _Parser:
         return Requirement(key, operator, (value,))
 
     def set_of_values(self) -> tuple[str, ...]:
-        """Between brackets; nothing before, between or after commas is the empty value."""
+        """Parses the values in parentheses. A missing value before, between or after commas is the empty string."""
         if (found := self.take()) != "(":
             raise ValueError(f"found '{found}' expected: '('")
         if not self.at_word() and self.peek() not in (",", ")"):
@@ -171,7 +171,7 @@ class Requirement(NamedTuple):
 
 
 def whole_number(text: str | None) -> int | None:
-    """The number, if the text is one; labels are compared as whole numbers only."""
+    """The text as an integer, if it is one. Labels are only compared as integers."""
     if text is None or not re.fullmatch(r"[+-]?[0-9]+", text):
         return None
     return int(text)
@@ -209,7 +209,7 @@ class Selector:
 
     @property
     def empty(self) -> bool:
-        """Whether it selects everything."""
+        """Whether the selector matches everything."""
         return not self.requirements and not self.nothing
 
     def matches(self, labels: Mapping[str, str] | None) -> bool:
@@ -249,9 +249,9 @@ NOTHING = Selector(nothing=True)
 
 
 def label_selector(selector: LabelSelector | Mapping[str, Any] | None) -> Selector:
-    """From a metav1.LabelSelector, as a view or as a dict; None selects nothing, an empty one everything.
+    """Builds a selector from a metav1.LabelSelector (a view or a dict).
 
-    ValueError if an operator or its number of values is wrong.
+    None selects nothing, and an empty one everything. Raises ValueError for an invalid operator or number of values.
     """
     if selector is None:
         return NOTHING
@@ -267,12 +267,12 @@ def label_selector(selector: LabelSelector | Mapping[str, Any] | None) -> Select
 
 
 def equality_selector(labels: Mapping[str, str] | None) -> Selector:
-    """From a plain map, as Services and ReplicationControllers have; an empty one selects everything."""
+    """Builds a selector from a plain map, as in Services and ReplicationControllers. An empty map selects all."""
     return Selector(_equalities(labels or {}))
 
 
 def expression_selector(expressions: Iterable[Expression]) -> Selector:
-    """From `matchExpressions` alone, those of node affinity (with Gt and Lt) included."""
+    """Builds a selector from `matchExpressions` alone, including those of node affinity (with Gt and Lt)."""
     return Selector(map(_requirement, expressions))
 
 
@@ -302,7 +302,7 @@ def _requirement(expression: Expression) -> Requirement:
 
 
 def parse_label_selector(text: str) -> Selector:
-    """From the text of a query or of `kubectl -l`. ValueError if it does not parse."""
+    """Parses the selector of a query or of `kubectl -l`. Raises ValueError if it is invalid."""
     return Selector(parse_requirements(text)) if text else EVERYTHING
 
 

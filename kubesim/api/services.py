@@ -17,7 +17,7 @@ def balancer_addresses(service: Object) -> list[str]:
     return [each["ip"] for each in balancer.get("ingress") or () if each.get("ip")]
 
 
-# Names that Kubernetes gives a meaning: labels, annotations, phases and conditions that several components know.
+# Well-known labels, annotations, phases and conditions that several components use.
 #
 # Upstream: well_known_labels.go and annotation_key_constants.go in k8s.io/api/core/v1, and the packages that write
 # them.
@@ -43,4 +43,4 @@ BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller"
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
 NODE_LEASE_NAMESPACE = "kube-node-lease"
 DISRUPTION_TARGET = "DisruptionTarget"
-TERMINAL_PHASES = ("Succeeded", "Failed")  # Of a Pod that has ended.
+TERMINAL_PHASES = ("Succeeded", "Failed")  # The phases of a Pod that has terminated.

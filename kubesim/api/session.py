@@ -15,15 +15,15 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 STDIN, STDOUT, STDERR, ERROR, RESIZE = range(5)
-CLOSE = 255  # v5: the data names the channel on which nothing more comes.
-BUFFERED_BYTES_MAX = 1 << 20  # Who sends more than is read waits.
+CLOSE = 255  # Protocol v5: the data is the number of the channel to close.
+BUFFERED_BYTES_MAX = 1 << 20  # A sender waits while more than this is unread.
 
 Status = dict[str, Any]
 SUCCESS: Status = {"metadata": {}, "status": "Success"}
 
 
 class Frame(NamedTuple):
-    """Some bytes on one channel; no bytes on CLOSE's channel end it."""
+    """A chunk of data on one channel. A frame on the CLOSE channel closes a channel."""
 
     channel: int
     data: bytes
@@ -42,7 +42,7 @@ class Pipe:
 
     @property
     def is_closed(self) -> bool:
-        """Whether nothing more will be put in."""
+        """Whether the pipe is closed for writing."""
         return self._closed
 
     def put(self, frame: Frame) -> None:
@@ -57,7 +57,7 @@ class Pipe:
         _wake(self._reader)
 
     def close(self) -> None:
-        """Closes the pipe: nothing more comes."""
+        """Closes the pipe for writing."""
         if self._closed:
             return
         self._closed = True
@@ -67,7 +67,7 @@ class Pipe:
         _wake(self._writer)
 
     def listen(self, receive: Callable[[Frame | None], None]) -> None:
-        """Hands over what there is, and from then on every frame as it comes; None when nothing more comes."""
+        """Calls `receive` with the buffered frames, then with each new frame, and with None when the pipe is closed."""
         self._receive = receive
         while self._frames:
             receive(self._frames.popleft())
@@ -76,7 +76,7 @@ class Pipe:
             receive(None)
 
     async def get(self) -> Frame | None:
-        """The next frame; None when nothing more comes."""
+        """The next frame; None at the end of the stream."""
         while not self._frames:
             if self._closed:
                 return None
@@ -89,14 +89,14 @@ class Pipe:
         return frame
 
     async def drain(self) -> None:
-        """Waits until the other side has read enough for more to be sent, or is gone."""
+        """Waits until the reader has made room in the buffer, or has disconnected."""
         while self._size > BUFFERED_BYTES_MAX and not self._closed:
             self._writer = asyncio.get_running_loop().create_future()
             await self._writer
 
 
 class Session:
-    """One end. `head` is what the other side said before the first byte (the head of a proxied answer)."""
+    """One end of a stream. `head` is what the peer sent before the data, such as the head of a proxied response."""
 
     def __init__(self, incoming: Pipe, outgoing: Pipe, head: dict[str, Any] | None = None) -> None:
         self.incoming = incoming
@@ -108,11 +108,11 @@ class Session:
         self.outgoing.put(Frame(channel, data))
 
     def end_channel(self, channel: int) -> None:
-        """Nothing more comes on one channel: the end of standard input."""
+        """Closes one channel, for example at the end of standard input."""
         self.outgoing.put(Frame(CLOSE, bytes((channel,))))
 
     async def receive(self) -> Frame | None:
-        """The next frame; None when the other end has hung up."""
+        """The next frame; None once the other end has closed the session."""
         return await self.incoming.get()
 
     def close(self) -> None:

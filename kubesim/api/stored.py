@@ -24,7 +24,7 @@ Object = dict[str, Any]
 class Stored:
     """An object as it was at `revision`.
 
-    `revision` is the etcd revision that wrote it (of a DELETED event: of the deletion) and equals
+    `revision` is the etcd revision that wrote it (or deleted it, for a DELETED event) and equals
     `metadata.resourceVersion`. `key` is "namespace/name", or "name" for a cluster-scoped object.
     """
 
@@ -52,14 +52,14 @@ class Stored:
 
     @property
     def metadata(self) -> ObjectMeta:
-        """The metadata as a view, for objects of every kind, made at the first call."""
+        """The metadata of an object of any kind as a view, created on first use."""
         metadata = self._metadata
         if metadata is None:
             metadata = self._metadata = read(self.object["metadata"], ObjectMeta)
         return metadata
 
     def view(self, type_: type[View]) -> View:
-        """The object as a frozen typed struct of `kubesim.api.views`, made at the first call."""
+        """The object as a frozen typed struct of `kubesim.api.views`, created on first use."""
         views = self._views
         if views is None:
             views = self._views = {}

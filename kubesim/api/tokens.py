@@ -23,10 +23,10 @@ from kubesim.api.stored import Object
 ISSUER = "https://kubernetes.default.svc.cluster.local"
 DISCOVERY = "/.well-known/openid-configuration"
 KEYS = "/openid/v1/jwks"
-# The claims of the tokens that lie in Secrets.
+# The claims of legacy tokens, which are stored in Secrets.
 LEGACY_ISSUER = "kubernetes/serviceaccount"
 LEGACY = "kubernetes.io/serviceaccount/"
-SHA256_PREFIX = bytes.fromhex("3031300d060960864801650304020105000420")  # Says that a SHA-256 hash follows.
+SHA256_PREFIX = bytes.fromhex("3031300d060960864801650304020105000420")  # Identifies the hash that follows as SHA-256.
 
 
 class TokenSigner(Protocol):
@@ -35,7 +35,7 @@ class TokenSigner(Protocol):
     algorithm: str
 
     def key_id(self) -> str:
-        """The name of the key, as the token's header gives it; "" for none."""
+        """The key ID for the token's header; "" if there is none."""
         ...
 
     def sign(self, message: bytes) -> bytes:
@@ -43,11 +43,11 @@ class TokenSigner(Protocol):
         ...
 
     def verify(self, message: bytes, signature: bytes) -> bool:
-        """Whether the signature is ours and of this message."""
+        """Whether this signer produced the signature for this message."""
         ...
 
     def public_keys(self) -> list[Object]:
-        """The keys that others verify with, as JWKs."""
+        """The public keys for verifying signatures, as JWKs."""
         ...
 
 
@@ -60,23 +60,23 @@ class KeyedSigner:
         self._secret = secret
 
     def key_id(self) -> str:
-        """No name: there is one key."""
+        """No key ID is needed, because there is only one key."""
         return ""
 
     def sign(self, message: bytes) -> bytes:
-        """The keyed hash."""
+        """The HMAC of a message."""
         return hmac.new(self._secret, message, hashlib.sha256).digest()
 
     def verify(self, message: bytes, signature: bytes) -> bool:
-        """Hashes again."""
+        """Recomputes the HMAC and compares it with the signature."""
         return hmac.compare_digest(self.sign(message), signature)
 
     def public_keys(self) -> list[Object]:
-        """None: the key is a shared secret, which may not be published."""
+        """No keys: the key is a shared secret and must not be published."""
         return []
 
 
-# (PEM of a request, seconds, usages) → PEM of a certificate; ValueError if it cannot be.
+# (request as PEM, seconds, usages) → certificate as PEM. Raises ValueError if the request cannot be signed.
 SignRequest = Callable[[str, int, tuple[str, ...]], str]
 
 
@@ -89,7 +89,7 @@ class Trust(msgspec.Struct, frozen=True):
 
 
 def virtual_trust(seed: int) -> Trust:
-    """The keys of a virtual run."""
+    """The keys of a cluster that runs in virtual time."""
     return Trust(KeyedSigner(hashlib.sha256(f"{seed}/service-account-key".encode()).digest()))
 
 

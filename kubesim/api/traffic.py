@@ -18,11 +18,11 @@ import msgspec
 TCP = "TCP"
 UDP = "UDP"
 SCTP = "SCTP"
-# The sites that lessons ask to see whether a Pod reaches the internet. A page that stands in for them answers there.
+# The sites that lessons request to test whether a Pod can reach the internet. They serve a placeholder page.
 SITES = ("example.com", "example.org", "google.com", "info.cern.ch", "kubernetes.io", "neverssl.com")
 SITES_ADDRESS = "203.0.113.81"
-# How a connection ends. LOST: no answer comes, and the sender waits for its timeout.
-# UNTRUSTED: the client did not like the server's certificate; NO_TLS: the server speaks no TLS at this port.
+# The outcomes of a connection. LOST: there is no response, and the client waits for its timeout. UNTRUSTED: the client
+# rejected the server's certificate. NO_TLS: the server does not use TLS on this port.
 ANSWERED = "answered"
 CONNECTED = "connected"
 REFUSED = "refused"
@@ -34,17 +34,17 @@ NO_TLS = "no TLS"
 
 
 def kernel_of(node: str) -> str:
-    """The endpoint of a machine's kernel."""
+    """The endpoint of a node's kernel."""
     return f"net/{node}"
 
 
 def containers_on(node: str) -> str:
-    """The endpoint of the containers of a machine."""
+    """The endpoint of a node's containers."""
     return f"podnet/{node}"
 
 
 def program_of(namespace: str, pod: str) -> str:
-    """The endpoint of an addon's program that answers for its Pod (a proxy, an ingress controller)."""
+    """The endpoint of an addon's program that handles the traffic of its Pod (a proxy, an ingress controller)."""
     return f"program/{namespace}/{pod}"
 
 
@@ -61,11 +61,11 @@ class HttpCall(msgspec.Struct, frozen=True):
     headers: dict[str, str] = {}
     body: bytes = b""
     tls: bool = False
-    server_name: str = ""  # Of the host that is meant, where it has several certificates (SNI).
+    server_name: str = ""  # The requested host name (SNI), for a server with several certificates.
     check: Callable[[str], str] | None = None
 
     def distrust(self, certificates: str) -> str:
-        """Why the client does not send its request to a server with these certificates; "" if it does."""
+        """Why the client rejects a server with these certificates; "" if it accepts it."""
         return self.check(certificates) if self.check is not None else ""
 
 
@@ -80,10 +80,10 @@ class Connection(msgspec.Struct, frozen=True):
     port: int
     protocol: str = TCP
     data: HttpCall | bytes | None = None
-    arrived: bool = False  # Whether it comes over the wire (from another machine), not from a process here.
-    translated: bool = False  # Whether a node's rules have chosen its destination already.
-    trace: bool = False  # Whether each hop is told.
-    probing: bool = False  # A trace: it leaves nothing behind in a kernel's memory or a container's log.
+    arrived: bool = False  # Whether it comes from another machine rather than from a local process.
+    translated: bool = False  # Whether a node's rules have already translated its destination.
+    trace: bool = False  # Whether each hop is recorded.
+    probing: bool = False  # Only a trace, which leaves no state in a kernel and no line in a container's log.
 
 
 class Hop(msgspec.Struct, frozen=True):
@@ -103,10 +103,10 @@ class Reply(msgspec.Struct, frozen=True):
     code: int = 0
     headers: dict[str, str] = {}
     body: bytes = b""
-    reason: str = ""  # In words, if it failed.
-    certificates: str = ""  # Of the server, as PEM.
+    reason: str = ""  # A description of the failure, if any.
+    certificates: str = ""  # The server's certificates, as PEM.
     source: str = ""  # The sender's address as the other side sees it.
-    address: str = ""  # Where it went at last.
+    address: str = ""  # The final destination address.
     port: int = 0
     node: str = ""
     namespace: str = ""
@@ -123,13 +123,13 @@ class Name(msgspec.Struct, frozen=True):
 
     name: str
     source: str
-    namespace: str = "default"  # Of the Pod: its resolver tries this namespace first.
+    namespace: str = "default"  # The Pod's namespace, which its resolver searches first.
     trace: bool = False
     type: str = "A"
-    asks_cluster: bool = True  # False: the Pod's resolver asks its node's server, which knows no Service.
-    server: str = ""  # Asked instead of those in /etc/resolv.conf.
+    asks_cluster: bool = True  # If False, the Pod uses its node's DNS server, which cannot resolve Services.
+    server: str = ""  # A DNS server to query instead of those in /etc/resolv.conf.
     searches: tuple[str, ...] | None = None
-    dots: int = 5  # A name with as many is tried as it is first: `ndots`.
+    dots: int = 5  # `ndots`: a name with at least this many dots is first tried without the search path.
 
 
 class Record(msgspec.Struct, frozen=True):
@@ -147,8 +147,8 @@ class Addresses(msgspec.Struct, frozen=True):
     addresses: tuple[str, ...] = ()
     full_name: str = ""
     reason: str = ""  # "NXDOMAIN", "SERVFAIL", or "timeout"; "" without addresses: the name has other records only.
-    records: tuple[Record, ...] = ()  # All that the server has answered, and beside that:
+    records: tuple[Record, ...] = ()  # The answer section. The other two sections follow.
     additional: tuple[Record, ...] = ()
     authority: tuple[Record, ...] = ()
-    is_authoritative: bool = True  # False: the server has asked another one.
+    is_authoritative: bool = True  # False if the server forwarded the query.
     hops: tuple[Hop, ...] = ()

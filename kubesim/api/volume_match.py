@@ -63,7 +63,7 @@ def mismatch(volume: Object, claim: Object) -> str:
 
 
 def matches(claim: Object, volumes: Iterable[Stored], *, only_named: bool = False) -> list[Stored]:
-    """The volumes that could be bound, the best first; with `only_named` none that does not name the claim."""
+    """The volumes that can be bound, best match first. With `only_named`, only those pre-bound to the claim."""
     selector = claim["spec"].get("selector")
     free = []
     for stored in volumes:

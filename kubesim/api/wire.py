@@ -35,7 +35,7 @@ class ClientCertificate(msgspec.Struct, frozen=True, cache_hash=True):
 
     common_name: str
     organizations: tuple[str, ...] = ()
-    digest: str = ""  # SHA-256 of the certificate, which the server shows as the credential's id.
+    digest: str = ""  # The SHA-256 of the certificate, which the server reports as the credential ID.
 
 
 class BearerToken(msgspec.Struct, frozen=True, cache_hash=True):
@@ -57,7 +57,7 @@ Credential = ClientCertificate | BearerToken | Identity | None
 
 
 class Options(msgspec.Struct, frozen=True):
-    """The query of a request; each verb reads its own (ListOptions, CreateOptions, … of meta/v1)."""
+    """The query parameters of a request. Each verb uses a subset (ListOptions, CreateOptions, … in meta/v1)."""
 
     label_selector: str = ""
     field_selector: str = ""
@@ -71,7 +71,7 @@ class Options(msgspec.Struct, frozen=True):
     dry_run: bool = False
     field_manager: str = ""
     field_validation: str = ""  # "", Strict, Warn or Ignore; "" means Warn, as the real server's default
-    duplicate_fields: tuple[str, ...] = ()  # Complaints about fields that the body had twice before it was decoded.
+    duplicate_fields: tuple[str, ...] = ()  # Errors for duplicate fields, found before the body was decoded.
     force: bool = False
 
 
@@ -79,11 +79,11 @@ NO_OPTIONS = Options()
 
 
 class Request(msgspec.Struct, frozen=True):
-    """One call to the apiserver.
+    """One request to the API server.
 
-    `verb` is Kubernetes' own: get, list, watch, create, update, patch, delete, deletecollection. `body` is
-    the object (create, update), the patch (patch: a dict, or a list for JSON patch) or DeleteOptions; for a
-    subresource that is connected to (log, exec, …) its options: PodLogOptions, PodExecOptions, ….
+    `verb` is a Kubernetes API verb: get, list, watch, create, update, patch, delete or deletecollection. `body` is the
+    object (create, update), the patch (a dict, or a list for JSON patch) or DeleteOptions. For a streaming subresource
+    such as log or exec, it holds the options: PodLogOptions, PodExecOptions and so on.
     """
 
     verb: str
@@ -117,7 +117,7 @@ class Response(msgspec.Struct, frozen=True):
 
 
 class WatchEvent(msgspec.Struct, frozen=True):
-    """One line of a watch. A BOOKMARK carries an object with only kind and resourceVersion."""
+    """One watch event. A BOOKMARK has an object with only kind and resourceVersion."""
 
     type: str
     stored: Stored
@@ -129,7 +129,7 @@ class WatchStream(Protocol):
     async def next(self) -> Sequence[WatchEvent]:
         """Waits for events and returns all pending ones in order; empty when the server has ended the watch.
 
-        Raises ApiError as the server's ERROR event says (ExpiredError: list again).
+        An ERROR event is raised as an ApiError. After an ExpiredError, the client must list again.
         """
         ...
 
@@ -142,7 +142,7 @@ Receive = Callable[[Sequence[WatchEvent]], None]
 
 
 class PushingStream(WatchStream, Protocol):
-    """A stream that can also hand its events over by itself, without waking a task for each batch."""
+    """A stream that can also deliver its events to a callback, without waking a task for each batch."""
 
     async def push_to(self, receive: Receive, may_push: Callable[[], bool]) -> None:
         """Calls `receive` with incoming events while `may_push()` holds and nothing unusual happens.
@@ -153,7 +153,7 @@ class PushingStream(WatchStream, Protocol):
 
 
 def as_pushing(stream: WatchStream) -> PushingStream | None:
-    """The stream if it can push, else None. `isinstance` of a protocol would cost a third of a new watch."""
+    """The stream if it can push, else None. `isinstance` on a protocol would cost a third as much as a new watch."""
     return cast("PushingStream", stream) if hasattr(stream, "push_to") else None
 
 
@@ -161,11 +161,11 @@ class Transport(Protocol):
     """A connection to an API server."""
 
     async def request(self, request: Request) -> Response:
-        """Any verb but watch. Raises ApiError when refused, `TransportError` when unreachable."""
+        """Sends any request except a watch. Raises ApiError if rejected, `TransportError` if unreachable."""
         ...
 
     async def watch(self, request: Request) -> WatchStream:
-        """Begins a watch; the stream's first `next` may already raise."""
+        """Starts a watch. An error may be raised by the stream's first `next`."""
         ...
 
     async def connect(self, request: Request) -> Session:
@@ -173,20 +173,21 @@ class Transport(Protocol):
         ...
 
 
-# What an apiserver asks a kubelet: the kubelet's own HTTPS API on port 10250, as structured calls.
+# Requests from the API server to the kubelet's HTTPS API on port 10250, as structured calls.
 #
-# A call crosses `sim.network` to the endpoint `kubelet/NODE`. The answer is one end of a `Session`; a refusal is a
-# `KubeletError` with the code and the plain text of the real answer. Upstream: pkg/kubelet/server/server.go.
+# A call goes through `sim.network` to the endpoint `kubelet/NODE`. The response is one end of a `Session`, or a
+# `KubeletError` with the status code and text of the real response.
+# Upstream: pkg/kubelet/server/server.go.
 
 LOGS = "containerLogs"
 EXEC = "exec"
 ATTACH = "attach"
 PORT_FORWARD = "portForward"
-POD_HTTP = "podHTTP"  # Not the kubelet's: a request to a Pod's own address, which its node delivers.
+POD_HTTP = "podHTTP"  # Not part of the kubelet API: a request to a Pod's IP, which its node delivers.
 
 
 class KubeletCall(msgspec.Struct, frozen=True):
-    """One call. `path` is the first part of the URL's path, or the whole of it where no Pod is meant."""
+    """One kubelet request. `path` is the first segment of the URL path, or all of it if no Pod is addressed."""
 
     path: str
     namespace: str = ""

@@ -26,7 +26,7 @@ class WorkLimit:
         self._has_counted_data = False
 
     def spend(self, steps: int) -> None:
-        """Uses steps; WorkLimitError if there are not enough."""
+        """Consumes steps. Raises WorkLimitError if there are not enough."""
         self._remaining -= steps
         if self._remaining < 0 and not self._has_counted_data:  # Most evaluations never need to walk their input.
             self._has_counted_data = True

@@ -18,7 +18,7 @@ from yaml.scanner import ScannerError
 
 from kubesim.api.yaml_parser import PortableParser
 
-FastParser: Any = getattr(yaml, "CBaseLoader", None)  # A browser has no libyaml.
+FastParser: Any = getattr(yaml, "CBaseLoader", None)  # The browser version has no libyaml.
 
 REPARSED_CHARACTERS_MAX = 100_000  # Parsing a longer text again in Python would block the event loop.
 # Syntax that libyaml accepts but reads differently: a byte-order mark inside, a directive, an unusual tag.
@@ -87,7 +87,7 @@ def check_depth(text: str) -> None:
     depths = accumulate(1 if bracket in "[{" else -1 for bracket in BRACKET.findall(text))
     if max(depths, default=0) < DEPTH_MAX and not DASHES.search(text):
         return
-    depth = 0  # The brackets may all be quoted: only the parser knows, and it does not recurse.
+    depth = 0  # The brackets may be inside quotes, so count them with the parser, which is not recursive.
     for event in events(text):
         if isinstance(event, yaml.CollectionStartEvent):
             depth += 1

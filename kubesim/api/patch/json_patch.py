@@ -20,7 +20,8 @@ from kubesim.api.meta import merged
 from kubesim.api.stored import Object
 
 OPERATIONS_MAX = 10_000
-COPIED_BYTES_MAX = 3 * 1024 * 1024  # By all its copies together: each could double the document.
+# The limit for all copy operations of a patch together, since each could double the document.
+COPIED_BYTES_MAX = 3 * 1024 * 1024
 REFUSED = "the server rejected our request due to an error in our request"
 OPERATIONS_TYPE = "[]handlers.jsonPatchOp"
 
@@ -56,7 +57,7 @@ def apply_json_patch(obj: Object, operations: Any) -> Object:
 
 
 def _apply(document: Any, operation: Any) -> Any:
-    """One operation."""
+    """Applies one operation."""
     name = operation["op"]
     path = _tokens(operation["path"])
     if name == "add":
@@ -148,7 +149,7 @@ def _remove(container: Any, token: str) -> Any:
 
 
 def _test(document: Any, path: list[str], wanted: Any) -> Any:
-    """The document unchanged, if the value at the path is the wanted one; an absent value equals null."""
+    """Returns the document unchanged if the value at the path is the expected one. A missing value equals null."""
     try:
         found = _get(document, path)
     except LookupError:
@@ -169,7 +170,7 @@ def _index(token: str, length: int) -> int:
 
 
 def apply_merge_patch(obj: Object, patch: Any) -> Object:
-    """The patched object; what the patch does not touch is shared with `obj`."""
+    """The patched object, which shares its unchanged parts with `obj`."""
     if not isinstance(patch, dict):
         into = "Go value of type map[string]interface {}"
         raise BadRequestError(f"error decoding patch: json: cannot unmarshal {json_type(patch)} into {into}")

@@ -38,7 +38,7 @@ def apply_strategic_merge_patch(obj: Object, patch: Any, schema: Schema, gvk: tu
 
 
 def merge_map(original: Object, patch: Object, node: Node | None) -> Object:
-    """The original object with a patch merged in; `node` is None inside of what has no schema."""
+    """Merges a patch into the original object. `node` is None inside fields that have no schema."""
     if DIRECTIVE in patch:
         return _directive(patch)
     result = dict(original)
@@ -53,7 +53,7 @@ def merge_map(original: Object, patch: Object, node: Node | None) -> Object:
             _delete_scalars(result, name, value)
         elif value is None:
             result.pop(name, None)
-        elif type(value) is str:  # Most are, and need no call.
+        elif type(value) is str:  # Most values are strings, so skip the call for them.
             result[name] = value
         else:
             result[name] = _merge_value(result.get(name), name, value, node)
@@ -61,7 +61,7 @@ def merge_map(original: Object, patch: Object, node: Node | None) -> Object:
 
 
 def _merge_value(original: Any, name: str, value: Any, node: Node | None) -> Any:
-    """One field; where the types differ, the patch's value replaces."""
+    """Merges one field. If the types differ, the patch's value replaces the original."""
     if isinstance(value, dict) and isinstance(original, dict):
         child = _child(node, name)
         replaces = child is not None and "replace" in child.patch_strategies
@@ -131,7 +131,7 @@ def _retain_keys(result: Object, patch: Object) -> Object:
 
 
 def _delete_scalars(result: Object, directive: str, items: Any) -> None:
-    """Takes items out of a list of scalars."""
+    """Removes items from a list of scalars."""
     name = directive.removeprefix(DELETE_PREFIX)
     if not name or not isinstance(items, list):
         raise BadRequestError(BAD_DELETE_LIST)
@@ -149,7 +149,7 @@ def _directive(patch: Object) -> Object:
 
 
 def _child(node: Node | None, name: str) -> Node | None:
-    """The node of a field; a field that the kind does not have is an error, as upstream."""
+    """The schema node of a field. An unknown field is an error, as upstream."""
     if node is None or node.kind not in ("object", "map"):
         return None
     child = node.child(name)
@@ -158,10 +158,11 @@ def _child(node: Node | None, name: str) -> Node | None:
     return child
 
 
-# How a strategic merge patch merges lists, and in which order the items come out.
+# How a strategic merge patch merges lists and orders the result.
 #
-# Items of the patch keep the patch's order, the others that of the original; where both know no better, items that are
-# new in the patch come first. Upstream: mergeSlice, normalizeElementOrder and mergeSortedSlice in
+# Items from the patch keep the patch's order, and the others keep the original order. Where neither decides, new items
+# from the patch come first.
+# Upstream: mergeSlice, normalizeElementOrder and mergeSortedSlice in
 # k8s.io/apimachinery/pkg/util/strategicpatch/patch.go.
 
 DIRECTIVE = "$patch"
@@ -178,7 +179,7 @@ class WrongItemError(ApiError):
 
 
 def check_one_type(original: list[Any], patch: list[Any]) -> None:
-    """Refuses to merge lists whose items are not all of one type."""
+    """Raises an error unless all items of the lists have the same type."""
     if isinstance((original or patch)[0], list):
         raise InvalidError(NO_LISTS_OF_LISTS)
     if len({*map(type, original), *map(type, patch)}) > 1:
@@ -208,7 +209,7 @@ def merge_maps(original: ListOfMaps, patch: ListOfMaps, key: str, merge: Merge) 
 
 
 def order_items(items: list[Any], patch_order: list[Any], server_order: list[Any], key: str) -> list[Any]:
-    """The items that are in `patch_order` in that order, the others put between them by the server's order."""
+    """Sorts the items that are in `patch_order` by it, and inserts the others according to the server's order."""
     patch_places = _places(patch_order, key)
     ours = []
     others = []
@@ -238,14 +239,14 @@ def order_items(items: list[Any], patch_order: list[Any], server_order: list[Any
 
 
 def check_set_order(patch: list[Any], order: list[Any], key: str) -> None:
-    """Refuses a patch list whose items are not all, and in the same order, in the `$setElementOrder` list."""
+    """Raises an error unless `$setElementOrder` lists all items of the patch list, in the same order."""
     if not patch or not order:
         return
     items = [item for item in patch if not (isinstance(item, dict) and DIRECTIVE in item)]
     remaining = iter([_identity(item, key) for item in order])
     for item in items:
         identity = _identity(item, key)
-        if identity not in remaining:  # Consumes it up to there.
+        if identity not in remaining:  # `in` consumes the iterator up to the match.
             texts = go_text(patch), go_text(order)
             raise ApiError(f"The order in patch list:\n{texts[0]}\n doesn't match $setElementOrder list:\n{texts[1]}\n")
 
@@ -262,7 +263,7 @@ def without_directives(value: Any) -> Any:
 
 
 def _is_plain(value: Any) -> bool:
-    """Whether there is nothing to leave out, at any depth."""
+    """Whether the value has no directives or nulls at any depth."""
     if isinstance(value, dict):
         for name, part in value.items():
             if part is None or name[:1] == "$" or (type(part) is not str and not _is_plain(part)):
@@ -272,9 +273,9 @@ def _is_plain(value: Any) -> bool:
 
 
 def _merged_in_place(original: ListOfMaps, patch: ListOfMaps, key: str, merge: Merge) -> ListOfMaps | None:
-    """The common case: the patch changes items that are there, in their order, and so the order stays as it is.
+    """The fast path for a patch that only changes existing items, in their order, so that the order is unchanged.
 
-    None if it is not the common case, or if something is wrong with the items.
+    Returns None for any other patch, or if the items are invalid.
     """
     places: dict[Any, int] = {}
     for place, item in enumerate(original):
@@ -296,13 +297,13 @@ def _merged_in_place(original: ListOfMaps, patch: ListOfMaps, key: str, merge: M
 
 
 def _merged_in_order(original: ListOfMaps, patch: ListOfMaps, order: ListOfMaps, node: Node) -> ListOfMaps | None:
-    """How a kubelet sends conditions: the order names every item, and none is deleted. None if it is not so."""
+    """The fast path for a kubelet's conditions: the order lists every item and none is deleted. Otherwise None."""
     key = node.merge_key
     try:
         names = dict.fromkeys([item[key] for item in order])
         merged = {item[key]: item for item in original}
         changes = {item[key]: item for item in patch if DIRECTIVE not in item}
-    except (TypeError, KeyError):  # Something is no item, or has no key.
+    except (TypeError, KeyError):  # An item is not an object, or lacks its merge key.
         return None
     if not key or len(merged) != len(original) or len(changes) != len(patch) or names.keys() != {*merged, *changes}:
         return None
@@ -312,7 +313,7 @@ def _merged_in_order(original: ListOfMaps, patch: ListOfMaps, order: ListOfMaps,
 
 
 def _places(items: list[Any], key: str) -> dict[Any, int]:
-    """Where the first item of each identity is."""
+    """The index of the first item with each identity."""
     places: dict[Any, int] = {}
     for place, item in enumerate(items):
         places.setdefault(_identity(item, key), place)
@@ -324,7 +325,7 @@ def _deletes(item: Any) -> bool:
 
 
 def _special_items(original: ListOfMaps, patch: ListOfMaps, key: str) -> tuple[ListOfMaps, ListOfMaps]:
-    """Carries out the items that only bear `$patch`; returns what is left of both lists."""
+    """Applies the items that are `$patch` directives, and returns the remaining items of both lists."""
     remaining = list(original)
     changes = []
     replace = False
@@ -360,7 +361,10 @@ def _key_of(item: Any, key: str) -> Any:
 
 
 def _identity(item: Any, key: str) -> Any:
-    """What makes an item the same in two lists: its key, or for scalars itself; containers count as their text."""
+    """The value that identifies an item across lists: its merge key, or the scalar itself.
+
+    Lists and maps are compared as text.
+    """
     if type(item) is dict and type(name := item.get(key)) is str and key:  # The usual case.
         return name
     found = _key_of(item, key) if key else item

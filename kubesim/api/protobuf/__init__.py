@@ -19,7 +19,7 @@ from kubesim.api.types import struct_of
 
 MEDIA_TYPE = "application/vnd.kubernetes.protobuf"
 MAGIC = b"k8s\0"
-# After the message: content encoding and type, which are empty for protobuf.
+# The fields after the message: content encoding and content type, which are empty for protobuf.
 END = block(3, b"") + block(4, b"")
 NO_PREFIX = "provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]"
 
@@ -29,7 +29,7 @@ class DecodeError(ValueError):
 
 
 class NoMessageError(DecodeError):
-    """The kind has no message: a custom resource, or nothing that Kubernetes knows."""
+    """The kind has no protobuf message, because it is a custom resource or unknown."""
 
 
 class Envelope(NamedTuple):
@@ -46,7 +46,7 @@ def has_message(api_version: str, kind: str) -> bool:
 
 
 def opened(body: bytes) -> Envelope:
-    """The envelope of a body. Raises DecodeError if it is invalid."""
+    """Parses the envelope of a body. Raises DecodeError if it is invalid."""
     if not body.startswith(MAGIC):
         raise DecodeError(NO_PREFIX)
     if body == MAGIC:
@@ -81,14 +81,14 @@ def decode_envelope(envelope: Envelope) -> Object:
 
 
 def encode(obj: Object) -> bytes:
-    """The body of an object; KeyError if its kind has no message."""
+    """Encodes an object as a body. Raises KeyError if its kind has no protobuf message."""
     api_version = obj.get("apiVersion", "")
     kind = obj["kind"]
     return envelope(api_version, kind, message(struct_of(api_version, kind)).encode(obj))
 
 
 def encode_list(head: Object, item_kind: str, items: Iterable[bytes]) -> bytes:
-    """The body of a list, from its head without items, and the messages of its items."""
+    """Encodes a list as a body, from the list without its items and the encoded items."""
     raw = b"".join(map(list_item, items))
     return list_beginning(head, item_kind, len(raw)) + raw + END
 
@@ -107,7 +107,7 @@ def list_beginning(head: Object, item_kind: str, items_bytes: int) -> bytes:
 
 
 def encode_message(obj: Object) -> bytes:
-    """An object without its envelope, as it is an item of a list."""
+    """Encodes an object without an envelope, as needed for an item of a list."""
     return message(struct_of(obj["apiVersion"], obj["kind"])).encode(obj)
 
 
@@ -121,7 +121,7 @@ def _type_meta(api_version: str, kind: str) -> bytes:
 
 
 def watch_frame(type_: str, body: bytes) -> bytes:
-    """One event of a watch: `meta.v1.WatchEvent`, without an envelope around it, but with one around its object."""
+    """Encodes a watch event as `meta.v1.WatchEvent`. The object has an envelope, but the event does not."""
     event = block(1, type_.encode()) + block(2, block(1, body))
     return len(event).to_bytes(4, "big") + event
 

@@ -23,7 +23,7 @@ from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import format_seconds, parse_timestamp_ns
 
 # -- wire ----------------------------------------------------------------------------------------------
-# The bytes of protobuf: a message is a row of fields, each a key (number and wire type) and a value.
+# The protobuf wire format: a message is a sequence of fields, each with a key (field number and wire type) and a value.
 #
 # Upstream: protobuf.dev, "Encoding".
 
@@ -38,7 +38,7 @@ Value = int | bytes
 
 
 def fields(data: bytes) -> Iterator[tuple[int, Value]]:
-    """The numbers and values of a message, undecoded; ValueError if it ends too early."""
+    """The field numbers and undecoded values of a message. Raises ValueError if it is truncated."""
     index = 0
     end = len(data)
     while index < end:
@@ -61,7 +61,7 @@ def fields(data: bytes) -> Iterator[tuple[int, Value]]:
 
 
 def read_varint(data: bytes, index: int) -> tuple[int, int]:
-    """An unsigned number, seven bits a byte, and where it ends."""
+    """Reads an unsigned varint (seven bits per byte), and returns it with its end position."""
     result = shift = 0
     while shift < VARINT_BITS_MAX:
         if index >= len(data):
@@ -76,7 +76,7 @@ def read_varint(data: bytes, index: int) -> tuple[int, int]:
 
 
 def varint(value: int) -> bytes:
-    """A number; a negative one takes ten bytes."""
+    """Encodes a varint. A negative number takes ten bytes."""
     if 0 <= value < 0x80:
         return _SMALL[value]
     value &= MASK
@@ -89,14 +89,14 @@ def varint(value: int) -> bytes:
 
 
 def signed(value: Value) -> int:
-    """A number that may be negative; ValueError if the field has another wire type."""
+    """Decodes a signed integer. Raises ValueError if the field has a different wire type."""
     if not isinstance(value, int):
         raise ValueError("wrong wireType for an integer")
     return value - (1 << 64) if value >> 63 else value
 
 
 def octets(value: Value) -> bytes:
-    """Bytes; ValueError if the field has another wire type."""
+    """Returns the bytes of a field. Raises ValueError if the field has a different wire type."""
     if isinstance(value, int):
         raise ValueError("wrong wireType for bytes")
     return value
@@ -108,7 +108,7 @@ def key(number: int, wire: int = BYTES) -> bytes:
 
 
 def block(number: int, data: bytes) -> bytes:
-    """A field of bytes: a string or a message."""
+    """Encodes a length-delimited field: a string or a message."""
     return key(number) + varint(len(data)) + data
 
 
@@ -117,7 +117,7 @@ _SMALL = tuple(bytes((value,)) for value in range(0x80))
 
 # -- message -------------------------------------------------------------------------------------------
 
-# Types that marshal themselves in Go: dates, quantities, ports that may be names, and JSON inside of protobuf.
+# Types with custom marshalling in Go: times, quantities, IntOrString, and JSON embedded in protobuf.
 #
 # Upstream: time_proto.go and micro_time_proto.go in k8s.io/apimachinery/pkg/apis/meta/v1, quantity_proto.go in
 # pkg/api/resource, generated.proto in pkg/util/intstr and pkg/runtime.
@@ -133,14 +133,14 @@ DURATION_UNITS = {
 
 
 class Codec(NamedTuple):
-    """How a value of one type is written and read. `zero` is what JSON shows of Go's zero value."""
+    """Encodes and decodes values of one type. `zero` is the JSON form of Go's zero value."""
 
     wire: int
-    encode: Callable[[Any], bytes]  # With the length in front, if the wire type wants one.
+    encode: Callable[[Any], bytes]  # Includes the length prefix if the wire type needs one.
     decode: Callable[[Value], Any]
     zero: Callable[[], Any] = lambda: None
     empty: bool = False  # Whether omitempty leaves the zero out.
-    may_be_nil: bool = False  # Whether Go tells nothing from an empty value: then nothing is not written.
+    may_be_nil: bool = False  # Whether Go distinguishes nil from an empty value; nil is not written.
 
 
 def sized(data: bytes) -> bytes:
@@ -254,25 +254,25 @@ MAP = "map"
 class Slot(NamedTuple):
     """One field of a message."""
 
-    json: str  # "" for a struct whose fields JSON shows as the parent's own.
+    json: str  # "" for a struct that is inlined in JSON.
     number: int
-    absent: bytes  # What is written when JSON has nothing.
+    absent: bytes  # The bytes to write if the field is missing from the JSON.
     write: Callable[[Any], bytes]
     read: Callable[[Value], Any]
-    holds: str  # ONE value, or with each field on the wire one more of a LIST or MAP.
+    holds: str  # ONE for a single value; for LIST or MAP, each occurrence on the wire adds an item.
     zero: Callable[[], Any]
     hides_null: bool
     hides_zero: bool
 
 
 class Message:
-    """One struct."""
+    """The protobuf message of one Go struct."""
 
     def __init__(self, name: str) -> None:
         self._fields = struct(name)
 
     def encode(self, obj: Object) -> bytes:
-        """The message of an object as JSON has it."""
+        """Encodes an object from its JSON form."""
         parts = []
         for json, absent, write in self._writers:
             value = obj.get(json) if json else obj
@@ -280,7 +280,7 @@ class Message:
         return b"".join(parts)
 
     def decode(self, data: bytes) -> Object:
-        """The object in a message, as Go's JSON encoder shows it."""
+        """Decodes a message to the JSON form that Go's encoder produces."""
         found: dict[int, Any] = {}
         slots = self._by_number
         for number, value in fields(data):
@@ -362,7 +362,7 @@ def slot_of(field: Field) -> Slot:
 
 @cache
 def codec_of(type_: str) -> Codec:
-    """How one value of a type goes over the wire."""
+    """The codec for a single value of a type."""
     known = MARSHALLERS.get(type_) or SCALARS.get(type_)
     if known is not None:
         return known
@@ -399,7 +399,7 @@ def _list_reader(codec: Codec) -> Callable[[Value], Iterator[Any]]:
         if codec.wire != VARINT or isinstance(value, int):
             yield codec.decode(value)
             return
-        index = 0  # Numbers may also come packed into one field.
+        index = 0  # Repeated numbers may also be packed into one field.
         while index < len(value):
             number, index = read_varint(value, index)
             yield codec.decode(number)
@@ -408,7 +408,7 @@ def _list_reader(codec: Codec) -> Callable[[Value], Iterator[Any]]:
 
 
 def _map_writer(number: int, codec: Codec) -> Callable[[Any], bytes]:
-    """Entries are messages of a key and a value, in the order of the keys."""
+    """The writer for a map: each entry is a message with a key and a value, sorted by key."""
     before = key(number)
     write = _writer(2, codec)
 
@@ -435,7 +435,7 @@ def _read_strings(value: Value) -> list[str]:
     return [octets(item).decode() for _, item in fields(octets(value))]
 
 
-# A named list of strings (ExtraValue, Verbs) is a message of its own.
+# A named list of strings (ExtraValue, Verbs) is a separate message.
 _STRINGS = Codec(
     BYTES, lambda items: sized(b"".join(block(1, item.encode()) for item in items)), _read_strings, empty=True,
     may_be_nil=True,
@@ -443,7 +443,7 @@ _STRINGS = Codec(
 
 
 def _schema_or_other(type_: str) -> Codec:
-    """In the place of one schema a boolean, a list of schemas or a list of names."""
+    """The codec for a field that holds a schema, or else a boolean, a list of schemas or a list of names."""
     schema = message(SCHEMA)
     plain = codec_of("string") if type_.endswith("StringArray") else codec_of(SCHEMA)
 

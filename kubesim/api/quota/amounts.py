@@ -22,12 +22,12 @@ ONE = parse("1")
 
 
 def amounts(wire: Mapping[str, WireQuantity] | None) -> Amounts:
-    """Parses a map of the API."""
+    """Parses a ResourceList."""
     return {name: parse(quantity) for name, quantity in (wire or {}).items()}
 
 
 def texts(parsed: Mapping[str, Amount]) -> dict[str, str]:
-    """The map as the API writes it, by name."""
+    """Formats amounts as a ResourceList, sorted by name."""
     return {name: format_amount(parsed[name]) for name in sorted(parsed)}
 
 
@@ -42,7 +42,7 @@ def add(first: Amount, second: Amount) -> Amount:
 
 
 def plus(first: Mapping[str, Amount], second: Mapping[str, Amount]) -> Amounts:
-    """Adds name by name."""
+    """The sum for each resource name."""
     total = dict(first)
     for name, amount in second.items():
         total[name] = add(total[name], amount) if name in total else amount
@@ -50,7 +50,7 @@ def plus(first: Mapping[str, Amount], second: Mapping[str, Amount]) -> Amounts:
 
 
 def largest(first: Mapping[str, Amount], second: Mapping[str, Amount]) -> Amounts:
-    """The larger of both, name by name."""
+    """The larger amount for each resource name."""
     result = dict(first)
     for name, amount in second.items():
         if name not in result or amount.nano > result[name].nano:
@@ -83,7 +83,7 @@ def less_or_equal(of: Mapping[str, Amount], limits: Mapping[str, Amount]) -> lis
 
 
 def equal(first: Mapping[str, Amount], second: Mapping[str, Amount]) -> bool:
-    """The same amounts, however they are written."""
+    """Whether the amounts are equal, regardless of their units."""
     return first.keys() == second.keys() and all(first[name].nano == second[name].nano for name in first)
 
 
@@ -118,7 +118,7 @@ def _total(spec: Object, kind: str) -> Amounts:
 
 
 def container_total(spec: Object, kind: str) -> Amounts:
-    """What the containers need together: `kind` is requests or limits."""
+    """The total of all containers; `kind` is requests or limits."""
     total: Amounts = {}
     for container in spec.get("containers") or ():
         total = plus(total, _of(container, kind))

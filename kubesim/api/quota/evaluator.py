@@ -18,7 +18,7 @@ from kubesim.api.stored import Object
 
 # These are not counted.
 IGNORED = (("", "events"), ("events.k8s.io", "events"))
-# Kinds that could be counted before every kind could.
+# Resources whose object count quota predates the generic `count/` syntax.
 BARE_NAMES = ("configmaps", "resourcequotas", "replicationcontrollers", "secrets")
 TERMINATING = "Terminating"
 NOT_TERMINATING = "NotTerminating"
@@ -40,7 +40,7 @@ DOES_NOT_EXIST = "DoesNotExist"
 class Evaluator:
     """The quota evaluator of one kind. This base class only counts objects."""
 
-    charges_updates = False  # Whether an update can use more than before.
+    charges_updates = False  # Whether an update can increase the usage.
 
     def __init__(self, resource: Resource) -> None:
         self.resource = resource
@@ -49,7 +49,7 @@ class Evaluator:
         self.names: tuple[str, ...] = (self.count_name, resource.plural) if bare else (self.count_name,)
 
     def matching(self, names: Iterable[str]) -> list[str]:
-        """Those resource names that objects of this kind use."""
+        """The resource names that apply to objects of this kind."""
         return [name for name in names if name in self.names]
 
     def usage(self, obj: Object, now: float) -> Amounts:
@@ -57,7 +57,7 @@ class Evaluator:
         return dict.fromkeys(self.names, ONE)
 
     def in_scope(self, scope: Scope, obj: Object) -> bool:
-        """Whether the object is in a scope. Only Pods and claims have scopes."""
+        """Whether the object is in a quota scope. Only Pods and PersistentVolumeClaims have scopes."""
         return False
 
     def missing(self, required: Iterable[str], obj: Object) -> str:
@@ -66,14 +66,14 @@ class Evaluator:
 
 
 class Scope(NamedTuple):
-    """One requirement: a name, In, NotIn, Exists or DoesNotExist, and values."""
+    """One scope requirement: a name, an operator (In, NotIn, Exists or DoesNotExist) and values."""
 
     name: str
     operator: str = EXISTS
     values: tuple[str, ...] = ()
 
     def admits(self, names: Collection[str]) -> bool:
-        """Whether an object that goes by these names (of classes) fulfils it."""
+        """Whether an object with these class names meets the requirement."""
         if self.operator == EXISTS:
             return bool(names)
         if self.operator == DOES_NOT_EXIST:
@@ -83,7 +83,7 @@ class Scope(NamedTuple):
 
 
 def selectors_of(spec: Object) -> list[Scope]:
-    """All requirements of a quota's spec; an object must fulfil each."""
+    """All scope requirements of a quota's spec; an object must meet all of them."""
     found = [Scope(name) for name in spec.get("scopes") or ()]
     for expression in (spec.get("scopeSelector") or {}).get("matchExpressions") or ():
         values = tuple(expression.get("values") or ())

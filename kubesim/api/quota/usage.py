@@ -45,7 +45,7 @@ COMPUTE = ("cpu", "memory", "ephemeral-storage")
 NAMES = (
     "count/pods", "pods", *COMPUTE, *(f"requests.{name}" for name in COMPUTE), *(f"limits.{name}" for name in COMPUTE),
 )  # fmt: skip
-# What every container must state where a quota has it.
+# Resources that every container must specify if a quota limits them.
 VALIDATED = ("cpu", "memory", "requests.cpu", "requests.memory", "limits.cpu", "limits.memory")
 HUGE_PAGES = ("hugepages-", "requests.hugepages-")
 CLAIMS = "persistentvolumeclaims"
@@ -95,17 +95,17 @@ class PodEvaluator(Evaluator):
         self.names = NAMES
 
     def matching(self, names: Iterable[str]) -> list[str]:
-        """Also huge pages and extended resources."""
+        """The matching resource names, including huge pages and extended resources."""
         return [name for name in names if name in NAMES or name.startswith(HUGE_PAGES) or _is_extended_request(name)]
 
     def usage(self, obj: Object, now: float) -> Amounts:
-        """The Pod itself, and its requests and limits until it has ended."""
+        """Counts the Pod, and also its requests and limits until it has terminated."""
         if not is_charged(obj, now):
             return {self.count_name: ONE}
         return {self.count_name: ONE, **_compute(pod_requests(obj), pod_limits(obj))}
 
     def in_scope(self, scope: Scope, obj: Object) -> bool:
-        """By deadline, quality of service, priority class or affinity."""
+        """Matches on the Pod's deadline, QoS class, PriorityClass or affinity."""
         spec = obj.get("spec") or {}
         if scope.name in (TERMINATING, NOT_TERMINATING):
             return (spec.get("activeDeadlineSeconds") is not None) == (scope.name == TERMINATING)
@@ -180,7 +180,7 @@ def _looks_into_other_namespaces(spec: Object) -> bool:
 
 
 class ClaimEvaluator(Evaluator):
-    """Counts claims and their storage."""
+    """Counts PersistentVolumeClaims and their storage."""
 
     charges_updates = True
 
@@ -189,11 +189,11 @@ class ClaimEvaluator(Evaluator):
         self.names = (self.count_name, CLAIMS, STORAGE)
 
     def matching(self, names: Iterable[str]) -> list[str]:
-        """Also `gold.storageclass.storage.k8s.io/requests.storage`."""
+        """The matching resource names, including those like `gold.storageclass.storage.k8s.io/requests.storage`."""
         return [name for name in names if name in self.names or name.endswith((OF_CLASS + CLAIMS, OF_CLASS + STORAGE))]
 
     def usage(self, obj: Object, now: float) -> Amounts:  # noqa: ARG002
-        """One claim, and what it requests or has been allocated, whichever is more."""
+        """Counts the claim, and the larger of its requested and allocated storage."""
         spec = obj.get("spec") or {}
         status = obj.get("status") or {}
         annotations = (obj.get("metadata") or {}).get("annotations") or {}

@@ -32,7 +32,7 @@ NODES_MAX = 5 * INSTRUCTIONS_MAX  # An empty group needs no instruction, but it 
 
 
 class _State:
-    """Places in the program, and what kind of character came before."""
+    """A matcher state: positions in the program, and the kind of the previous character."""
 
     __slots__ = ("before", "next", "places")
 
@@ -45,7 +45,7 @@ class _State:
 class Pattern:
     """A compiled pattern."""
 
-    remembered_max = 1_000_000  # Places in all states together: some 40 MB, for a pattern that is made for it.
+    remembered_max = 1_000_000  # The total of positions in all cached states: about 40 MB for a worst-case pattern.
 
     def __init__(self, text: str, parser: Parser | None = None) -> None:
         compiler = Compiler(text, (parser or Parser(text)).parse())
@@ -71,9 +71,9 @@ class Pattern:
         return False
 
     def find(self, text: str, start: int = 0) -> tuple[int, int] | None:
-        """(Begin, end) of the first match; of several that begin there, the one that the pattern prefers."""
+        """The (start, end) of the leftmost match; of several with that start, the one with the highest priority."""
         found: tuple[int, int] | None = None
-        threads: list[tuple[int, int]] = []  # Place in the program, and where in the text this way began.
+        threads: list[tuple[int, int]] = []  # The position in the program, and where in the text the thread started.
         for at in range(start, len(text) + 1):
             if found is None:
                 threads.append((self._start, at))
@@ -130,7 +130,7 @@ class Pattern:
             self._remembered = 0
         seen = set[int]()
         then = set[int]()
-        answers = dict[Test, bool]()  # A repeated part has the same test a thousand times.
+        answers = dict[Test, bool]()  # Cached, because a repetition can contain the same test a thousand times.
         for place in state.places:
             is_read = isinstance(self._program[place], Read)
             for read in (place,) if is_read else self._reads(place, state.before, sign, seen):
@@ -142,10 +142,10 @@ class Pattern:
                     answers[test] = bool(sign) and test(sign)
                 if answers[test]:
                     then.add(on)
-        return self._state(tuple(sorted(then)), sign)  # Whether there is a match does not depend on their order.
+        return self._state(tuple(sorted(then)), sign)  # Their order does not affect whether there is a match.
 
     def _reads(self, place: int, before: str, after: str, seen: set[int]) -> list[int]:
-        """Where a character is read or a match reached, beginning at a place; the first count for more."""
+        """The Read and Match instructions that are reachable from `place`, in order of priority."""
         found = list[int]()
         waiting = [place]
         while waiting:
@@ -245,7 +245,7 @@ class Look(NamedTuple):
 
 
 Instruction: TypeAlias = Read | Place | Split | Match | Save | Recall | Look
-# Where a match is, and where a search for one begins (MATCH + 1: it skips a character).
+# The positions of the Match instruction and of the start of a search (MATCH + 1 skips a character).
 MATCH = 0
 SEARCH = 1
 

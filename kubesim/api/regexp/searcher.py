@@ -84,7 +84,7 @@ class Searcher(Pattern, Generic[Pause]):
         self._recalls = any(isinstance(each, Recall) for each in self._program)
         self._is_regular = not self._recalls and not any(isinstance(each, Look) for each in self._program)
         self._test_steps = 1 + len(text) // 64  # A long bracket expression is a long list of tests.
-        self._visited_count = 0  # Of all searches that are paused.
+        self._visited_count = 0  # The total of all paused searches.
 
     def held_bytes(self) -> int:
         """The approximate memory of its states and of the searches that are paused."""
@@ -124,7 +124,7 @@ class Searcher(Pattern, Generic[Pause]):
         if self._is_regular and not start and not anchored and not (yield from self.contains(text)):
             return None
         unset = (-1,) * (2 * self.group_count + 1)
-        visited: set[object] = set()  # What failed from one start fails from the next one too.
+        visited: set[object] = set()  # A state that failed from one start position also fails from the next.
         for begin in range(start, (start if anchored else len(text)) + 1):
             if len(visited) > VISITED_MAX // 2:
                 visited = set()
@@ -193,7 +193,7 @@ class Searcher(Pattern, Generic[Pause]):
             self._visited_count -= visited_count
 
     def _looks(self, look: Look, text: str, at: int, slots: Slots) -> Generator[Pause, Any, bool]:
-        """Whether the part of a look-around matches."""
+        """Whether the subexpression of a lookaround matches."""
         end = at if look.is_behind else None
         visited: set[object] = set()
         for begin in range(at, max(at - look.length, 0) - 1, -1) if look.is_behind else (at,):

@@ -21,7 +21,8 @@ _REPEAT = re.compile(r"\{(0|[1-9][0-9]*)(,(0|[1-9][0-9]*)?)?\}")
 _FLAGS = re.compile(r"\(\?([imsU]*)(-[imsU]+)?([:)])")
 _NAMED = re.compile(r"\(\?(?:P<.|<)")
 _POSIX = re.compile(r"\[:(\^?)([^:]*(?::(?!\])[^:]*)*):\]")
-# An escape as far as it was read: up to the digit that makes the number too great, or the sign that is no digit.
+# The part of an invalid escape that Go reports: up to the digit that makes the number too large, or the first character
+# that is not a digit.
 _WRONG_ESCAPE = re.compile(r"x(?:\{0*(?:(?!10|0)[0-9A-Fa-f]{6}|[0-9A-Fa-f]{0,6}.?)|.{0,2})|.", re.DOTALL)
 _SIGNS = {"a": "\a", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "\v"}
 _ASSERTIONS = {"A": "begin of text", "z": "end of text", "b": "word boundary", "B": "no word boundary"}
@@ -59,7 +60,7 @@ class Choice(NamedTuple):
 
 
 class Repeat(NamedTuple):
-    """`least` to `most` times (None: without end), as often as possible if greedy."""
+    """Repeats `least` to `most` times (None means unbounded), as often as possible if greedy."""
 
     part: Node
     least: int
@@ -92,7 +93,7 @@ Node: TypeAlias = Character | Assertion | Sequence | Choice | Repeat | Mark | Ba
 
 
 class _Group:
-    """A bracket that is open: what stands in it so far, and the flags around it."""
+    """An open group: its content so far, and the flags outside it."""
 
     def __init__(self, flags: frozenset[str]) -> None:
         self.flags = flags
@@ -112,7 +113,7 @@ class _Group:
 
 
 class Parser:
-    """Reads one pattern."""
+    """Parses one pattern."""
 
     def __init__(self, text: str) -> None:
         self._text = text
@@ -121,7 +122,7 @@ class Parser:
         self._groups = [_Group(self._flags)]
 
     def parse(self) -> Node:
-        """The tree; PatternError if there is none."""
+        """Returns the syntax tree. Raises PatternError if the pattern is invalid."""
         text = self._text
         repeated = -1
         while self._at < len(text):
@@ -211,7 +212,7 @@ class Parser:
             self._flags = flags
 
     def _repetition(self, sign: str) -> tuple[int, int | None] | None:
-        """(Least, most) if a repetition stands here, which is then read."""
+        """Consumes a repetition operator at the current position, if any, and returns (least, most)."""
         if sign in "*+?":
             self._at += 1
             return int(sign == "+"), 1 if sign == "?" else None
@@ -261,7 +262,7 @@ class Parser:
         return in_any_case(test) if "i" in self._flags else test
 
     def _named_class(self) -> Test | None:
-        r"""`\d` and its kin, or `\p{…}`, if one stands here."""
+        r"""Parses a Perl class such as `\d`, or `\p{…}`, if there is one at the current position."""
         text = self._text
         start = self._at
         if text[start : start + 1] != "\\":
@@ -284,7 +285,7 @@ class Parser:
         return negated(self._fold(found)) if (letter == "P") != name.startswith("^") else self._fold(found)
 
     def _escape(self) -> str:
-        """The character that an escape means."""
+        """The character that an escape sequence represents."""
         text = self._text
         start = self._at
         sign = text[start + 1 : start + 2]
@@ -307,7 +308,7 @@ class Parser:
         raise PatternError("invalid escape sequence", text[start : wrong.end() if wrong else None])
 
     def _class(self) -> Test:
-        """`[…]`."""
+        """Parses a character class, `[…]`."""
         text = self._text
         start = self._at
         self._at += 1
@@ -347,7 +348,7 @@ class Parser:
 
 
 def _is_small(node: Node, copies: int) -> bool:
-    """Repetitions within repetitions make no more than `copies` of what is innermost."""
+    """Whether nested repetitions expand to at most `copies` copies of the innermost expression."""
     if isinstance(node, Repeat):
         count = node.least if node.most is None else node.most
         if node.most == 0:
@@ -359,12 +360,11 @@ def _is_small(node: Node, copies: int) -> bool:
 
 
 # -- characters ----------------------------------------------------------------------------------------
-# What matches one character: a test for each of `a`, `.`, `[a-z]`, `\d`, `[[:alpha:]]`, `\p{Greek}`.
+# Tests for a single character: `a`, `.`, `[a-z]`, `\d`, `[[:alpha:]]`, `\p{Greek}`.
 #
-# Perl's and POSIX' classes are of ASCII only. Left out: three pairs of Greek letters and ligatures that only Unicode
-# 10 made equal but for their case.
-#
-# Upstream: regexp/syntax (perl_groups.go, parse.go), tables of the package unicode.
+# Perl and POSIX classes are ASCII only. Not supported: three pairs of Greek letters and ligatures that are
+# case-insensitively equal only since Unicode 10.
+# Upstream: regexp/syntax (perl_groups.go, parse.go), and the tables of the unicode package.
 
 Test: TypeAlias = Callable[[str], bool]
 
@@ -390,7 +390,7 @@ POSIX = {
     "word": WORD,
     "xdigit": frozenset(_DIGITS + "abcdefABCDEF"),
 }
-# Names of categories besides their one or two letters, without what names may be written with.
+# Long names of Unicode categories, in lower case and without separators.
 _CATEGORIES = {
     "other": "C", "control": "Cc", "cntrl": "Cc", "format": "Cf", "unassigned": "Cn", "privateuse": "Co",
     "surrogate": "Cs", "letter": "L", "casedletter": "LC", "lowercaseletter": "Ll", "modifierletter": "Lm",
@@ -403,7 +403,7 @@ _CATEGORIES = {
     "lineseparator": "Zl", "paragraphseparator": "Zp", "spaceseparator": "Zs",
 }  # fmt: skip
 _SHORT = {name.lower(): name for name in (*_CATEGORIES.values(), "LC")}
-# Letters that are another one but for their case, and that this one's own upper and lower form do not lead to.
+# Case variants that cannot be found by converting the other letter to upper or lower case.
 _ODD_LETTERS = (
     "\u212a\u017f\xb5\u212b\u1e9e\u01c5\u01c8\u01cb\u01f2\u0345\u1fbe\u03d0\u03f5\u03d1\u03f4\u03f0\u03d6\u03f1"
     "\u03c2\u03d5\u2126\u1c80\u1c81\u1c82\u1c83\u1c84\u1c85\u1c86\u1c87\u1c88\u1e9b\u1f88\u1f89\u1f8a\u1f8b\u1f8c"
@@ -413,8 +413,8 @@ _ODD_LETTERS = (
 
 
 def _lower(sign: str) -> str:
-    """What all forms of a letter have in common."""
-    if sign == "\u0131":  # The i without a dot is no i.
+    """The case-folded form of a letter."""
+    if sign == "\u0131":  # The dotless i does not fold to i.
         return sign
     upper = sign.upper()
     lower = (upper if len(upper) == 1 else sign).lower()
@@ -430,7 +430,7 @@ def _odd_letters() -> dict[str, set[str]]:
 
 
 def in_any_case(test: Test) -> Test:
-    """The test for `(?i)`: passed if any form of the letter passes."""
+    """The test for `(?i)`, which passes if any case variant of the letter passes."""
 
     def passes(sign: str) -> bool:
         lower = _lower(sign)
@@ -447,7 +447,7 @@ def negated(test: Test) -> Test:
 
 
 def one_of(tests: list[Test]) -> Test:
-    """A class made of several."""
+    """The union of several character classes."""
     return lambda sign: any(test(sign) for test in tests)
 
 
@@ -469,7 +469,7 @@ def unicode_class(name: str) -> Test | None:
 
 
 def _script(name: str) -> Test | None:
-    """Python has no table of scripts; pydantic's engine has one."""
+    """The test for a Unicode script. It uses pydantic's regex engine, because Python has no table of scripts."""
     from pydantic_core import SchemaError, SchemaValidator, core_schema
 
     try:

@@ -42,7 +42,7 @@ _PREFIXES = {
 }
 _NAMES = {"resource.Quantity": QUANTITY, "intstr.IntOrString": INT_OR_STRING}
 _DATE: Definition = {"type": "string", "format": "date-time"}
-# Types that write themselves.
+# Types with custom marshalling.
 _OWN_FORM: dict[str, Definition] = {
     "resource.Quantity": {"type": "string"},
     "intstr.IntOrString": {"type": "string", "format": "int-or-string"},
@@ -119,7 +119,7 @@ def is_required(field: Field) -> bool:
 
 @cache
 def descriptions() -> dict[str, dict[str, str]]:
-    """Type → field → text; the type's own text stands under "". Empty if the file was not built."""
+    """Type → field → description; a type's own description has the key "". Empty if the file was not built."""
     if not DESCRIPTIONS.is_file():
         return {}
     found: dict[str, dict[str, str]] = orjson.loads(gzip.decompress(DESCRIPTIONS.read_bytes()))["types"]
@@ -136,12 +136,12 @@ def _property(field: Field, text: str) -> Definition:
         lines = "\n".join(f' - `"{word}"`' for word in words)
         own["description"] = f"{text}\n\nPossible enum values:\n{lines}"
     if "$ref" in schema and own:
-        return {**own, "allOf": [schema]}  # Readers ignore what stands beside a reference.
+        return {**own, "allOf": [schema]}  # OpenAPI clients ignore the siblings of a `$ref`.
     return schema | own
 
 
 def _schema(type_: str) -> Definition:
-    """A field's type without what belongs to its place in a struct."""
+    """The schema of a type, without the attributes of the field that uses it."""
     words = enum_values(type_.removeprefix("*"))
     type_ = underlying(type_.removeprefix("*"))
     if words:
@@ -156,7 +156,7 @@ def _schema(type_: str) -> Definition:
 
 
 def _innermost(type_: str) -> str:
-    """What a pointer, a list or a map is of."""
+    """The element type of a pointer, a list or a map."""
     return type_.rpartition("]")[2].removeprefix("*")
 
 

@@ -21,17 +21,17 @@ LIST = "list"
 ANY = "any"
 SCHEMA_OR_OTHER = "schemaOrOther"  # A JSONSchemaProps, or in its place a boolean or a list.
 
-# In place of a value: the field is not there at all.
+# A sentinel for a field that is absent.
 LEFT_OUT: Any = type("LeftOut", (), {"__repr__": lambda _self: "LEFT_OUT", "__bool__": lambda _self: False})()
 
-# Says quickly whether a value is fine as it is: a plain type to compare with, or a function.
+# A fast check that a value is already canonical: a type to compare with, or a function.
 Quick = type | Callable[[Any], bool]
 
 
 class Node:
-    """One field (or item of a list, value of a map, whole kind). Fixed once its kind is compiled.
+    """The schema of a field, list item, map value or whole kind. It does not change once its kind is compiled.
 
-    `fields` belongs to an OBJECT and is shared by all fields of the same type; `item` to a LIST or MAP.
+    `fields` is set for an OBJECT and shared by all fields of the same type; `item` is set for a LIST or MAP.
     """
 
     __slots__ = (
@@ -59,21 +59,21 @@ class Node:
     def __init__(self, kind: str, go_type: str) -> None:
         self.kind = kind
         self.go_type = go_type  # As Go's decoder names it: int32, []v1.Container.
-        self.struct = ""  # Of an OBJECT: the Go struct's name without package.
+        self.struct = ""  # For an OBJECT: the name of the Go struct, without its package.
         self.fields: dict[str, Node] = {}
         self.item: Node | None = None
         self.quick: Quick = _anything
-        self.drops_zero = False  # "omitempty" on no pointer: an empty value is not written.
+        self.drops_zero = False  # "omitempty" on a non-pointer field: an empty value is not written.
         self.keeps_null = False  # A time that is written as null while it is zero.
         self.list_type = ""  # atomic, set or map: how server-side apply merges.
         self.list_map_keys: tuple[str, ...] = ()
         self.map_type = ""
         self.merge_key = ""  # How a strategic merge patch pairs items.
         self.patch_strategies: tuple[str, ...] = ()  # merge, replace, retainKeys
-        self.preserves_unknown = False  # Of an OBJECT: unknown fields are kept.
-        self.default: Any = LEFT_OUT  # What the field counts as where it is the key of a list and absent.
-        self.zero: Any = LEFT_OUT  # What Go writes when nothing is set, for a field that it never leaves out.
-        # Kept here by the apiserver's `managed_fields.fieldset`, once it has made them.
+        self.preserves_unknown = False  # For an OBJECT: unknown fields are kept.
+        self.default: Any = LEFT_OUT  # The value to assume if the field is a list key and is absent.
+        self.zero: Any = LEFT_OUT  # The zero value that Go writes for a field that it never omits.
+        # Caches that the API server's `managed_fields.fieldset` fills on first use.
         self.typed_parts: dict[str, Any] | None = None
         self.walk: Any = None
         self._always: dict[str, Any] | None = None
@@ -84,7 +84,7 @@ class Node:
 
     @property
     def always(self) -> dict[str, Any]:
-        """Of an OBJECT: the fields that Go never leaves out, and what they are when nothing is set."""
+        """For an OBJECT: the fields that Go never omits, with their zero values."""
         if self._always is None:
             self._always = {name: node.zero for name, node in self.fields.items() if node.zero is not LEFT_OUT}
         return self._always

@@ -57,7 +57,7 @@ def quick_of(node: Node) -> Quick:
 
 def quick_object(fields: dict[str, Node]) -> Predicate:
     """The predicate of an object with these fields."""
-    # The tables fill at the first call, when the kind is compiled: a type may contain itself.
+    # The tables are filled on the first call, after the kind is compiled, because a type may contain itself.
     types: dict[str, Quick] = {}
     checks: dict[str, Predicate] = {}
     drops: set[str] = set()

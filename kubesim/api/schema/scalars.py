@@ -71,7 +71,7 @@ def _parse(text: str, layout: str) -> datetime:
 
 
 def _base64_error(text: str) -> int | None:
-    """The position that Go's decoder complains about, or None."""
+    """The position of the error that Go's decoder reports, or None."""
     letters = [(at, letter) for at, letter in enumerate(text) if letter not in "\r\n"]
     index = 0
     while index < len(letters):
@@ -89,7 +89,7 @@ def _base64_error(text: str) -> int | None:
 
 
 def _padding_error(letters: list[tuple[int, str]], place: int, length: int) -> int | None:
-    """What is wrong from the first `=` on, which stands at `place` of its quantum of four."""
+    """The position of an error from the first `=` on; `place` is its index in its group of four characters."""
     if place == 2:
         if len(letters) < 4:
             return length

@@ -41,7 +41,7 @@ from kubesim.api.schema.walk import DecodeError, Walk
 from kubesim.api.stored import Object
 from kubesim.api.types import Field, is_atomic, is_struct, shown, struct_of, underlying
 
-# Kinds that only other servers have, or that are no objects.
+# Kinds that only other servers serve, or that are not API objects.
 OF_OTHER_SERVERS = (
     "admission.k8s.io/",
     "apidiscovery.k8s.io/",
@@ -87,7 +87,7 @@ class Schema:
         return self.kind(resource.api_version, resource.kind)
 
     def look_up(self, api_version: str, kind: str, path: str) -> Node | None:
-        """The node at a dotted path such as `spec.template.spec.containers`; lists are stepped into by themselves."""
+        """The node at a dotted path such as `spec.template.spec.containers`. Lists are traversed implicitly."""
         node = self.kind(api_version, kind)
         for name in path.split("."):
             while node is not None and node.kind == "list":
@@ -115,7 +115,7 @@ class Schema:
         return Decoded(made, tuple(complaints) if mode != IGNORE else ())
 
     def check(self, resource: Resource, obj: Object, mode: str = WARN) -> list[str]:
-        """The warnings of `decode`; BadRequestError, as the real server words it, if it cannot be decoded."""
+        """The warnings of `decode`. Raises BadRequestError with upstream's message if the object cannot be decoded."""
         try:
             return list(self.decode(resource.api_version, resource.kind, obj, mode).warnings)
         except DecodeError as error:
@@ -136,7 +136,7 @@ class Schema:
 
 
 def cannot_be_handled(resource: Resource, error: DecodeError) -> BadRequestError:
-    """`Pod in version "v1" cannot be handled as a Pod: …`: how the server answers a body that does not decode."""
+    """The error for a body that cannot be decoded: `Pod in version "v1" cannot be handled as a Pod: …`."""
     kind = resource.kind
     return BadRequestError(f'{kind} in version "{resource.version}" cannot be handled as a {kind}: {error}')
 
@@ -146,14 +146,14 @@ def _published(api_version: str, kind: str) -> str:
     return "" if api_version.startswith(OF_OTHER_SERVERS) else struct_of(api_version, kind)
 
 
-# Compiles the table of types into nodes, each at its first use.
+# Compiles the type table into nodes, each on first use.
 #
-# The real server decodes into Go structs and writes them back: an optional field that is no pointer vanishes when it is
-# zero (`hostNetwork: false`), a pointer stays (`replicas: 0`). What Go always writes, a struct by value (`resources:
-# {}`) or a field without omitempty, has no owner in managedFields; only the fields in it do.
+# The real server decodes into Go structs and encodes them again, so an optional non-pointer field is dropped when it is
+# zero (`hostNetwork: false`), while a pointer is kept (`replicas: 0`). A field that Go always writes, such as a struct
+# value (`resources: {}`) or a field without omitempty, has no owner in managedFields; only its subfields do.
 
 JSON_SCHEMA = "apiextensions.v1.JSONSchemaProps"
-# Types that write themselves, with their names in Go's messages.
+# Types with custom marshalling, and their names in Go's error messages.
 _SPECIAL = {
     "resource.Quantity": (QUANTITY, "resource.Quantity"),
     "intstr.IntOrString": (INT_OR_STRING, "intstr.IntOrString"),
@@ -172,7 +172,7 @@ _SCALARS = {"string": STRING, "bool": BOOL, "int32": INT32, "int64": INT64, "flo
 TIMES = ("meta.v1.Time", "meta.v1.MicroTime")
 DROPPED = (STRING, BOOL, INT32, INT64, LIST, MAP)
 ZEROS: dict[str, Any] = {"string": "", "bool": False, "int32": 0, "int64": 0, "float64": 0}
-# Lists without omitempty are null while there are none. Only here a valid object has none.
+# An empty list without omitempty is written as null. These are the only such lists that can be empty in a valid object.
 NULL_LISTS = frozenset(
     (
         ("discovery.v1.EndpointSlice", "endpoints"),
@@ -183,14 +183,14 @@ NULL_LISTS = frozenset(
 
 
 class Compiler:
-    """Holds what is compiled so far; all nodes of one struct share their fields and their predicate."""
+    """Caches the compiled types. All nodes of one struct share their fields and their predicate."""
 
     def __init__(self) -> None:
         self._fields: dict[str, dict[str, Node]] = {}
         self._quick: dict[str, Quick] = {}
 
     def node(self, type_: str) -> Node:
-        """The node of a type such as `core.v1.Pod`, without what belongs to its place in a struct."""
+        """The node of a type such as `core.v1.Pod`, without the attributes of the field that uses it."""
         type_ = underlying(type_.removeprefix("*"))
         if special := _SPECIAL.get(type_):
             node = Node(*special)
@@ -212,7 +212,7 @@ class Compiler:
         return node
 
     def _item(self, type_: str) -> Node:
-        """The node of what a list or a map is of."""
+        """The node of the element type of a list or a map."""
         node = self.node(type_)
         if node.kind != OBJECT:
             node.quick = quick_of(node)
@@ -232,7 +232,7 @@ class Compiler:
         return node
 
     def _fill(self, node: Node, struct: str) -> None:
-        """Gives an object its fields and its predicate."""
+        """Sets the fields and the predicate of an object node."""
         node.struct = struct.rpartition(".")[2]
         node.map_type = "atomic" if is_atomic(struct) else ""
         if (known := self._fields.get(struct)) is not None:
@@ -260,7 +260,7 @@ def describe(node: Node, struct: str, field: Field) -> None:
 
 @cache
 def printed(type_: str) -> str:
-    """A type as Go's messages have it, with the last word of its package: `[]v1.Container`."""
+    """A type as Go's error messages print it, with the last part of its package: `[]v1.Container`."""
     return re.sub(r"\w+\.(v\w+\.)", r"\1", type_).replace("[]byte", "[]uint8")
 
 

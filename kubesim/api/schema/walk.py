@@ -46,11 +46,11 @@ class DecodeError(ValueError):
     def __init__(self, message: str, conversion: str = "") -> None:
         super().__init__(message)
         self.conversion = conversion or message
-        self.path = ""  # Of the field, with indexes, if one field is to blame.
+        self.path = ""  # The path of the invalid field, with indexes, if a single field caused the error.
 
 
 class Place(NamedTuple):
-    """The current place, as Go's decoder names it (struct and field) and as a path with indexes."""
+    """The current location, as Go's decoder names it (struct and field) and as a path with indexes."""
 
     struct: str = ""
     go_path: str = ""
@@ -162,7 +162,7 @@ def _scalar(node: Node, value: Any, place: Place) -> Any:
         raise _mismatch(node, value, place)
     if type(value) is not str:
         if kind in (TIME, MICRO_TIME):
-            place = Place()  # Their own decoder does not know where it is.
+            place = Place()  # A custom unmarshaller does not know the location of its value.
         raise _mismatch(node, value, place)
     return _text(kind, value)
 
@@ -207,7 +207,7 @@ def _conversion(node: Node, value: Any) -> str:
 
 
 def _json_type(value: Any, number: Any = None) -> str:
-    """What Go's decoder calls it; a number that a whole-number field cannot hold is quoted."""
+    """The type name in Go's decoding errors. It includes the value of a number that does not fit an integer field."""
     if type(value) in (int, float):
         return "number" if number is None else f"number {number}"
     return {str: "string", bool: "bool", list: "array", dict: "object"}.get(type(value), "null")

@@ -44,12 +44,12 @@ class Field(NamedTuple):
     type: str
     json: str  # "" for a field that is inline.
     omitempty: bool = False
-    number: int = 0  # In protobuf; 0 is never sent.
+    number: int = 0  # The protobuf field number; a field with 0 is never sent.
     options: dict[str, str] = {}  # noqa: RUF012 - shared by all fields without options, and never changed.
 
     @property
     def inline(self) -> bool:
-        """Whether JSON shows the struct's fields as the parent's own."""
+        """Whether the struct's fields are inlined into the parent in JSON."""
         return not self.json
 
 
@@ -80,14 +80,14 @@ def shown(name: str) -> dict[str, Field]:
 
 
 def is_struct(name: str) -> bool:
-    """Whether a type has a struct here."""
+    """Whether a type is a known struct."""
     package, _, short = name.rpartition(".")
     return short in read_package(package).structs
 
 
 @cache
 def underlying(type_: str) -> str:
-    """What a renamed type is: `string` for `core.v1.Protocol`; others stay."""
+    """The underlying type of a named type, such as `string` for `core.v1.Protocol`. Other types are unchanged."""
     package, _, short = type_.rpartition(".")
     renamed = None if "[" in type_ or "*" in type_ else read_package(package).named.get(short)
     return type_ if renamed is None else underlying(renamed)
@@ -106,7 +106,7 @@ def enum_values(type_: str) -> tuple[str, ...]:
 
 
 def struct_of(api_version: str, kind: str) -> str:
-    """`core.v1.Pod` for ("v1", "Pod"); "" if Go has no such kind. DeleteOptions and their like are of every group."""
+    """`core.v1.Pod` for ("v1", "Pod"); "" for an unknown kind. Kinds like DeleteOptions exist in every group."""
     group, _, version = api_version.rpartition("/")
     is_known = group in OF_KUBERNETES or re.fullmatch(r"[a-z]+\.k8s\.io", group)
     if is_known and re.fullmatch(r"(v[0-9]+([a-z]+[0-9]+)?)?", version):
@@ -140,7 +140,7 @@ def _qualified(name: str, package: str) -> str:
 
 @cache
 def read_package(name: str) -> Package:
-    """All of a package, for example `core.v1`; an empty one if there is none."""
+    """Reads a package such as `core.v1`. Returns an empty one if it does not exist."""
     path = FOLDER / f"{name}.txt"
     found = Package({}, {}, {}, frozenset())
     if not name or not path.is_file():

@@ -44,7 +44,7 @@ Problems = tuple[str, ...]
 
 
 class Struct(dict[str, Any]):
-    """A value that is a struct in Go: shown with its fields in this order, not sorted as the keys of a map."""
+    """A Go struct value. Its fields are printed in order, whereas the keys of a map are sorted."""
 
 
 def required(field: str, detail: str = "") -> FieldError:
@@ -84,7 +84,7 @@ def too_long(field: str, bytes_max: int) -> FieldError:
 
 
 def not_negative(field: str, value: int | None) -> list[FieldError]:
-    """A number that may be absent, but not below zero."""
+    """Validates that an optional number is not negative."""
     return [invalid(field, value, NOT_NEGATIVE)] if value is not None and value < 0 else []
 
 
@@ -94,7 +94,7 @@ def each(field: str, value: Any, problems: Iterable[str]) -> list[FieldError]:
 
 
 def show(value: Any) -> str:
-    """A value as messages quote it: text in quotation marks, everything else as Go writes JSON."""
+    """Formats a value for an error message: a string in quotes, anything else as Go's JSON."""
     if isinstance(value, str):
         return orjson.dumps(value).decode()
     option = None if isinstance(value, Struct | list) and _has_struct(value) else orjson.OPT_SORT_KEYS
@@ -112,7 +112,7 @@ def _with_detail(what: str, detail: str) -> str:
 
 @lru_cache(maxsize=4096)
 def config_key(key: str) -> Problems:
-    """The rule for keys of ConfigMaps and Secrets, which become names of files."""
+    """Validates a ConfigMap or Secret key, which is used as a file name."""
     problems: list[str] = []
     if len(key) > CONFIG_KEY_LENGTH_MAX:
         problems.append(f"must be no more than {CONFIG_KEY_LENGTH_MAX} characters")
@@ -126,23 +126,23 @@ def config_key(key: str) -> Problems:
 
 
 def header_name(name: str) -> Problems:
-    """The rule for names of HTTP headers."""
+    """Validates the name of an HTTP header."""
     return () if _header_match(name) else (HEADER_RULE,)
 
 
 def variable_name(name: str) -> Problems:
-    """The rule for environment variables."""
+    """Validates the name of an environment variable."""
     return () if all(" " <= character < "\x7f" and character != "=" for character in name) else (VARIABLE_RULE,)
 
 
 def port_number(number: int) -> Problems:
-    """The rule for ports."""
+    """Validates a port number."""
     return () if 0 < number <= PORT_MAX else (PORT_RULE,)
 
 
 @lru_cache(maxsize=1024)
 def port_name(name: str) -> Problems:
-    """The rule for names of ports."""
+    """Validates a port name."""
     problems: list[str] = []
     if len(name) > PORT_NAME_LENGTH_MAX:
         problems.append(f"must be no more than {PORT_NAME_LENGTH_MAX} characters")
@@ -158,5 +158,5 @@ def port_name(name: str) -> Problems:
 
 
 def port_or_name(value: int | str) -> Problems:
-    """The rule for ports that may be named."""
+    """Validates a port that is given by number or by name."""
     return port_name(value) if isinstance(value, str) else port_number(value)

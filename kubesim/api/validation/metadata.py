@@ -172,7 +172,7 @@ def _validate_owners(owners: list[dict[str, Any]]) -> list[FieldError]:
 
 
 def _owner_in_go(owner: dict[str, Any]) -> dict[str, Any]:
-    """A reference with its fields in Go's order, the four that are always there included."""
+    """An owner reference with its fields in Go's order, including the four that are never omitted."""
     always = {name: owner.get(name, "") for name in OWNER_FIELDS[:4]}
     return always | {name: owner[name] for name in OWNER_FIELDS[4:] if owner.get(name) is not None}
 
@@ -213,7 +213,7 @@ def _prefix_as_name(prefix: str) -> str:
 
 @lru_cache(maxsize=2048)
 def dns_label(name: str) -> Problems:
-    """The rule for namespaces and containers."""
+    """Validates a DNS label, as used for the names of namespaces and containers."""
     problems: Problems = ()
     if len(name) > LABEL_LENGTH_MAX:
         problems = (f"must be no more than {LABEL_LENGTH_MAX} characters",)
@@ -224,7 +224,7 @@ def dns_label(name: str) -> Problems:
 
 @lru_cache(maxsize=1024)
 def dns_1035_label(name: str) -> Problems:
-    """The rule for the names of kinds and versions: the first character is a letter."""
+    """Validates a DNS label that must start with a letter, as used for the names of kinds and versions."""
     problems: Problems = ()
     if len(name) > LABEL_LENGTH_MAX:
         problems = (f"must be no more than {LABEL_LENGTH_MAX} characters",)
@@ -233,7 +233,7 @@ def dns_1035_label(name: str) -> Problems:
 
 @lru_cache(maxsize=2048)
 def dns_subdomain(name: str) -> Problems:
-    """The rule for the names of most objects."""
+    """Validates a DNS subdomain, as used for the names of most objects."""
     problems: Problems = ()
     if len(name) > SUBDOMAIN_LENGTH_MAX:
         problems = (f"must be no more than {SUBDOMAIN_LENGTH_MAX} characters",)
@@ -242,7 +242,7 @@ def dns_subdomain(name: str) -> Problems:
 
 @lru_cache(maxsize=1024)
 def path_segment(name: str) -> Problems:
-    """The rule for names that only have to fit into a path, such as roles."""
+    """Validates a name that only has to be a valid URL path segment, such as that of a Role."""
     if name in (".", ".."):
         return (f"may not be '{name}'",)
     return tuple(f"may not contain '{character}'" for character in "/%" if character in name)
@@ -250,7 +250,7 @@ def path_segment(name: str) -> Problems:
 
 @lru_cache(maxsize=2048)
 def qualified_name(name: str) -> Problems:
-    """The rule for keys of labels and annotations: `example.com/name` or `name`."""
+    """Validates a label or annotation key: `example.com/name` or `name`."""
     prefix, slash, rest = name.rpartition("/")
     if prefix.count("/"):
         return (
@@ -273,7 +273,7 @@ def qualified_name(name: str) -> Problems:
 
 @lru_cache(maxsize=2048)
 def label_value(value: str) -> Problems:
-    """The rule for values of labels."""
+    """Validates a label value."""
     problems: Problems = ()
     if len(value) > LABEL_LENGTH_MAX:
         problems = (f"must be no more than {LABEL_LENGTH_MAX} bytes",)
@@ -289,11 +289,11 @@ def _subdomain_like(name: str, matches: bool, rule: str) -> Problems:
 
 @lru_cache(maxsize=1024)
 def dns_subdomain_with_underscore(name: str) -> Problems:
-    """The rule for the domains of a Pod's DNS search list."""
+    """Validates a domain in a Pod's DNS search list."""
     return _subdomain_like(name, bool(_underscore_match(name)), UNDERSCORE_RULE)
 
 
 @lru_cache(maxsize=1024)
 def wildcard_subdomain(name: str) -> Problems:
-    """The rule for hosts with a star: `*.example.com`."""
+    """Validates a wildcard host such as `*.example.com`."""
     return _subdomain_like(name, bool(_wildcard_match(name)), WILDCARD_RULE)

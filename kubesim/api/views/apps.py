@@ -106,13 +106,13 @@ class ReplicaSet(ApiObject, frozen=True):
     status: ReplicaSetStatus = ReplicaSetStatus()
 
 
-# StatefulSets, DaemonSets and the revisions that both keep.
+# StatefulSets, DaemonSets and their ControllerRevisions.
 #
 # Upstream: k8s.io/api/apps/v1/types.go.
 
 
 class RollingUpdateStatefulSetStrategy(View, frozen=True):
-    """From which ordinal on to update."""
+    """The ordinal from which Pods are updated."""
 
     max_unavailable: IntOrString | None = None
     partition: int | None = None
@@ -133,7 +133,7 @@ class StatefulSetPersistentVolumeClaimRetentionPolicy(View, frozen=True):
 
 
 class StatefulSetOrdinals(View, frozen=True):
-    """Where numbering begins."""
+    """The ordinal of the first replica."""
 
     start: int = 0
 
@@ -208,7 +208,7 @@ class DaemonSet(ApiObject, frozen=True):
 
 
 class ControllerRevision(ApiObject, frozen=True):
-    """A former template, kept for rollback."""
+    """A revision of a Pod template, kept for rollback."""
 
     data: dict[str, Any] | None = None
     revision: int = 0

@@ -8,7 +8,7 @@ from kubesim.api.views.meta import ApiObject, LabelSelector
 
 
 class CrossVersionObjectReference(View, frozen=True):
-    """Names an object of any kind in the autoscaler's namespace."""
+    """A reference to an object of any kind in the HorizontalPodAutoscaler's namespace."""
 
     api_version: str = ""
     kind: str = ""
@@ -24,7 +24,7 @@ class HPAScalingPolicy(View, frozen=True):
 
 
 class HPAScalingRules(View, frozen=True):
-    """The limits of one direction."""
+    """The rules for scaling in one direction."""
 
     policies: tuple[HPAScalingPolicy, ...] = ()
     select_policy: str = ""
@@ -33,14 +33,14 @@ class HPAScalingRules(View, frozen=True):
 
 
 class HorizontalPodAutoscalerBehavior(View, frozen=True):
-    """The limits of both directions."""
+    """The rules for scaling up and down."""
 
     scale_down: HPAScalingRules | None = None
     scale_up: HPAScalingRules | None = None
 
 
 class MetricTarget(View, frozen=True):
-    """The value to reach: as a whole, as an average over Pods, or in percent of their requests."""
+    """The target of a metric: a total value, an average per Pod, or a percentage of the Pods' requests."""
 
     average_utilization: int | None = None
     average_value: Quantity | None = None
@@ -103,7 +103,7 @@ class MetricSpec(View, frozen=True):
 
 
 class HorizontalPodAutoscalerSpec(View, frozen=True):
-    """What to scale, between which bounds, by which metrics."""
+    """The scale target, the minimum and maximum replicas, and the metrics."""
 
     behavior: HorizontalPodAutoscalerBehavior | None = None
     max_replicas: int = 0
@@ -140,7 +140,7 @@ class ScaleStatus(View, frozen=True):
 
 
 class Scale(ApiObject, frozen=True):
-    """The subresource through which anything with replicas is scaled."""
+    """The scale subresource, through which any workload with replicas is scaled."""
 
     spec: ScaleSpec = ScaleSpec()
     status: ScaleStatus = ScaleStatus()

@@ -51,11 +51,11 @@ def wire_name(attribute: str) -> str:
 
 
 class View(msgspec.Struct, frozen=True, gc=False, rename=wire_name):
-    """The base of every view. Views hold no cycles, so the garbage collector need not follow them."""
+    """The base class of all views. Views have no reference cycles, so the garbage collector does not track them."""
 
 
 def read(obj: dict[str, Any], type_: type[ViewType]) -> ViewType:
-    """The object as a view. Almost none holds a null where a view has a field, so nulls cost only when met."""
+    """Converts an object to a view. Null fields are rare, so they are only removed when one is encountered."""
     try:
         return msgspec.convert(obj, type_)
     except msgspec.ValidationError:

@@ -10,7 +10,7 @@ from kubesim.api.views.meta import ApiObject, LabelSelector, ObjectMeta
 
 
 class PodFailurePolicyOnExitCodesRequirement(View, frozen=True):
-    """Exit codes that a rule is about."""
+    """The exit codes that a rule matches."""
 
     container_name: str = ""
     operator: str = ""
@@ -18,14 +18,14 @@ class PodFailurePolicyOnExitCodesRequirement(View, frozen=True):
 
 
 class PodFailurePolicyOnPodConditionsPattern(View, frozen=True):
-    """A Pod condition that a rule is about."""
+    """A Pod condition that a rule matches."""
 
     type: str = ""
     status: str = ""
 
 
 class PodFailurePolicyRule(View, frozen=True):
-    """What a certain failure means for the Job."""
+    """The action to take when a Pod fails in a certain way."""
 
     action: str = ""
     on_exit_codes: PodFailurePolicyOnExitCodesRequirement | None = None
@@ -39,14 +39,14 @@ class PodFailurePolicy(View, frozen=True):
 
 
 class SuccessPolicyRule(View, frozen=True):
-    """Which indexes suffice."""
+    """The indexes that must succeed for the Job to succeed."""
 
     succeeded_count: int | None = None
     succeeded_indexes: str | None = None
 
 
 class SuccessPolicy(View, frozen=True):
-    """Rules, of which one suffices."""
+    """Rules for the success of a Job; one matching rule is enough."""
 
     rules: tuple[SuccessPolicyRule, ...] = ()
 
@@ -72,7 +72,7 @@ class JobSpec(View, frozen=True):
 
 
 class JobCondition(View, frozen=True):
-    """Complete, Failed, Suspended and what leads there."""
+    """Complete, Failed, Suspended, or an interim condition that precedes them."""
 
     type: str = ""
     last_transition_time: str = ""
@@ -82,7 +82,7 @@ class JobCondition(View, frozen=True):
 
 
 class UncountedTerminatedPods(View, frozen=True):
-    """Pods that ended but are not in the counts yet."""
+    """Terminated Pods that are not yet counted in the Job's status."""
 
     failed: tuple[str, ...] = ()
     succeeded: tuple[str, ...] = ()
@@ -132,7 +132,7 @@ class CronJobSpec(View, frozen=True):
 
 
 class CronJobStatus(View, frozen=True):
-    """The Jobs that run now, and when the last was due."""
+    """The active Jobs and the last schedule time."""
 
     active: tuple[ObjectReference, ...] = ()
     last_schedule_time: str = ""

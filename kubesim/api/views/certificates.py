@@ -8,7 +8,7 @@ from kubesim.api.views.meta import ApiObject
 
 
 class CertificateSigningRequestSpec(View, frozen=True):
-    """The request in PEM and base64, its signer, and what the certificate is for."""
+    """The request (base64-encoded PEM), its signer, and the key usages."""
 
     expiration_seconds: int | None = None
     request: str = ""
@@ -23,7 +23,7 @@ class CertificateSigningRequestCondition(View, frozen=True):
 
 
 class CertificateSigningRequestStatus(View, frozen=True):
-    """The decision and the certificate."""
+    """The approval conditions and the issued certificate."""
 
     certificate: str = ""
     conditions: tuple[CertificateSigningRequestCondition, ...] = ()

@@ -8,7 +8,7 @@ from kubesim.api.views.meta import ApiObject
 
 
 class LeaseSpec(View, frozen=True):
-    """Its holder, since when, and for how long."""
+    """The holder of the Lease, when it was acquired, and its duration."""
 
     acquire_time: str = ""
     holder_identity: str = ""

@@ -8,7 +8,7 @@ from kubesim.api.views.meta import LabelSelector
 
 
 class NodeSelectorRequirement(View, frozen=True):
-    """One condition on a node's label or field; knows Gt and Lt too."""
+    """A requirement on a node's label or field. It also supports Gt and Lt."""
 
     key: str = ""
     operator: str = ""
@@ -16,14 +16,14 @@ class NodeSelectorRequirement(View, frozen=True):
 
 
 class NodeSelectorTerm(View, frozen=True):
-    """Conditions that must all hold; an empty term selects nothing."""
+    """Requirements that must all be met; an empty term selects nothing."""
 
     match_expressions: tuple[NodeSelectorRequirement, ...] = ()
     match_fields: tuple[NodeSelectorRequirement, ...] = ()
 
 
 class NodeSelector(View, frozen=True):
-    """Terms of which one must hold."""
+    """Node selector terms, of which at least one must match."""
 
     node_selector_terms: tuple[NodeSelectorTerm, ...] = ()
 
@@ -93,7 +93,7 @@ class Toleration(View, frozen=True):
 
 
 class TopologySpreadConstraint(View, frozen=True):
-    """How evenly Pods must be spread over zones, nodes or whatever `topology_key` names."""
+    """How evenly Pods must be spread across the domains of `topology_key`, such as zones or nodes."""
 
     label_selector: LabelSelector | None = None
     match_label_keys: tuple[str, ...] = ()

@@ -10,7 +10,7 @@ from kubesim.api.views.meta import ApiObject
 
 
 class NamespaceSpec(View, frozen=True):
-    """Its finalizers."""
+    """The finalizers of a Namespace."""
 
     finalizers: tuple[str, ...] = ()
 
@@ -41,7 +41,7 @@ class Secret(ApiObject, frozen=True):
 
 
 class ResourceQuotaSpec(View, frozen=True):
-    """The limits."""
+    """The hard limits of a quota."""
 
     hard: dict[str, Quantity] = field(default_factory=dict)
 
@@ -54,19 +54,19 @@ class ResourceQuotaStatus(View, frozen=True):
 
 
 class ResourceQuota(ApiObject, frozen=True):
-    """Limits what all objects of a namespace use together."""
+    """Limits the total resource usage of a namespace."""
 
     spec: ResourceQuotaSpec = ResourceQuotaSpec()
     status: ResourceQuotaStatus = ResourceQuotaStatus()
 
 
-# Events: what a component wants people to know.
+# Events, which components report for users.
 #
 # Upstream: k8s.io/api/core/v1/types.go.
 
 
 class ObjectReference(View, frozen=True):
-    """Names any object."""
+    """A reference to an object of any kind."""
 
     api_version: str = ""
     kind: str = ""

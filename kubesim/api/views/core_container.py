@@ -37,7 +37,7 @@ class EnvVar(View, frozen=True):
 
 
 class ResourceClaim(View, frozen=True):
-    """A claim of the Pod that this container uses."""
+    """A resource claim of the Pod that this container uses."""
 
     name: str = ""
     request: str = ""
@@ -64,14 +64,14 @@ class VolumeMount(View, frozen=True):
 
 
 class ContainerStateWaiting(View, frozen=True):
-    """Not running yet or between runs; `reason` says why."""
+    """The container has not started yet or is waiting to restart; `reason` says why."""
 
     message: str = ""
     reason: str = ""
 
 
 class ContainerStateRunning(View, frozen=True):
-    """Running."""
+    """The container is running."""
 
     started_at: str = ""
 
@@ -81,7 +81,7 @@ class ContainerStateTerminated(View, frozen=True):
 
     container_id: str = ""
     exit_code: int = 0
-    finished_at: str | None = ""  # Both dates are null for a container that vanished with its machine.
+    finished_at: str | None = ""  # Both times are null for a container that was lost with its node.
     message: str = ""
     reason: str = ""
     signal: int = 0
@@ -159,7 +159,7 @@ class GRPCAction(View, frozen=True):
 
 
 class SleepAction(View, frozen=True):
-    """Waits."""
+    """Waits for a number of seconds."""
 
     seconds: int = 0
 
@@ -189,7 +189,7 @@ class LifecycleHandler(View, frozen=True):
 
 
 class Lifecycle(View, frozen=True):
-    """Handlers after start and before stop."""
+    """The postStart and preStop hooks."""
 
     post_start: LifecycleHandler | None = None
     pre_stop: LifecycleHandler | None = None

@@ -58,7 +58,7 @@ class ContainerImage(View, frozen=True):
 
 
 class NodeSystemInfo(View, frozen=True):
-    """Versions and ids."""
+    """The software versions and IDs of a node."""
 
     architecture: str = ""
     boot_id: str = ""

@@ -21,13 +21,13 @@ class PodReadinessGate(View, frozen=True):
 
 
 class PodSchedulingGate(View, frozen=True):
-    """As long as there is one, the Pod is not scheduled."""
+    """Prevents the Pod from being scheduled until it is removed."""
 
     name: str = ""
 
 
 class LocalObjectReference(View, frozen=True):
-    """The name of something in the same namespace."""
+    """A reference to an object in the same namespace."""
 
     name: str = ""
 
@@ -132,7 +132,7 @@ class HostIP(View, frozen=True):
 
 
 class PodResourceClaimStatus(View, frozen=True):
-    """Which ResourceClaim was made for a claim of the Pod."""
+    """The ResourceClaim that was created for a claim of the Pod."""
 
     name: str = ""
     resource_claim_name: str = ""

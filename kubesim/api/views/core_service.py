@@ -14,7 +14,7 @@ from kubesim.api.views.meta import ApiObject, Condition
 
 
 class ServicePort(View, frozen=True):
-    """A port of a Service and the port behind it."""
+    """A port of a Service and its target port."""
 
     name: str = ""
     app_protocol: str = ""
@@ -95,7 +95,7 @@ class Endpoints(ApiObject, frozen=True):
     subsets: tuple[EndpointSubset, ...] = ()
 
 
-# Replication controllers, the elder of ReplicaSets.
+# ReplicationControllers, the predecessor of ReplicaSets.
 #
 # Upstream: k8s.io/api/core/v1/types.go.
 

@@ -47,7 +47,7 @@ class PersistentVolumeClaim(ApiObject, frozen=True):
 
 
 class VolumeNodeAffinity(View, frozen=True):
-    """From which nodes a volume can be reached."""
+    """The nodes from which a volume can be accessed."""
 
     required: NodeSelector | None = None
 
@@ -66,7 +66,7 @@ class HostPathVolumeSource(View, frozen=True):
 
 
 class PersistentVolumeSpec(View, frozen=True):
-    """A piece of storage."""
+    """The specification of a PersistentVolume."""
 
     access_modes: tuple[str, ...] = ()
     capacity: dict[str, Quantity] = field(default_factory=dict)
@@ -80,7 +80,7 @@ class PersistentVolumeSpec(View, frozen=True):
 
 
 class PersistentVolumeStatus(View, frozen=True):
-    """Whether it is bound."""
+    """The phase of a PersistentVolume."""
 
     phase: str = ""
 
@@ -92,9 +92,10 @@ class PersistentVolume(ApiObject, frozen=True):
     status: PersistentVolumeStatus = PersistentVolumeStatus()
 
 
-# Volumes of a Pod: the sources that a kubelet or a scheduler reads by field.
+# Pod volumes: the sources whose fields the kubelet or the scheduler reads.
 #
-# The many others (cloud disks and the like) are not in the view. Upstream: k8s.io/api/core/v1/types.go.
+# Other sources, such as cloud disks, have no view.
+# Upstream: k8s.io/api/core/v1/types.go.
 
 
 class PersistentVolumeClaimVolumeSource(View, frozen=True):

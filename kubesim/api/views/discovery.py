@@ -13,7 +13,7 @@ from kubesim.api.views.meta import ApiObject
 
 
 class EndpointConditions(View, frozen=True):
-    """None means unknown, which counts as ready."""
+    """The conditions of an endpoint. None means unknown, which is treated as ready."""
 
     ready: bool | None = None
     serving: bool | None = None
@@ -43,7 +43,7 @@ class EndpointPort(View, frozen=True):
 
 
 class EndpointSlice(ApiObject, frozen=True):
-    """Up to some hundred endpoints of a Service."""
+    """A subset of a Service's endpoints, typically up to 100."""
 
     address_type: str = ""
     endpoints: tuple[Endpoint, ...] = ()

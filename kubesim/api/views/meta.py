@@ -49,7 +49,7 @@ class ObjectMeta(View, frozen=True):
 
 
 class ApiObject(View, frozen=True):
-    """What objects of every kind have."""
+    """The fields that objects of all kinds have."""
 
     api_version: str = ""
     kind: str = ""
@@ -57,7 +57,7 @@ class ApiObject(View, frozen=True):
 
 
 class LabelSelectorRequirement(View, frozen=True):
-    """One condition of a selector: a key, an operator and values."""
+    """One requirement of a selector: a key, an operator and values."""
 
     key: str = ""
     operator: str = ""
@@ -65,14 +65,14 @@ class LabelSelectorRequirement(View, frozen=True):
 
 
 class LabelSelector(View, frozen=True):
-    """All of its labels and expressions must hold; an empty one selects everything, None nothing."""
+    """All labels and expressions must match. An empty selector selects everything, and None selects nothing."""
 
     match_expressions: tuple[LabelSelectorRequirement, ...] = ()
     match_labels: dict[str, str] = field(default_factory=dict)
 
 
 class Condition(View, frozen=True):
-    """One aspect of a state: True, False or Unknown, since when and why."""
+    """A status condition: True, False or Unknown, with its last transition time and reason."""
 
     type: str = ""
     last_transition_time: str = ""

@@ -21,7 +21,7 @@ class CSIDriverSpec(View, frozen=True):
 
 
 class CSIDriver(ApiObject, frozen=True):
-    """A driver of volumes."""
+    """A CSI volume driver."""
 
     spec: CSIDriverSpec = CSIDriverSpec()
 
